@@ -35,7 +35,7 @@ use self::outputs::{write_if_changed, write_module};
 ///
 /// # Examples
 ///
-/// ```no_run,edition2024
+/// ```no_run
 /// // In `main` of build.rs. The path is relative to the crate's directory.
 /// mpcal_build::build("lock.tla");
 /// ```
@@ -54,7 +54,7 @@ pub fn build(path: impl AsRef<Path>) {
 ///
 /// # Examples
 ///
-/// ```no_run,edition2024
+/// ```no_run
 /// fn main() -> Result<(), mpcal_build::Error> {
 ///     mpcal_build::compile("lock.tla")?;
 ///     mpcal_build::compile("queue.tla")
@@ -70,13 +70,13 @@ pub fn compile(path: impl AsRef<Path>) -> Result<(), Error> {
 ///
 /// In a build script:
 ///
-/// ```no_run,edition2024
+/// ```no_run
 /// mpcal_build::Config::new().include("modules").deny("untyped").build("lock.tla");
 /// ```
 ///
 /// Without any files:
 ///
-/// ```edition2024
+/// ```
 /// let model = "--mpcal Counter { variables n = 0; process (p = 1) { add: n := n + 1; } }";
 /// let compiled = mpcal_build::Config::new().deny("untyped").compile_text("Counter.tla", model, None)?;
 /// assert!(compiled.rust.contains("pub const MODEL_HASH"));
@@ -200,7 +200,7 @@ impl Config {
     ///
     /// Denying `untyped` ensures that everything in the generated code has a static type:
     ///
-    /// ```edition2024
+    /// ```
     /// use mpcal_build::Config;
     ///
     /// // The element type of `log` cannot be inferred.
@@ -227,7 +227,7 @@ impl Config {
     /// Makes [`build`](Self::build) and [`compile`](Self::compile) also write the model's TLA+ to `<module>.tla` next to
     /// the model, as `mpcal-build tla --separate` does. The file is only written when it changes.
     ///
-    /// ```no_run,edition2024
+    /// ```no_run
     /// mpcal_build::Config::new().separate_tla("LockSystem").build("lock.tla");
     /// ```
     pub fn separate_tla(&mut self, module: impl Into<String>) -> &mut Self {
@@ -393,7 +393,7 @@ impl Config {
     ///
     /// # Examples
     ///
-    /// ```edition2024
+    /// ```
     /// let unlabelled = "--mpcal M {
     ///   archetype A(ref x) { x := 1; }
     ///   variables v = 0;
@@ -498,7 +498,7 @@ impl Config {
     ///
     /// # Examples
     ///
-    /// ```edition2024
+    /// ```
     /// # let directory = std::env::temp_dir().join(format!("mpcal-build-doctest-{}", std::process::id()));
     /// # std::fs::create_dir_all(&directory)?;
     /// let model = directory.join("Counter.tla");

@@ -7,7 +7,7 @@
 //!
 //! Compile the model in `build.rs`:
 //!
-//! ```no_run,edition2024
+//! ```no_run
 //! mpcal_build::build("counter.tla");
 //! ```
 //!

@@ -40,7 +40,7 @@
 //! Most programs check a model through `checker` or `Interpreted`. This example implements [`System`] by hand instead:
 //! a counter grows by 1 or by 2 in each step, and an invariant claims that it never equals 5.
 //!
-//! ```edition2024
+//! ```
 //! use mpcal_check::{check, Action, Component, ComponentValue, Failure, SearchOptions};
 //! use mpcal_check::{StateStatus, StateVector, System, Verdict, Worker};
 //! use mpcal_values::{EvalError, Value};

@@ -127,7 +127,7 @@ impl Spill {
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use std::time::Duration;
 ///
 /// use mpcal_check::{Limits, SearchOptions};

@@ -23,7 +23,7 @@
 //!
 //! # Examples
 //!
-//! ```edition2024
+//! ```
 //! use mpcal_check::trace::{validate, ProcessLog, Recording, Step, ValidationOptions, Verdict};
 //! use mpcal_check::Interpreted;
 //! use mpcal_compiler::{Compilation, Options, Source};

@@ -6,7 +6,7 @@
 //!
 //! # Examples
 //!
-//! ```edition2024
+//! ```
 //! use mpcal_compiler::compatibility::{compare, Area, Scope};
 //! use mpcal_compiler::{Compilation, Options, Source};
 //!

@@ -49,7 +49,7 @@ use crate::tools::names::Names;
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_compiler::{Compilation, Options, Source};
 ///
 /// // Adding a number to a Boolean always fails at run time. Make that warning an error.
@@ -99,7 +99,7 @@ pub struct Options {
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_compiler::{Compilation, Options, Source};
 ///
 /// let source = Source::new("m.tla", "--mpcal M { variables n = 0; { add: n := m + 1; } }");

@@ -98,7 +98,7 @@ pub struct ExplorationSummary {
 /// than `limit` states.
 ///
 /// # Examples
-/// ```edition2024
+/// ```
 /// use std::collections::HashMap;
 ///
 /// use mpcal_compiler::{eval, Compilation, Options, Source};

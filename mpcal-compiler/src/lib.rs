@@ -9,7 +9,7 @@
 //!
 //! # Examples
 //!
-//! ```edition2024
+//! ```
 //! use mpcal_compiler::{Compilation, Options, Source};
 //!
 //! let source = Source::new("counter.tla", "--mpcal Counter { variables n = 0; { add: n := n + 1; } }");

@@ -6,7 +6,7 @@
 //!
 //! # Examples
 //!
-//! ```edition2024
+//! ```
 //! use mpcal_eval::embedded::{Builder, Settings};
 //! use mpcal_eval::spec::{Builtin, LocalId, Location, Spec, Term, TermKind};
 //! use mpcal_values::Value;

@@ -13,7 +13,7 @@
 //!
 //! # Examples
 //!
-//! ```edition2024
+//! ```
 //! use mpcal_eval::spec::{Builtin, Location, NamedTerm, Spec, Term, TermKind};
 //! use mpcal_eval::{Options, Program, SetupError};
 //! use mpcal_values::Value;

@@ -16,7 +16,7 @@ use crate::{AccessRecorder, Archetype, Driver, Identity, MappingMacro, Stepper};
 /// Release 0.1.1 computes a different `MODEL_HASH` for the same model. Unmodified nodes of that release accept a node
 /// that announces their hash, and the constants are still compared.
 ///
-/// ```edition2024
+/// ```
 /// # use mpcal_runtime::{compat::IdentityAs, resource::MailboxConfig};
 /// /// `MODEL_HASH` in the module that 0.1.1 generated from the same model.
 /// const DEPLOYED: u64 = 0xdcd7_5755_e539_5105;

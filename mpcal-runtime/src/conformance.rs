@@ -5,7 +5,7 @@
 //!
 //! # Examples
 //!
-//! ```edition2024
+//! ```
 //! use mpcal_runtime::conformance::{check, Behaviour, Subject};
 //! use mpcal_runtime::resource::Shared;
 //!
@@ -166,7 +166,7 @@ where
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_runtime::resource::Shared;
 /// use mpcal_runtime::{conformance, MappingMacro};
 ///

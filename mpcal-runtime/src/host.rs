@@ -12,7 +12,7 @@
 //!
 //! Code that uses this module instead of `tokio::time` runs both in production and in the simulator:
 //!
-//! ```edition2024
+//! ```
 //! use std::time::Duration;
 //! use mpcal_runtime::host;
 //!

@@ -45,7 +45,7 @@ const BLOCKED_VARIABLE: &str = "MPCAL_STEP_LOG_REFUSALS";
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_runtime::{Node, StepLog};
 ///
 /// # let directory = tempfile::tempdir()?;

@@ -192,7 +192,7 @@ impl Storage for File {
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_runtime::resource::Durable;
 /// use mpcal_runtime::wal::{Wal, WalConfig};
 ///

@@ -15,7 +15,7 @@
 //!
 //! # Examples
 //!
-//! ```edition2024
+//! ```
 //! use std::time::Duration;
 //! use mpcal_sim::linearizability::{linearize, Object, Operation, Verdict};
 //!

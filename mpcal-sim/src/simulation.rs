@@ -19,7 +19,7 @@
 //!
 //! # Examples
 //!
-//! ```edition2024
+//! ```
 //! use std::io;
 //! use std::net::SocketAddr;
 //! use mpcal_runtime::host::{Listener, Stream};
@@ -106,7 +106,7 @@ use self::world::{Checks, NodeFactory, SimulatedNode};
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use std::io;
 /// use std::time::Duration;
 /// use mpcal_sim::simulation::{Failure, Fault, Faults, Simulation};
@@ -330,7 +330,7 @@ impl Simulation {
     ///
     /// # Examples
     ///
-    /// ```edition2024
+    /// ```
     /// use std::io;
     /// use mpcal_sim::simulation::Simulation;
     ///

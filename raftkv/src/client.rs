@@ -4,7 +4,7 @@
 //! unique id, which the servers use to deduplicate retries, and one command in flight at a time. This module pools the
 //! sessions and multiplexes them over one TCP connection per server.
 //!
-//! ```no_run,edition2024
+//! ```no_run
 //! # async fn example() -> Result<(), raftkv::client::Error> {
 //! use std::time::Duration;
 //! use raftkv::client::Client;

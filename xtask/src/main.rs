@@ -22,6 +22,7 @@ mod page;
 mod pgo;
 mod pictures;
 mod repository;
+mod stand_in;
 mod test;
 mod tools;
 mod trace_speed;

@@ -35,7 +35,7 @@ type InfalliblePredicate<M> = Box<dyn Fn(&<M as Model>::Snapshot) -> bool + Send
 ///
 /// `Variables`, `VariablesSnapshot` and `Constants` are generated from the model.
 ///
-/// ```edition2024
+/// ```
 /// # use std::sync::Arc;
 /// # use mpcal_runtime::resource::Shared;
 /// # use mpcal_runtime::value::{EvalError, Value};

@@ -54,7 +54,7 @@ use crate::search::{check_continuing, Details, Error, SearchOptions};
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_check::{Interpreted, SearchOptions, Verdict};
 /// use mpcal_compiler::{Compilation, Options, Source};
 ///

@@ -129,7 +129,7 @@ impl std::error::Error for SetupError {}
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_check::{SearchOptions, Specification, SpecificationOptions};
 /// use mpcal_compiler::{Source, SpecCompilation, SpecOptions};
 ///

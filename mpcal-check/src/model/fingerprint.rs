@@ -16,7 +16,7 @@ use crate::model::system::StateVector;
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_check::Fingerprint;
 ///
 /// // Component 1 changes from 7 to 8.

@@ -6,7 +6,7 @@ use std::ops::Not;
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_check::liveness::Formula;
 ///
 /// // `requested ~> granted` abbreviates `[](~requested \/ <>granted)`.

@@ -11,7 +11,7 @@ use crate::model::system::{Action, Failure, StateStatus, System, Worker};
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// # use mpcal_check::{Action, Component, Failure, StateStatus, StateVector, System, Worker};
 /// # use mpcal_values::EvalError;
 /// # struct Switch;

@@ -38,7 +38,7 @@ pub struct Fix {
 /// An error or a warning about a model.
 ///
 /// # Examples
-/// ```edition2024
+/// ```
 /// use mpcal_compiler::diagnostic::Diagnostic;
 /// use mpcal_compiler::Source;
 ///

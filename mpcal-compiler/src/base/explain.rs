@@ -13,7 +13,7 @@ pub struct Explanation {
 /// Returns the explanation of a diagnostic code, or `None` if the code is unknown.
 ///
 /// # Examples
-/// ```edition2024
+/// ```
 /// use mpcal_compiler::explain::explain;
 ///
 /// assert!(explain("label-required").is_some_and(|text| text.contains("atomic step")));

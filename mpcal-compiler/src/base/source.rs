@@ -38,7 +38,7 @@ impl Span {
 /// A source file: its text, and the path under which diagnostics report it.
 ///
 /// # Examples
-/// ```edition2024
+/// ```
 /// use mpcal_compiler::Source;
 ///
 /// let source = Source::new("models/m.tla", "x == 1\ny == 2\n");
@@ -144,7 +144,7 @@ impl Source {
     /// character that the file encodes in Windows-1252 stays in that encoding.
     ///
     /// # Examples
-    /// ```edition2024
+    /// ```
     /// let source = mpcal_compiler::Source::decode("m.tla", b"caf\xE9\rend\r")?;
     /// assert_eq!(source.text, "café\nend\n");
     /// assert_eq!(source.encode("café\nnew\nend\n"), b"caf\xE9\rnew\rend\r");

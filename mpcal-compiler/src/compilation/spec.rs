@@ -54,7 +54,7 @@ pub struct SpecOptions {
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_compiler::{Source, SpecCompilation, SpecOptions};
 ///
 /// let text = "---- MODULE Flip ----\nVARIABLE on\nInit == on = FALSE\nNext == on' = ~on\n====";

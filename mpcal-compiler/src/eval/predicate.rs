@@ -136,7 +136,7 @@ impl Program {
     /// Evaluates a state predicate on `state`.
     ///
     /// # Examples
-    /// ```edition2024
+    /// ```
     /// use mpcal_compiler::eval::{Obligation, Program};
     /// use mpcal_compiler::{Compilation, Options, Source};
     ///

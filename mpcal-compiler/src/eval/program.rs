@@ -27,7 +27,7 @@ use crate::syntax::ast::Fairness;
 /// An executable model: its normal form, together with the values of its constants.
 ///
 /// # Examples
-/// ```edition2024
+/// ```
 /// use mpcal_compiler::eval::Program;
 /// use mpcal_compiler::{Compilation, Options, Source};
 /// use mpcal_values::Value;

@@ -116,7 +116,7 @@ pub(crate) fn parse(standard: Standard) -> MappingMacro {
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_compiler::names::Importable;
 ///
 /// let link = Importable::find("LossyLink").unwrap();

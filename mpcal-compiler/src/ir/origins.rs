@@ -10,7 +10,7 @@ use crate::base::source::Span;
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_compiler::{Compilation, Options, Source};
 ///
 /// let source = Source::new("counter.tla", "--mpcal Counter { variables n = 0; { add: n := n + 1; } }");

@@ -10,7 +10,7 @@ use super::resolved::VariableId;
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_compiler::{Compilation, Options, Scenario, Source};
 ///
 /// let model = "--mpcal M { archetype A() { a: skip; } process (p = 1) == instance A(); }";

@@ -78,7 +78,7 @@ pub const UNEXPLAINED: &str =
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_compiler::{Compilation, Options, Source};
 ///
 /// let text = r"---- MODULE Counter ----

@@ -33,7 +33,7 @@ use crate::syntax::{self, expand};
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_compiler::{convert, Source};
 ///
 /// let source = Source::new("counter.tla", "--algorithm Counter variable n = 0 begin n := n + 1 end algorithm");

@@ -66,7 +66,7 @@ fn error_message(line: &str) -> Option<&str> {
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_compiler::counterexample::{explain, Origins, Verdict};
 /// use mpcal_compiler::Source;
 ///

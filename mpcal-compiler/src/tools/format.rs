@@ -39,7 +39,7 @@ const WIDTH: usize = 100;
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_compiler::{format, Source};
 ///
 /// let source = Source::new("counter.tla", "--mpcal Counter { variables n=0; { add: n:=n + 1; } }");

@@ -160,7 +160,7 @@ pub struct Mention {
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_compiler::names::Kind;
 /// use mpcal_compiler::{Compilation, Options, Source};
 ///

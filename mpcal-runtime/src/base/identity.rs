@@ -13,7 +13,7 @@ use crate::base::encoding::encode;
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_runtime::Identity;
 ///
 /// const MODEL_HASH: u64 = 0x1234;

@@ -22,7 +22,7 @@ const EVENT_TIMEOUT: Duration = Duration::from_secs(10);
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_runtime::conformance::{Behaviour, Source};
 /// use mpcal_runtime::resource::input;
 ///

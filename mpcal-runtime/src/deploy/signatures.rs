@@ -18,7 +18,7 @@ use crate::value::{Data, Value};
 /// execution of the system, because a statement can be replayed wherever its key is valid.
 ///
 /// # Examples
-/// ```edition2024
+/// ```
 /// use mpcal_runtime::deploy::Keyring;
 /// use mpcal_runtime::host::random_bytes;
 /// use mpcal_runtime::resource::SigningKey;

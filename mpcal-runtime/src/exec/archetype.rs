@@ -37,7 +37,7 @@ pub enum Fairness {
 ///
 /// An archetype written by hand, which counts down to zero:
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_runtime::value::Value;
 /// use mpcal_runtime::{Abort, Archetype, Outcome, Section, Stepper};
 ///

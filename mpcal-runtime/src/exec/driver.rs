@@ -75,7 +75,7 @@ impl std::ops::AddAssign for Counters {
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_runtime::{Driver, Progress};
 /// # use mpcal_runtime::{value::Value, Abort, Archetype, Section};
 /// # struct Countdown(u32);

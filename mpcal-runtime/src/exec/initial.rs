@@ -21,7 +21,7 @@ thread_local! {
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// # struct Variables(i64);
 /// # impl Variables { fn new() -> mpcal_runtime::value::Eval<Self> { Ok(Self(1)) } }
 /// let all = mpcal_runtime::initial_states(Variables::new)?;

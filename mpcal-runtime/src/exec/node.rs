@@ -83,7 +83,7 @@ impl StopHandle {
 ///
 /// Two processes increment a shared variable. Each increment is one atomic step, so no update is lost:
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_runtime::resource::Shared;
 /// use mpcal_runtime::{Abort, Archetype, Node, Resource, Section};
 /// # use mpcal_runtime::value::Value;

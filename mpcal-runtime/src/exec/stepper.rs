@@ -38,7 +38,7 @@ pub enum Outcome {
 ///
 /// Enumerating the successors of a state:
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_runtime::{Abort, Archetype, Outcome, Section, Stepper};
 /// # use mpcal_runtime::value::Value;
 ///

@@ -82,7 +82,7 @@ impl Default for CrdtConfig {
 /// replica.
 ///
 /// # Examples
-/// ```edition2024
+/// ```
 /// use std::collections::BTreeMap;
 ///
 /// use mpcal_runtime::conformance::commit;

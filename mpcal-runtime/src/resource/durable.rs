@@ -40,7 +40,7 @@ use crate::wal::Wal;
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_runtime::conformance::commit;
 /// use mpcal_runtime::resource::Durable;
 /// use mpcal_runtime::wal::{Wal, WalConfig};

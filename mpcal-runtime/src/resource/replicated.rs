@@ -312,7 +312,7 @@ impl<K: Data> ReplicatedSet<K> {
 /// Critical sections that use the variable are strictly serializable across all nodes. Clones share the same variable.
 ///
 /// # Examples
-/// ```edition2024
+/// ```
 /// use std::collections::BTreeMap;
 /// use std::net::SocketAddr;
 ///

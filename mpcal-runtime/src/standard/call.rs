@@ -63,7 +63,7 @@ impl Default for CallConfig {
 /// randomness and sockets from [`host`].
 ///
 /// # Examples
-/// ```edition2024
+/// ```
 /// use mpcal_runtime::conformance::commit;
 /// use mpcal_runtime::standard::{CallConfig, Service};
 /// use mpcal_runtime::value::Value;

@@ -37,7 +37,7 @@ const ID_FIELD: &str = "requestId";
 /// A reply is delivered once its step is durable. It is dropped if no call waits for it.
 ///
 /// # Examples
-/// ```edition2024
+/// ```
 /// use std::time::Duration;
 ///
 /// use mpcal_runtime::conformance::commit;

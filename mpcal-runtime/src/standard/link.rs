@@ -69,7 +69,7 @@ wrapper! {
     /// Mailboxes with [reliable](Delivery::Reliable) delivery. Clones share the same mailboxes.
     ///
     /// # Examples
-    /// ```edition2024
+    /// ```
     /// use mpcal_runtime::resource::{Delivery, MailboxConfig, Mailboxes};
     /// use mpcal_runtime::standard::ReliableMailboxes;
     ///

@@ -8,7 +8,7 @@ use crate::value::{Data, Function, Value};
 /// An indexed resource that has only the entry of one process. An access at any other index is an error.
 ///
 /// # Examples
-/// ```edition2024
+/// ```
 /// use mpcal_runtime::conformance::commit;
 /// use mpcal_runtime::resource::Shared;
 /// use mpcal_runtime::standard::Own;

@@ -51,7 +51,7 @@ use crate::wal::{
 ///
 /// A running total. Critical sections increase the total, and any thread can read it without a lock:
 ///
-/// ```edition2024
+/// ```
 /// use std::sync::atomic::{AtomicI64, Ordering};
 /// use std::sync::Arc;
 /// use mpcal_runtime::conformance::commit;

@@ -32,7 +32,7 @@ pub enum Durability {
 ///
 /// A gauge that another thread can read at any time:
 ///
-/// ```edition2024
+/// ```
 /// use std::sync::atomic::{AtomicI64, Ordering};
 /// use std::sync::Arc;
 /// use mpcal_runtime::conformance::{check, Behaviour, Subject};

@@ -27,7 +27,7 @@ use crate::wal::{DeferredNotify, FlushBarrier};
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_runtime::conformance::commit;
 /// use mpcal_runtime::resource::Shared;
 /// use mpcal_runtime::MappingMacro;

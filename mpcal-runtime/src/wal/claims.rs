@@ -45,7 +45,7 @@ impl Wal {
     ///
     /// # Examples
     ///
-    /// ```edition2024
+    /// ```
     /// use mpcal_runtime::resource::Durable;
     /// use mpcal_runtime::wal::{Wal, WalConfig};
     ///

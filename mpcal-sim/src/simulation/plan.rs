@@ -151,7 +151,7 @@ impl fmt::Display for Fault {
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use std::time::Duration;
 /// use mpcal_sim::simulation::{Faults, Simulation};
 ///

@@ -67,7 +67,7 @@ const MAX_STEPS_PER_INSTANT: u32 = 1_000_000;
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use std::time::Duration;
 /// use mpcal_sim::simulation::Simulation;
 ///

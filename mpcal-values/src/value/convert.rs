@@ -20,7 +20,7 @@ use crate::{fail, Atom, Eval, Function, Schema, Seq, Set, Slot, Str, Value};
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_values::{Data, Eval, Value};
 /// use serde::{Deserialize, Serialize};
 ///

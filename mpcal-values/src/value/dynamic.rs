@@ -20,7 +20,7 @@ use crate::{fail, Eval, Function, Seq, Set, Str};
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_values::{Function, Value};
 ///
 /// let message = Value::record([("from", Value::Int(1)), ("urgent", Value::Bool(true))]);

@@ -27,7 +27,7 @@ use crate::{Data, Eval, EvalError, Set};
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_values::Function;
 ///
 /// let mut votes: Function<i64, bool> = [(1, false), (2, false)].into_iter().collect();

@@ -45,7 +45,7 @@ pub trait OpaqueSet<T>: 'static {
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_values::opaque::{Bytes, Opaque, OpaqueSet, Raw};
 ///
 /// // This is generated for `\* @rust: Bytes;` above `CONSTANT Values`.

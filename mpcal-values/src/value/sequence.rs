@@ -19,7 +19,7 @@ use crate::{fail, Data, Eval, EvalError};
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_values::{Data, Seq};
 ///
 /// let mut queue = Seq::<i64>::from([10, 20]);

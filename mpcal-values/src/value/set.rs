@@ -20,7 +20,7 @@ use crate::Data;
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_values::{Data, Set};
 ///
 /// let mut servers = Set::<i64>::from([3, 1]);

@@ -16,7 +16,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_values::{Data, Str};
 ///
 /// const GRANT: Str = Str::literal("grant");

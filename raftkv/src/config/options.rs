@@ -178,7 +178,7 @@ impl OptionSpec {
 /// The options of a server, as text.
 ///
 /// # Examples
-/// ```edition2024
+/// ```
 /// let mut options = raftkv::config::Options::default();
 /// options.set_flag("listen-client-urls", "http://127.0.0.1:12379")?;
 /// let settings = options.settings()?;

@@ -30,14 +30,10 @@ pub(crate) fn current(mut cargo: Command) -> Result<Files> {
         fs::remove_dir_all(&output)?;
     }
     fs::create_dir_all(&output)?;
-    // Cargo may replace the running program while it builds the workspace.
-    let program = output
-        .join("rustdoc")
-        .with_extension(env::consts::EXE_EXTENSION);
-    fs::hard_link(env::current_exe()?, &program)
-        .or_else(|_| fs::copy(env::current_exe()?, &program).map(drop))?;
+
+    crate::stand_in::install(&mut cargo, "json")?;
     cargo.args(["test", "--workspace", "--doc", "--locked", "--quiet"]);
-    run(cargo.env("RUSTDOC", program).env(OUTPUT, &output))?;
+    run(cargo.env(OUTPUT, &output))?;
     Ok(files(published()?, &output))
 }
 

@@ -10,7 +10,7 @@ use crate::ir::resolved::{Argument, ExprKind, Model, VariableId};
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_compiler::{Compilation, Options, Source};
 ///
 /// let text = "--mpcal Copy { variables from = 1, to = 0; { step: to := from; } }";

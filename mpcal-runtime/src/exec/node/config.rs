@@ -47,7 +47,7 @@ use crate::wal::{Wal, WalConfig};
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use mpcal_runtime::NodeConfig;
 ///
 /// let text = r#"

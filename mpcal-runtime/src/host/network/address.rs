@@ -31,7 +31,7 @@ const MAX_NAME: usize = 254;
 /// The text form is `host:port`, or `host:port/channel`. Parsing does not resolve the name.
 ///
 /// # Examples
-/// ```edition2024
+/// ```
 /// use mpcal_runtime::host::Address;
 ///
 /// let address: Address = "node2.example:7000".parse()?;

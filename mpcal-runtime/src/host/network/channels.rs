@@ -40,7 +40,7 @@ type Incoming = (Stream, SocketAddr);
 /// The port closes when all clones of this value and all of its listeners have been dropped.
 ///
 /// # Examples
-/// ```edition2024
+/// ```
 /// use mpcal_runtime::host::{Address, Channels, Listener};
 ///
 /// # #[tokio::main(flavor = "current_thread")]

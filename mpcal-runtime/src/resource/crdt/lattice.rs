@@ -24,7 +24,7 @@ pub type ReplicaId = u64;
 /// - Merging a delta into another replica that has all earlier changes is equivalent to merging the whole state.
 ///
 /// # Examples
-/// ```edition2024
+/// ```
 /// use mpcal_runtime::resource::{Crdt, GrowOnlyCounter};
 ///
 /// // Replicas 1 and 2 concurrently count from 0, to 3 and to 4.

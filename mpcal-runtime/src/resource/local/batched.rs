@@ -17,7 +17,7 @@ use crate::value::Seq;
 /// Writes are passed to the queue one at a time.
 ///
 /// # Examples
-/// ```edition2024
+/// ```
 /// use mpcal_runtime::conformance::commit;
 /// use mpcal_runtime::resource::{input, Batched};
 /// use mpcal_runtime::value::Seq;

@@ -21,7 +21,7 @@ use crate::value::Data;
 /// Creates a channel from the application to an archetype. The channel holds at most `capacity` values.
 ///
 /// # Examples
-/// ```edition2024
+/// ```
 /// use mpcal_runtime::conformance::commit;
 /// use mpcal_runtime::resource::{input, output};
 /// use mpcal_runtime::MappingMacro;

@@ -39,7 +39,7 @@ const MAX_ABANDONED: usize = 1 << 16;
 /// of type `K`, which the model must copy from each request to its response. Clones share the same client.
 ///
 /// # Examples
-/// ```edition2024
+/// ```
 /// use std::time::Duration;
 ///
 /// use mpcal_runtime::conformance::commit;

@@ -16,7 +16,7 @@ use crate::value::{Data, EvalError, Value};
 /// The set of indices is fixed when the family is created, and accessing any other index is an error.
 ///
 /// # Examples
-/// ```edition2024
+/// ```
 /// use mpcal_runtime::conformance::commit;
 /// use mpcal_runtime::resource::{Family, Shared};
 /// use mpcal_runtime::MappingMacro;

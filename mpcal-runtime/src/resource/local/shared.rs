@@ -20,7 +20,7 @@ use crate::value::{Data, Value};
 /// An in-memory variable that archetypes share, with serializable access. Clones refer to the same variable.
 ///
 /// # Examples
-/// ```edition2024
+/// ```
 /// use mpcal_runtime::conformance::commit;
 /// use mpcal_runtime::resource::Shared;
 ///

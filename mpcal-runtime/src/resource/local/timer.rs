@@ -29,7 +29,7 @@ use crate::txn::section::Section;
 /// section that waits for the timer is woken when the timer fires.
 ///
 /// # Examples
-/// ```edition2024
+/// ```
 /// use std::time::Duration;
 ///
 /// use mpcal_runtime::conformance::commit;

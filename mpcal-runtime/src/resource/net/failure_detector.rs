@@ -192,7 +192,7 @@ async fn send_heartbeats(
 /// Clones share the same suspicions. Writing to a failure detector is an error.
 ///
 /// # Examples
-/// ```edition2024
+/// ```
 /// use std::collections::BTreeMap;
 /// use std::net::SocketAddr;
 ///

@@ -245,7 +245,7 @@ impl<T: Clone + Serialize + DeserializeOwned + Send + Sync + 'static> Message fo
 /// message to a local or remote mailbox, with the guarantee that [`Delivery`] selects. Clones share the same mailboxes.
 ///
 /// # Examples
-/// ```edition2024
+/// ```
 /// use mpcal_runtime::conformance::commit;
 /// use mpcal_runtime::resource::{MailboxConfig, Mailboxes};
 /// use mpcal_runtime::MappingMacro;
@@ -291,7 +291,7 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
     /// Returns a builder for mailboxes whose peers may have host names, and may be added and removed later.
     ///
     /// # Examples
-    /// ```edition2024
+    /// ```
     /// use mpcal_runtime::host::Address;
     /// use mpcal_runtime::resource::{MailboxConfig, Mailboxes, Peers};
     ///

@@ -23,7 +23,7 @@ use crate::resource::local::waiters::Waiters;
 /// | [`ReplicatedSet`](crate::resource::ReplicatedSet) | A member is reached at the new address. The set of members does not change. | The member counts as down. |
 ///
 /// # Examples
-/// ```edition2024
+/// ```
 /// use mpcal_runtime::resource::Peers;
 ///
 /// let peers = Peers::from_iter([(1, "node1.example:7000".parse()?)]);

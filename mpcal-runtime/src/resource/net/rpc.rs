@@ -26,7 +26,7 @@ use crate::value::Data;
 /// calls. The service stops when this value is dropped.
 ///
 /// # Examples
-/// ```edition2024
+/// ```
 /// use std::time::Duration;
 /// use mpcal_runtime::host::{Channels, Listener};
 /// use mpcal_runtime::resource::{MailboxConfig, Peers, Rpc};

@@ -17,7 +17,7 @@ pub use self::records::FrameKey;
 /// Any bytes are accepted; 32 random bytes are recommended.
 ///
 /// # Examples
-/// ```edition2024
+/// ```
 /// use mpcal_runtime::resource::Secret;
 ///
 /// let secret = Secret::new("an example, not a random secret");

@@ -125,7 +125,7 @@ type StatementTable<K, T, V> = BTreeMap<T, Shared<Function<K, V>>>;
 /// returns the values with valid signatures that have arrived so far, by process. Clones share the same state.
 ///
 /// # Examples
-/// ```edition2024
+/// ```
 /// use std::collections::BTreeMap;
 /// use std::net::SocketAddr;
 ///

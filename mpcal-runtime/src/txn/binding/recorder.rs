@@ -29,7 +29,7 @@ thread_local! {
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// # use mpcal_runtime::{record_accesses, resource::Shared, Resource};
 /// let bind = || (Resource::new(Shared::new(1)), Resource::new(Shared::new(true)));
 /// let (_, recorders) = record_accesses::<Shared<i64>, _>(bind);

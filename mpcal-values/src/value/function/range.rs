@@ -9,7 +9,7 @@ impl<K: Data, V: Data> Function<K, V> {
     ///
     /// # Examples
     ///
-    /// ```edition2024
+    /// ```
     /// use mpcal_values::Function;
     ///
     /// let squares: Function<i64, i64> = [(1, 1), (3, 9), (5, 25)].into_iter().collect();

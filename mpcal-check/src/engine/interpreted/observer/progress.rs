@@ -32,7 +32,7 @@ const MAX_CHOICES: usize = 10_000;
 ///
 /// # Examples
 ///
-/// ```edition2024
+/// ```
 /// use std::time::Duration;
 /// use mpcal_check::simulation::{Run, Simulation};
 /// use mpcal_check::{Interpreted, ProgressCheck};
