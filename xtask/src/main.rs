@@ -194,6 +194,9 @@ fn run(task: Task) -> anyhow::Result<()> {
 fn main() -> ExitCode {
     let result = match std::env::var_os(compat::rustdoc::OUTPUT) {
         Some(output) => compat::rustdoc::stand_in(output),
+        None if std::env::var_os(stand_in::MERGE_DOCTESTS).is_some() => {
+            stand_in::run_merged_doctests()
+        }
         None => run(Task::parse()),
     };
     match result {

@@ -11,7 +11,7 @@ use anyhow::{ensure, Context, Result};
 use self::build::Build;
 use self::jobs::Job;
 use crate::repository::suite_cargo;
-use crate::{compat, tools};
+use crate::{compat, stand_in, tools};
 
 /// The arguments of cargo for every run of the suite. `--no-fail-fast` makes a single log show every failure.
 pub(crate) const ARGUMENTS: &str = "test --workspace --locked --no-fail-fast";
@@ -67,7 +67,7 @@ impl Suite {
         };
         build.warn_of_duplicates();
 
-        let mut jobs = self.regular_jobs(jar, &build);
+        let mut jobs = self.regular_jobs(jar, &build)?;
         if let Some(jar) = jar {
             jobs.extend(self.tool_jobs(jar)?);
         }
@@ -94,7 +94,7 @@ impl Suite {
     }
 
     /// Returns the jobs that together run what `cargo test --workspace` runs, and the API check of `--lint`.
-    fn regular_jobs(&self, jar: Option<&OsStr>, build: &Build) -> Vec<Job> {
+    fn regular_jobs(&self, jar: Option<&OsStr>, build: &Build) -> Result<Vec<Job>> {
         let mut executables = build.executables();
         executables.sort_by_key(|test| {
             (
@@ -103,8 +103,11 @@ impl Suite {
             )
         });
 
+        let mut doctests = self.cargo(jar, &format!("{ARGUMENTS} --doc"));
+        stand_in::install(&mut doctests, "doctests")?;
+        doctests.env(stand_in::MERGE_DOCTESTS, "1");
+
         let cargo = self.cargo(jar, "");
-        let doctests = self.cargo(jar, &format!("{ARGUMENTS} --doc"));
         let mut jobs = vec![Job::command("doctests", doctests)];
         for test in executables {
             jobs.push(Job::command(&test.source, test.command(&cargo)));
@@ -113,7 +116,7 @@ impl Suite {
         if self.lint {
             jobs.push(Job::new("docs and compat", || compat::check_api(cargo)));
         }
-        jobs
+        Ok(jobs)
     }
 
     /// Returns the jobs of the ignored tests whose inputs can be downloaded.
