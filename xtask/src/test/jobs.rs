@@ -3,14 +3,17 @@
 //! Cargo runs one test executable at a time, and many of those wait for timers or end with a single long test. Running
 //! a few at once keeps the cores busy.
 
-use std::io::{self, Read};
+use std::fs::{self, File};
 use std::num::NonZero;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::Mutex;
 use std::thread;
 use std::time::Instant;
 
 use anyhow::{ensure, Context, Result};
+
+use crate::repository::target_directory;
 
 /// The fewest jobs that run at once. Each job starts a thread for every core, so many more would make tests time out.
 const MIN_WORKERS: usize = 2;
@@ -32,13 +35,15 @@ impl Job {
 
     /// Returns a job that runs a command which must succeed.
     pub(super) fn command(name: &str, command: Command) -> Self {
-        Self::new(name, || run_buffered(command).map(drop))
+        let log = log_path(name);
+        Self::new(name, move || run_buffered(command, &log).map(drop))
     }
 
     /// Returns a job that runs exactly one test. Cargo would report a filter that matches no test as a success.
     pub(super) fn single_test(name: &str, command: Command) -> Self {
-        Self::new(name, || {
-            let output = run_buffered(command)?;
+        let log = log_path(name);
+        Self::new(name, move || {
+            let output = run_buffered(command, &log)?;
             ensure!(output.contains(" 1 passed"), "there is no such test");
             Ok(())
         })
@@ -78,24 +83,26 @@ pub(super) fn run_all(jobs: Vec<Job>) -> Result<()> {
     Ok(())
 }
 
+/// Returns the file for the output of the job `name`, which also shows how far a hanging job has got.
+fn log_path(name: &str) -> PathBuf {
+    let file = format!("{}.log", name.replace(['/', ':'], "-"));
+    target_directory().join("test-logs").join(file)
+}
+
 /// Runs a command that must succeed. Prints its output in one piece, so that jobs do not interleave, and returns it.
-fn run_buffered(mut command: Command) -> Result<String> {
-    // One pipe keeps standard output and standard error in order.
-    let (mut reader, writer) = io::pipe()?;
+fn run_buffered(mut command: Command, log: &Path) -> Result<String> {
+    // Reading from a pipe would never end if a test left a server running.
+    fs::create_dir_all(log.parent().context("a log is in a directory")?)?;
+    let file = File::create(log)?;
     command
         .stdin(Stdio::null())
-        .stdout(writer.try_clone()?)
-        .stderr(writer);
-    let mut child = command.spawn().context("cannot start the command")?;
+        .stdout(file.try_clone()?)
+        .stderr(file);
+    let status = command.status().context("cannot start the command")?;
 
-    // The command owns the pipe's writing ends, which would keep the reader waiting.
-    drop(command);
-    let mut bytes = Vec::new();
-    reader.read_to_end(&mut bytes)?;
-    let output = String::from_utf8_lossy(&bytes).into_owned();
+    let output = String::from_utf8_lossy(&fs::read(log)?).into_owned();
     print!("{output}");
 
-    let status = child.wait()?;
     ensure!(status.success(), "{status}");
     Ok(output)
 }
