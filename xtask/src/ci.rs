@@ -110,10 +110,11 @@ pub(crate) fn workspace_docs() -> Result<()> {
 
 /// Checks each crate on its own with the feature sets that users select, then packages the published crates.
 fn light() -> Result<()> {
-    // The trybuild test of `mpcal-macros` builds that crate on its own, and `mpcal-build` without default features.
+    // `mpcal-macros` also covers `mpcal-build` without default features, as a build script uses it.
     for krate in [
         "mpcal-build",
         "mpcal-check --no-default-features",
+        "mpcal-macros",
         "mpcal-values",
     ] {
         run(crate::compat::cargo_in(root())

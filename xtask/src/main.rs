@@ -176,7 +176,7 @@ fn run(task: Task) -> anyhow::Result<()> {
         Task::CompareTlc(arguments) => compare_tlc::compare(&arguments),
         Task::TraceSpeed(arguments) => trace_speed::measure(&arguments),
         Task::Distributed(arguments) => arguments.run(),
-        Task::Api { print: None } => compat::check_api(repository::cargo("")),
+        Task::Api { print: None } => compat::check_api(repository::suite_cargo("")),
         Task::Api {
             print: Some(commit),
         } => compat::print_api(commit.as_deref()),
