@@ -274,11 +274,17 @@ mod tests {
     fn wire_findings(old: &str, new: &str) -> String {
         let [old, new] = [old, new].map(|messages| {
             // A field becomes a tag only if the model tests it.
-let (annotation, guard) = match messages.contains("kind") { true => (DEFAULTS, r#"m.kind \in {"a", "b"}"#), false => ("", "TRUE") };
-let text = format!(
+            let (annotation, guard) = if messages.contains("kind") {
+                (DEFAULTS, r#"m.kind \in {"a", "b"}"#)
+            } else {
+                ("", "TRUE")
+            };
+            let text = format!(
                 "--mpcal M {{
                     {annotation}
-                    archetype A(ref net) {{ send: with (m \\in {{{messages}}}) {{ await {guard}; net := m; }}; }}
+                    archetype A(ref net) {{
+                        send: with (m \\in {{{messages}}}) {{ await {guard}; net := m; }};
+                    }}
                 }}"
             );
             Compilation::new(Source::new("m.tla", text), &|_| None, Options::default())

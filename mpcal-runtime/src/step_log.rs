@@ -433,7 +433,7 @@ impl Recorder {
     }
 
     /// Finds the logging state of the archetype's `ref` parameter `name`, and returns its index in `self.parameters`.
-    /// The first call for a parameter creates that state. `types` identifies the parameter's index and value types.
+    /// The first call for a parameter creates that state. `I` is the parameter's index type and `V` is its value type.
     fn parameter_index<I: Data, V: Data>(&mut self, name: &'static str) -> usize {
         self.index_of(name, TypeId::of::<(I, V)>(), || Parameter::of::<I, V>(0))
     }

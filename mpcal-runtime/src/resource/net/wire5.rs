@@ -7,7 +7,7 @@ const VARIABLE: &str = "MPCAL_ALLOW_WIRE_5";
 
 static IS_ALLOWED: AtomicBool = AtomicBool::new(false);
 
-/// Lets every resource that this process opens from now on talk to nodes of wire version 5, such as those of commit
+/// Lets every resource that this process opens from now on talk to nodes of wire version 5, such as those of release
 /// 0.1.1. Setting the environment variable `MPCAL_ALLOW_WIRE_5=1` has the same effect.
 ///
 /// Frames to and from such a node are not authenticated, so allow it only during a rolling upgrade.
