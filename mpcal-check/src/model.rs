@@ -1,8 +1,6 @@
 //! The transition system that a search explores: states, fingerprints, successors and reports.
 
 pub(crate) mod changes;
-#[cfg(feature = "interpret")]
-pub(crate) mod component_hashes;
 pub(crate) mod deltas;
 pub(crate) mod expansion;
 pub(crate) mod fingerprint;

@@ -44,6 +44,7 @@ mod section_code;
 mod step_matching;
 mod survey;
 mod suspects;
+mod system;
 mod untaken;
 mod warnings;
 
@@ -65,6 +66,8 @@ pub use self::section::{Successors, Transition};
 #[doc(hidden)]
 pub use self::survey::{Survey, SurveyedClaim};
 pub use self::suspects::Suspects;
+#[doc(hidden)]
+pub use self::system::{ProcessSystem, StateLayout};
 pub use self::untaken::UntakenBranch;
 pub use self::warnings::difference_warning;
 use crate::base::stack::with_stack;

@@ -38,6 +38,8 @@ mod host;
 pub mod library;
 mod machine;
 mod probe;
+#[doc(hidden)]
+pub mod processes;
 mod program;
 pub mod spec;
 mod value;

@@ -14,11 +14,13 @@ use mpcal_values::Value;
 use self::digests::Permutations;
 pub use self::evaluator::{Evaluator, Successor};
 use crate::compile::{
-    Action, Compiler, FairnessChecks, Goal, Label, Obligation, Predicate, Scoped, Temporal,
+    Action, Compiler, FairnessChecks, Goal, Label, Obligation, Predicate, ProcessCode, Scoped,
+    Temporal,
 };
 use crate::difference::Difference;
 use crate::machine::{Code, Error, Machine, Options, Statistics};
 use crate::probe::Probes;
+use crate::processes::{Encoding, Processes};
 use crate::spec::{Behaviour, Dialect, Location, NamedTerm, Spec};
 use crate::value::ValueId;
 
@@ -86,6 +88,9 @@ pub struct Program {
     prototype: Machine,
     /// The initial predicate and the next-state relation.
     behaviour: Option<(Action, Action)>,
+    /// The critical sections that take the place of `behaviour`.
+    processes: Option<ProcessCode>,
+    encoding: Option<Encoding>,
     labels: Vec<Label>,
     predicates: Vec<Predicate>,
     checks: Checks,
@@ -278,7 +283,7 @@ impl Program {
             }
         }
 
-        let program = Self::compile(compiler, spec).map_err(SetupError::Formula)?;
+        let program = Self::compile(compiler, spec, None).map_err(SetupError::Formula)?;
         if let Some(NamedTerm { name, term }) = tautology(spec, program.checks()) {
             let message = format!(
                 "the constants alone make the property {name} true, so there is nothing to check"
@@ -291,7 +296,43 @@ impl Program {
         Ok(program)
     }
 
-    fn compile<'s>(mut compiler: Compiler<'s>, spec: &'s Spec) -> Result<Self, Error> {
+    /// Compiles the properties of `spec` for the steps of `processes`. With an `encoding`, state vectors are those of the
+    /// caller. `is_watching` is `true` to collect the [`differences`](Self::differences) from TLC.
+    ///
+    /// # Errors
+    /// Fails if a property has an unsupported form.
+    #[doc(hidden)]
+    pub fn of_processes(
+        spec: &Spec,
+        processes: &Processes,
+        encoding: Option<Encoding>,
+        is_watching: bool,
+    ) -> Result<Self, Error> {
+        let mut machine = Machine::new(spec, Dialect::Rust, Options::default());
+        machine.is_watching = is_watching;
+
+        let mut compiler = Compiler::new(spec, machine);
+        compiler.labels.push(Label {
+            name: "Next".into(),
+            location: Location::default(),
+            is_innermost: false,
+        });
+        for NamedTerm { name, term } in &spec.invariants {
+            compiler.probe_implications(name, term);
+        }
+
+        let program = Self::compile(compiler, spec, Some(processes))?;
+        Ok(Self {
+            encoding,
+            ..program
+        })
+    }
+
+    fn compile<'s>(
+        mut compiler: Compiler<'s>,
+        spec: &'s Spec,
+        processes: Option<&'s Processes>,
+    ) -> Result<Self, Error> {
         // As in TLC, an incomplete specification is ignored if there is nothing to assign or to check.
         let is_needed = !(spec.variables.is_empty()
             && spec.invariants.is_empty()
@@ -316,6 +357,7 @@ impl Program {
             |entry: &'s NamedTerm| compiler.expression(Scoped::closed(&entry.term));
         let alias = spec.alias.as_ref().map(&mut expression);
         let symmetry = spec.symmetry.as_ref().map(&mut expression);
+        let process_code = processes.map(|processes| compiler.processes(processes));
         if compiler.is_too_large() {
             return Err(Error::new(
                 "the specification is too large once its definitions are expanded",
@@ -348,8 +390,22 @@ impl Program {
         {
             splitting::choose_layout(&mut machine, initial, &update_depths, &permutations);
         }
+        if let Some(Processes { sample, .. }) = processes {
+            let first: Vec<_> = sample
+                .iter()
+                .map(|value| machine.store.intern_value(value))
+                .collect();
+            splitting::split(&mut machine, &first, &update_depths, &permutations);
+
+            // A decoder writes single entries, so the variables need values to begin with.
+            machine.enter(|m| m.write_variables(sample))?;
+            machine.state.commit();
+        }
+
         Ok(Self {
             prototype: machine,
+            processes: process_code,
+            encoding: None,
             behaviour,
             labels,
             predicates,
@@ -383,8 +439,12 @@ impl Program {
 
     /// Returns the number of ids in a state.
     #[must_use]
+    #[inline]
     pub fn width(&self) -> usize {
-        self.prototype.state.layout.slots.len()
+        match &self.encoding {
+            Some(encoding) => encoding.width,
+            None => self.prototype.state.layout.slots.len(),
+        }
     }
 
     /// Returns `true` if the predicate with this index is an action.

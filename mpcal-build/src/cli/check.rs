@@ -118,7 +118,7 @@ fn check_properties(
     let spec = config.spec_compilation(compilation.sources().model().clone(), configuration, false);
     let mut errors = compilation.diagnostics();
     errors.retain(|d| d.severity == Severity::Error && matches!(d.code, "unknown-name" | "arity"));
-    route::take_refusals(compilation, &spec, config, &mut errors);
+    route::take_limits(compilation, &spec, config, &mut errors);
     if errors.is_empty() {
         return Ok(());
     }

@@ -1,8 +1,8 @@
-//! The choice between the model checker's two engines, for `verify` and `walk`.
+//! The choice of the source of successors, for `verify` and `walk`.
 //!
 //! The *archetype engine* runs the critical sections of an MPCal model, and reports steps by process and label. The
-//! *plain engine* evaluates any TLA+ specification. It gets every module without an MPCal block, and the translation of
-//! every model that the archetype engine refuses. Both use `mpcal-eval`, and the choice is made before the search.
+//! *plain engine* evaluates a next-state relation. It gets every module without an MPCal block, and the translation of
+//! a model that does not compile as archetypes or that needs more than their steps. The same code checks both.
 
 use std::path::Path;
 
@@ -27,6 +27,19 @@ pub(super) enum Engine {
 
 /// The reason why the archetype engine cannot check a model. Unlike an error, it says nothing about the model.
 pub(super) struct Refusal(String);
+
+impl Refusal {
+    /// Returns the refusal for an error that the model has only as archetypes.
+    fn of(limit: &Diagnostic, compilation: &Compilation) -> Self {
+        let span = limit.primary.span;
+        let file = compilation.sources().file(span);
+        let reason = match limit.code {
+            "unknown-name" => format!("it uses `{}`", compilation.sources().slice(span)),
+            _ => limit.message.clone(),
+        };
+        Self(format!("{}:{}: {reason}", file.path, file.line(span.start)))
+    }
+}
 
 impl Engine {
     /// Sets up the archetype engine for a model, or returns `Err` if the plain engine must take over.
@@ -94,9 +107,11 @@ pub(super) fn route(
             let is_checkable = compilation.checkable_model().is_some() && !compilation.has_errors();
             shown = compilation.diagnostics();
             if !is_checkable && is_automatic {
-                refusal = take_refusals(&compilation, &spec, config, &mut shown);
+                let limits = take_limits(&compilation, &spec, config, &mut shown);
+                refusal = limits.first().map(|limit| Refusal::of(limit, &compilation));
             }
             report::show(compilation.sources(), &shown, format);
+            let has_errors = shown.iter().any(is_error);
 
             let has_crashes = compilation.crash_count().is_some_and(|count| count > 0);
             if let (Engine::Archetypes(flag), true) = (engine, has_crashes) {
@@ -116,7 +131,15 @@ pub(super) fn route(
                     Err(limit) => refusal = Some(limit),
                 }
             }
-            let Refusal(reason) = refusal.as_ref().ok_or(Exit::Failure)?;
+
+            // The translation takes over only if it compiles. Otherwise its errors are the model's.
+            let Refusal(reason) = refusal
+                .as_ref()
+                .filter(|_| !has_errors)
+                .ok_or(Exit::Failure)?;
+            if spec.has_errors() {
+                show_new(&spec, &shown, format)?;
+            }
             report::note(
                 format,
                 &format!(
@@ -143,50 +166,42 @@ pub(super) fn route(
     with_stack(run).unwrap_or_else(|exit| exit)
 }
 
-/// Removes the errors that only the archetype engine has from `diagnostics`. Returns a refusal if no other error is
-/// left.
-pub(super) fn take_refusals(
+fn is_error(diagnostic: &Diagnostic) -> bool {
+    diagnostic.severity == Severity::Error
+}
+
+/// Removes the errors that a model has only as archetypes from `diagnostics`, and returns them.
+///
+/// If the translation compiles, these are all errors that the user has not asked for. If it does not, nothing is
+/// checked, and this function only decides which errors are worth showing.
+pub(super) fn take_limits(
     compilation: &Compilation,
     spec: &SpecCompilation,
     config: &Config,
     diagnostics: &mut Vec<Diagnostic>,
-) -> Option<Refusal> {
-    let is_error = |d: &&Diagnostic| d.severity == Severity::Error;
-    let in_spec = spec.diagnostics();
-    let is_shared = |d: &Diagnostic| {
-        let text = compilation.sources().slice(d.primary.span);
-        in_spec
-            .iter()
-            .filter(is_error)
-            .any(|other| spec.sources().slice(other.primary.span) == text)
+) -> Vec<Diagnostic> {
+    let is_limit = |error: &mut Diagnostic| {
+        let is_denied = config.deny.iter().any(|code| code == error.code);
+        let is_final = matches!(
+            error.code,
+            "multiple-writes" | "no-block" | "ignored-override"
+        );
+        is_error(error)
+            && !is_denied
+            && !is_final
+            && (!spec.has_errors() || is_misleading(error, compilation, spec))
     };
-    let is_refusal = |d: &Diagnostic| {
-        let is_requested =
-            d.code == "multiple-writes" || config.deny.iter().any(|code| code == d.code);
-        // The archetype engine does not know the names that the translation defines, such as `Next`.
-        let looks_like_limit = matches!(d.code, "unknown-name" | "configuration");
-        let is_limit = !spec.has_errors() || (looks_like_limit && !is_shared(d));
-        is_error(&d)
-            && is_limit
-            && !is_requested
-            && !matches!(d.code, "no-block" | "ignored-override")
-    };
-    let first = diagnostics.iter().find(|d| is_refusal(d))?;
-    let file = compilation.sources().file(first.primary.span);
-    let reason = match first.code {
-        "unknown-name" => format!(
-            "it uses `{}`",
-            compilation.sources().slice(first.primary.span)
-        ),
-        _ => first.message.clone(),
-    };
-    let reason = format!(
-        "{}:{}: {reason}",
-        file.path,
-        file.line(first.primary.span.start)
-    );
-    diagnostics.retain(|d| !is_refusal(d));
-    (!diagnostics.iter().any(|d| is_error(&d))).then_some(Refusal(reason))
+    diagnostics.extract_if(.., is_limit).collect()
+}
+
+/// Returns `true` if `error` is about a name that the translation accepts, such as `Next`. Such an error would distract
+/// from the reason why the translation does not compile.
+fn is_misleading(error: &Diagnostic, compilation: &Compilation, spec: &SpecCompilation) -> bool {
+    let name = compilation.sources().slice(error.primary.span);
+    let rejects_name =
+        |other: &Diagnostic| is_error(other) && spec.sources().slice(other.primary.span) == name;
+    matches!(error.code, "unknown-name" | "configuration")
+        && !spec.diagnostics().iter().any(rejects_name)
 }
 
 /// Fails unless `compilation` has an MPCal block or a PlusCal algorithm, which `flag` needs.

@@ -54,7 +54,7 @@ fn a_counterexample_shortens_exponentially_large_values() {
 }
 
 #[test]
-fn an_exponentially_large_value_stops_the_search_of_archetypes() {
+fn a_counterexample_of_archetypes_shortens_exponentially_large_values() {
     let body = r"(* --mpcal M {
 variables x = 0, n = 0;
 process (p = 1) { grow: while (TRUE) { x := [k \in 1..80 |-> x]; n := n + 1 } }
@@ -63,7 +63,6 @@ Inv == n < 20";
     let module = format!("---- MODULE M ----\nEXTENDS Integers\n{body}\n====");
     let project = super::Project::new(&[("M.tla", &module), ("M.cfg", "INVARIANT Inv")]);
 
-    let text = project.expect("verify M.tla", 2, "use `verify --as-tla`");
-    assert!(text.contains(" 4 distinct"), "{text}");
+    project.expect("verify M.tla", 1, "n = 20");
     project.expect("verify --as-tla M.tla", 1, "n = 20");
 }

@@ -5,6 +5,7 @@ mod inputs;
 #[cfg(target_os = "linux")]
 mod memory;
 mod reductions;
+mod sections;
 
 use crate::project::Project;
 

@@ -103,3 +103,13 @@ fn a_trace_starts_in_a_state_that_a_stateful_constraint_no_longer_allows() {
     );
     project.expect("verify --checkpoint saved --resume M.tla", 1, "x = 2");
 }
+
+#[test]
+fn a_symmetry_has_every_product_of_its_permutations() {
+    let body = r"CONSTANTS a, b, c VARIABLE x
+        Init == x \in Permutations({a, b, c}) \X {a, b, c}
+        Next == UNCHANGED x
+        Swaps == Permutations({a, b}) \cup Permutations({b, c})";
+    let project = specification(body, "CONSTANTS a = a b = b c = c SYMMETRY Swaps");
+    project.expect("verify M.tla", 0, " 4 distinct");
+}

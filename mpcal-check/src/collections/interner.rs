@@ -69,7 +69,7 @@ impl<T: Eq + Hash + Clone> Interner<T> {
     }
 
     /// Returns all values in the order of their ids.
-    #[cfg(feature = "interpret")]
+    #[cfg(all(feature = "runtime", feature = "interpret"))]
     pub(crate) fn all(&self) -> impl Iterator<Item = &T> {
         self.values.iter().map(|(_, value)| value)
     }

@@ -24,12 +24,10 @@ use super::wire::{self, Dictionary, Kind, Outbox, SentValues};
 use super::{Error, MAX_PROCESSES};
 use crate::collections::table::PAYLOAD_BITS;
 use crate::model::deltas::ComponentChanges;
+use crate::model::system::Worker;
 use crate::search;
-use crate::store::checkpoint::{corrupt, write, BlockReader};
+use crate::store::checkpoint::{corrupt, write, BlockReader, DISTRIBUTED_MAGIC};
 use crate::store::visited::VisitedEntry;
-
-/// The first block of a manifest.
-const MAGIC: &[u8] = b"mpcal distributed checkpoint";
 
 /// The kinds of blocks in a part. A block's last byte is an index into this list, and an empty block ends the part.
 const KINDS: [Kind; 4] = [Kind::Visited, Kind::Definitions, Kind::Level, Kind::Next];
@@ -58,7 +56,7 @@ struct Manifest {
 pub(super) fn is_manifest(file: &Path) -> bool {
     BlockReader::open(file)
         .and_then(|mut input| input.block())
-        .is_ok_and(|block| block == MAGIC)
+        .is_ok_and(|block| block == DISTRIBUTED_MAGIC)
 }
 
 fn with_suffix(file: &Path, suffix: &str) -> PathBuf {
@@ -105,7 +103,7 @@ impl Manifest {
         let new = with_suffix(file, ".new");
         let body = postcard::to_allocvec(self).map_err(io::Error::other)?;
         let mut out = File::create(&new)?;
-        [MAGIC, version().as_bytes(), &body]
+        [DISTRIBUTED_MAGIC, version().as_bytes(), &body]
             .into_iter()
             .try_for_each(|block| write(block, &mut out))?;
         out.sync_all()?;
@@ -115,7 +113,7 @@ impl Manifest {
 
     fn read(file: &Path, model: u128, checks_deadlock: bool) -> io::Result<Self> {
         let mut input = BlockReader::open(file)?;
-        if input.block()? != MAGIC {
+        if input.block()? != DISTRIBUTED_MAGIC {
             return Err(io::Error::other(
                 "the checkpoint is not that of a distributed search: resume it on one process",
             ));
@@ -248,7 +246,7 @@ where
                 block.unpack(width, &mut rows)?;
                 for state in rows.chunks_exact(width) {
                     let key = (!duplicates.is_empty())
-                        .then(|| self.lanes[0].key(system, state).bits() >> PAYLOAD_BITS);
+                        .then(|| self.lanes[0].worker.key(state).bits() >> PAYLOAD_BITS);
                     match key.and_then(|key| duplicates.get_mut(&key)) {
                         Some(left @ 1..) => *left -= 1,
                         _ => drop(outbox.push(system, &sent, state, None)),

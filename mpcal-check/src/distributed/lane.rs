@@ -10,7 +10,6 @@ use super::status::Violation;
 use super::system::Distributable;
 use super::wire::{self, Dictionary, Outbox, SentValues};
 use crate::collections::table::prefetch_index;
-use crate::model::component_hashes::ComponentHashes;
 use crate::model::deltas::{ComponentChanges, DeltaTable};
 use crate::model::expansion::{CompactTransition, Expansion, ExpansionView};
 use crate::model::fingerprint::Fingerprint;
@@ -72,8 +71,7 @@ pub(super) struct Router {
     /// The states for each process.
     pub(super) outboxes: Vec<Outbox>,
     pub(super) graph: GraphWriter,
-    hashes: ComponentHashes,
-    /// A direct-mapped cache of recent successors, by the worker's own fingerprints.
+    /// A direct-mapped cache of recent successors, by their fingerprints.
     recent: Vec<VisitedEntry>,
     /// The portable fingerprints of the states that are being expanded.
     keys: Vec<Fingerprint>,
@@ -91,7 +89,6 @@ impl<W: Worker> Lane<W> {
             tally: Tally::default(),
             outboxes: (0..process_count).map(|_| Outbox::new(width)).collect(),
             graph: GraphWriter::new(width),
-            hashes: ComponentHashes::default(),
             recent: vec![VisitedEntry::default(); RECENT],
             keys: Vec::new(),
             entries: Vec::new(),
@@ -104,17 +101,6 @@ impl<W: Worker> Lane<W> {
             worker,
             expansion: Expansion::default(),
             router,
-        }
-    }
-
-    /// Returns the portable fingerprint of `state`.
-    pub(super) fn key(&mut self, system: &impl Distributable, state: &StateVector) -> Fingerprint {
-        match system.has_local_keys() {
-            true => self
-                .router
-                .hashes
-                .fingerprint(state, |at, id| system.component_hash(at, id)),
-            false => self.worker.key(state),
         }
     }
 
@@ -137,7 +123,7 @@ impl<W: Worker> Lane<W> {
             block.unpack(width, &mut unpacked)?;
             let mut states: Vec<&StateVector> = unpacked.chunks_exact(width).collect();
             if round.visited.has_duplicates() {
-                states.retain(|state| !round.visited.is_duplicate(self.key(round.system, state)));
+                states.retain(|state| !round.visited.is_duplicate(self.worker.key(state)));
             }
             let mut rest = &states[..];
             while !rest.is_empty() && !is_over {
@@ -212,19 +198,12 @@ impl Router {
         let system = round.system;
         let steps = expansion.steps.as_slice();
         self.keys.clone_from(&expansion.keys);
-        if system.has_local_keys() {
-            let hash = |at, id| system.component_hash(at, id);
-            self.keys
-                .iter_mut()
-                .zip(states)
-                .for_each(|(key, state)| *key = self.hashes.fingerprint(state, hash));
-        }
         self.count(expansion, round.checks_deadlock);
         if round.is_last_level || self.tally.violation.is_some() {
             return Ok(());
         }
         if let Some(format) = round.graph {
-            self.stage(system, format, states, view);
+            self.stage(format, states, view);
         }
         self.drop_recent(view);
         self.tally.successor_count += self.candidates.len() as u64;
@@ -234,10 +213,7 @@ impl Router {
             let state = states[steps[at].from as usize];
             let from = self.keys[steps[at].from as usize];
             let changes = deltas.changes(steps[at].delta);
-            let entry = VisitedEntry::new(
-                self.successor_key(system, states, deltas, steps[at]),
-                Some(from),
-            );
+            let entry = VisitedEntry::new(self.successor_key(deltas, steps[at]), Some(from));
             let owner = wire::owner(entry, round.sent.len());
             if owner == round.process {
                 (self.entries[at], self.candidates[own_count]) = (entry, at as u32);
@@ -258,34 +234,15 @@ impl Router {
         new.try_for_each(|step| next.push(states[step.from as usize], deltas.changes(step.delta)))
     }
 
-    /// Returns the portable fingerprint of the state to which `step` leads from one of `states`.
+    /// Returns the fingerprint of the state to which `step` leads.
     #[inline(always)]
-    fn successor_key(
-        &mut self,
-        system: &impl Distributable,
-        states: &[&StateVector],
-        deltas: &DeltaTable,
-        step: CompactTransition,
-    ) -> Fingerprint {
-        let state = states[step.from as usize];
-        let from = self.keys[step.from as usize];
-        if !system.has_local_keys() {
-            return from.changed(deltas.fingerprint_delta(step.delta));
-        }
-        let hash = |at, id| system.component_hash(at, id);
-        deltas
-            .changes(step.delta)
-            .pairs()
-            .fold(from, |key, (at, id)| {
-                let old = self.hashes.get(at, state[at], hash);
-                key.changed(old.distance_to(self.hashes.get(at, id, hash)))
-            })
+    fn successor_key(&self, deltas: &DeltaTable, step: CompactTransition) -> Fingerprint {
+        self.keys[step.from as usize].changed(deltas.fingerprint_delta(step.delta))
     }
 
     /// Copies the successors of `states` for [`Lane::record`], which needs the worker that the view borrows.
     fn stage(
         &mut self,
-        system: &impl Distributable,
         format: EdgeFormat,
         states: &[&StateVector],
         ExpansionView { expansion, deltas }: ExpansionView<'_>,
@@ -293,7 +250,7 @@ impl Router {
         self.graph.targets.clear();
         self.graph.successors.clear();
         for step in expansion.steps.as_slice() {
-            let key = self.successor_key(system, states, deltas, *step);
+            let key = self.successor_key(deltas, *step);
             let start = self.graph.successors.len();
             self.graph.targets.push(key);
             if format.keeps_successors {

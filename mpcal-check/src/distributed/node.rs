@@ -246,7 +246,15 @@ where
         self.compare_inputs()?;
 
         let mut ending = None;
-        match self.options.keep.as_ref().filter(|keep| keep.resume) {
+        let mut resumed = self.options.keep.as_ref().filter(|keep| keep.resume);
+        if let Some(keep) = resumed {
+            // Only process 0 is sure to see the file, so it decides whether the search starts again.
+            if self.exchange.gather(&keep.is_outdated())?[0] {
+                resumed = None;
+            }
+        }
+
+        match resumed {
             Some(keep) => self.restore(&keep.file)?,
             None if self.exchange.process == 0 => ending = self.list_initial()?,
             None => {}
@@ -318,7 +326,7 @@ where
         let listed = system.each_initial(&mut |state| {
             let (round, lanes, ..) = self.begin_round(end);
             let lane = &mut lanes[0];
-            let key = lane.key(system, state);
+            let key = lane.worker.key(state);
             let failure = system
                 .checks_states_on_discovery()
                 .then(|| lane.worker.check_state(state).err())

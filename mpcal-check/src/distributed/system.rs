@@ -3,7 +3,6 @@
 //! The ids in a state vector depend on the order in which a process has met the values. A distributed search therefore
 //! needs *portable* fingerprints, which depend only on the values, and a way to tell a peer which value an id denotes.
 
-use crate::model::fingerprint::Fingerprint;
 use crate::model::system::System;
 
 /// A system whose states can move between processes.
@@ -11,18 +10,6 @@ pub(crate) trait Distributable: System {
     /// Switches to portable fingerprints, and returns a hash of the model and its configuration. It must be called
     /// before the first worker of a search is created. An error says why the system needs a single process.
     fn prepare(&self) -> Result<u128, String>;
-
-    /// Returns `true` if the fingerprints of the system's workers are still those of ids. The portable fingerprint of
-    /// a state is then the sum of the [hashes of its components](Self::component_hash).
-    fn has_local_keys(&self) -> bool {
-        false
-    }
-
-    /// Returns the portable hash of the value `id` in `component`. It is called only if
-    /// [`has_local_keys`](Self::has_local_keys) is `true`.
-    fn component_hash(&self, component: usize, id: u32) -> Fingerprint {
-        Fingerprint::of_component(component as u32, id)
-    }
 
     /// Returns a number that identifies the value `id` in `component` among all values of one process, or `None` if
     /// `id` denotes the same value in every process. The result must not depend on the values that this process has.

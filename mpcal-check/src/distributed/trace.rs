@@ -147,7 +147,7 @@ where
         let mut initial = layers.pop().unwrap_or_default();
         initial.retain(|entry| entry.parent_range().is_none());
         system.each_initial(&mut |state| {
-            let key = lane.key(system, state);
+            let key = lane.worker.key(state);
             if initial.remove(&VisitedEntry::new(key, None)) {
                 reached.push(ReplayNode {
                     key,
@@ -171,7 +171,7 @@ where
                         successors.push((action, next.to_vec()))
                     });
                 for (action, state) in successors {
-                    let key = lane.key(system, &state);
+                    let key = lane.worker.key(&state);
                     if layer.remove(&VisitedEntry::new(key, Some(reached[from].key))) {
                         reached.push(ReplayNode {
                             key,

@@ -1,5 +1,8 @@
 //! The transition system of any TLA+ specification, with the checks that its TLC configuration names.
 //!
+//! The successors come from the next-state relation, or from the [`Archetypes`] of an MPCal model. Everything else is
+//! the same for both.
+//!
 //! `mpcal-eval` compiles and evaluates the formulas. A state vector is the evaluator's, followed by the state's level if
 //! a check needs it. Fingerprints ignore the level.
 
@@ -39,10 +42,11 @@ use self::history::SearchTree;
 use self::inputs::RecordingHost;
 use self::queue::QueueTracker;
 use self::worker::SpecificationWorker;
+use crate::engine::interpreted::engine::Archetypes;
 use crate::model::fingerprint::Fingerprint;
 use crate::model::formula::Formula;
 use crate::model::report::{Report, State, Verdict};
-use crate::model::system::{Failure, StateVector, System};
+use crate::model::system::{Failure, Fairness, StateVector, System};
 use crate::model::violation::ViolationQueue;
 use crate::search::breadth_first::Continuation;
 use crate::search::limits::{Limits, Progress};
@@ -166,8 +170,13 @@ pub struct Specification {
 }
 
 /// The data that all workers of a specification share.
-struct SpecificationContext {
+pub(crate) struct SpecificationContext {
     program: Arc<Program>,
+    /// The source of the initial states and the successors, if the program has no next-state relation.
+    archetypes: Option<Arc<Archetypes>>,
+    /// `true` if the engine's memo table can pass successors to the search without building them. Constraints are then
+    /// checked when a state is expanded.
+    is_batched: bool,
     sources: Sources,
     /// The largest level that a state vector records, or `None` if state vectors have no level. Most checks only need to
     /// tell initial states from others.
@@ -179,7 +188,7 @@ struct SpecificationContext {
     /// For each initial state of a stateful specification, `true` if it has that flag. A constraint could have another
     /// value when the states are listed again for a trace.
     initial_exclusions: Mutex<Vec<bool>>,
-    shows_alias: bool,
+    shows_alias: AtomicBool,
     /// `true` during a breadth-first search, in which `Worker::steps` only repeats steps that `Worker::expand` has taken.
     is_breadth_first: AtomicBool,
     /// `true` during a depth-first search of a specification with side effects, which may expand a state repeatedly.
@@ -209,8 +218,13 @@ const ASSERTION: &str = "assertion failed: ";
 /// The register in which a postcondition finds the number of witnesses of each entry of `_POSSIBLE`.
 const WITNESS_REGISTER: &str = "s:_possible";
 
-fn span(Location { start, end }: Location) -> Span {
+pub(crate) fn span(Location { start, end }: Location) -> Span {
     Span { start, end }
+}
+
+/// Returns `true` if `value` stands for one that is too large to display.
+pub(crate) fn is_shortened(value: &Value) -> bool {
+    matches!(value, Value::Model(name) if name.ends_with('…'))
 }
 
 /// Formats a message with the file, line and column of its location.
@@ -253,10 +267,16 @@ impl SpecificationContext {
 
     /// Returns the text of an evaluation error. If the evaluation was abandoned, also tells the search to stop.
     #[cold]
-    fn message(&self, error: &mpcal_eval::Error) -> String {
+    pub(crate) fn message(&self, error: &mpcal_eval::Error) -> String {
         if error.kind == ErrorKind::Stopped {
             self.stop_reason.get_or_init(|| error.message.clone());
         }
+        if let (Some(_), Some(at)) = (&self.archetypes, error.location) {
+            // The reports on archetypes name lines, as the messages of generated code do.
+            let file = self.sources.file(span(at));
+            return format!("{}:{}: {}", file.path, file.line(at.start), error.message);
+        }
+
         self.errors.lock().extend(
             error
                 .location
@@ -267,7 +287,7 @@ impl SpecificationContext {
 
     /// Returns the failure for an error in the formula called `name`.
     #[cold]
-    fn failure(&self, name: &str, error: &mpcal_eval::Error) -> Failure {
+    pub(crate) fn failure(&self, name: &str, error: &mpcal_eval::Error) -> Failure {
         Failure::Evaluation(name.into(), EvalError(self.message(error)))
     }
 }
@@ -296,11 +316,10 @@ impl Specification {
             limits,
             memory,
             host,
-            alias,
             is_simulation,
             finds_vacuity,
             ..
-        } = options;
+        } = options.clone();
         let recorder = host.map(|host| Arc::new(RecordingHost::new(host, &spec.names)));
         let host = recorder.clone().map(|host| host as Arc<dyn Host>);
         let mut own = mpcal_eval::Options::default();
@@ -319,7 +338,7 @@ impl Specification {
                 .iter()
                 .any(|name| name.strip_prefix("-D").unwrap_or(name) == key)
         });
-        own.properties = options.system_properties;
+        own.properties.clone_from(&options.system_properties);
         own.model_values = compilation
             .configuration()
             .map(|parsed| parsed.model_values())
@@ -342,7 +361,36 @@ impl Specification {
                 other => SetupError::Configuration(format!("{other:?}")),
             }
         })?;
-        let program = Arc::new(program);
+
+        Ok(Self {
+            host: recorder,
+            named_properties,
+            ..Self::of_program(spec, Arc::new(program), sources, &options, None)
+        })
+    }
+
+    /// Creates the system for the properties of `spec`, compiled as `program`, and the steps of `archetypes`.
+    pub(crate) fn of_archetypes(
+        spec: Spec,
+        program: Arc<Program>,
+        sources: &Sources,
+        archetypes: Archetypes,
+    ) -> Self {
+        let options = SpecificationOptions {
+            finds_vacuity: true,
+            ..SpecificationOptions::default()
+        };
+        Self::of_program(Arc::new(spec), program, sources, &options, Some(archetypes))
+    }
+
+    fn of_program(
+        spec: Arc<Spec>,
+        program: Arc<Program>,
+        sources: &Sources,
+        options: &SpecificationOptions,
+        archetypes: Option<Archetypes>,
+    ) -> Self {
+        let is_simulation = options.is_simulation;
         let history = SearchTree::attach(
             &spec,
             &program,
@@ -356,6 +404,14 @@ impl Specification {
             formula: formula(own),
         };
         let properties: Vec<Property> = checks.liveness.iter().map(property).collect();
+
+        let is_batched = archetypes
+            .as_ref()
+            .is_some_and(Archetypes::runs_generated_code)
+            && !program.identifies_states()
+            && [&checks.initial, &checks.action_constraints, &checks.steps]
+                .iter()
+                .all(|list| list.is_empty());
         let is_constrained =
             !checks.constraints.is_empty() || !checks.action_constraints.is_empty();
         let marks_excluded = is_constrained && program.identifies_states() && !is_simulation;
@@ -364,6 +420,7 @@ impl Specification {
             || [&checks.initial, &checks.constraints, &checks.possibilities]
                 .iter()
                 .any(|list| !list.is_empty());
+
         let reads_queue = program.is_stateful() && spec.names.iter().any(|name| &**name == "queue");
         let formulas = properties.iter().map(|property| &property.formula);
         let queue = reads_queue.then(|| {
@@ -371,17 +428,20 @@ impl Specification {
                 program.is_step_predicate(at)
             }))
         });
+
         let context = SpecificationContext {
+            archetypes: archetypes.map(Arc::new),
+            is_batched,
             sources: sources.clone(),
             max_level: if program.is_stateful() {
                 Some(EXCLUDED - 2)
             } else {
-                marks_initial.then_some(2)
+                (marks_initial && !is_batched).then_some(2)
             },
             has_view: spec.view.is_some() && !is_simulation,
             marks_excluded,
             initial_exclusions: Mutex::default(),
-            shows_alias: alias,
+            shows_alias: AtomicBool::new(options.alias),
             is_breadth_first: AtomicBool::new(false),
             mutes_revisits: AtomicBool::new(false),
             expanded: Mutex::default(),
@@ -404,17 +464,29 @@ impl Specification {
             errors: Mutex::default(),
             program,
         };
-        Ok(Self {
+        Self {
             context: Arc::new(context),
             properties,
             has_started: AtomicBool::new(false),
             spec,
-            host: recorder,
-            named_properties,
+            host: None,
+            named_properties: BTreeMap::new(),
             details: Mutex::default(),
-            finds_vacuity,
+            finds_vacuity: options.finds_vacuity,
             has_lost_flags: AtomicBool::new(false),
-        })
+        }
+    }
+
+    pub(crate) fn program(&self) -> &Program {
+        &self.context.program
+    }
+
+    pub(crate) fn archetypes(&self) -> Option<&Archetypes> {
+        self.context.archetypes.as_deref()
+    }
+
+    pub(crate) fn show_alias(&self, is_shown: bool) {
+        self.context.shows_alias.store(is_shown, Ordering::Relaxed);
     }
 
     /// Returns `false` if the configuration names no behaviours, so that only the assumptions are checked.
@@ -633,7 +705,12 @@ impl System for Specification {
     }
 
     fn worker(&self) -> Result<SpecificationWorker, EvalError> {
-        Ok(SpecificationWorker::new(self.context.clone()))
+        SpecificationWorker::new(self.context.clone())
+    }
+
+    fn fairness(&self) -> Vec<Fairness> {
+        self.archetypes()
+            .map_or_else(Vec::new, Archetypes::fairness)
     }
 
     fn temporal_assumptions(&self) -> Vec<Formula> {
@@ -655,7 +732,8 @@ impl System for Specification {
     }
 
     fn checks_states_on_discovery(&self) -> bool {
-        true
+        // Archetypes take their steps in another order than TLC, so its first failure cannot be matched anyway.
+        self.archetypes().is_none()
     }
 
     fn finds_cut_offs(&self) -> bool {
@@ -677,8 +755,8 @@ impl System for Specification {
         self.save()
     }
 
-    fn recall(&self, saved: &[u8], _: &StateVector) -> Result<(), String> {
-        self.restore(saved)
+    fn recall(&self, saved: &[u8], greatest: &StateVector) -> Result<(), String> {
+        self.restore(saved, greatest)
     }
 
     fn keep_blocks(
@@ -717,7 +795,7 @@ impl System for Specification {
             .for_each(|classifier| classifier.mute(evaluator.is_muted()));
         let mut classified = Ok(());
 
-        let result = evaluator.each_initial(&mut |state| {
+        let mut on_state = |state: &StateVector| {
             row.clear();
             row.extend(
                 state
@@ -735,7 +813,18 @@ impl System for Specification {
             }
             count += 1;
             visit(&row)
-        });
+        };
+
+        let result = match self.archetypes() {
+            Some(archetypes) => {
+                let _ = archetypes
+                    .initial
+                    .chunks(self.program().width())
+                    .try_for_each(on_state);
+                Ok(())
+            }
+            None => evaluator.each_initial(&mut on_state),
+        };
         self.context
             .program
             .update_statistics(|statistics| statistics.initial = statistics.initial.max(count));

@@ -1,7 +1,7 @@
 //! [`Vacuity`], the parts of a model that a successful search has not put to the test.
 //!
 //! Only a search that has explored every state can say that something never happens. The engines record events in flags
-//! that are never cleared, and a checkpoint stores these flags after the engine's other data.
+//! that are never cleared, and a checkpoint stores these flags.
 
 use std::fmt;
 
@@ -118,17 +118,4 @@ impl Vacuity {
             "branches and implications, because the checkpoint has no record of them".to_owned(),
         );
     }
-}
-
-/// Appends lists of flags to an engine's data for a checkpoint. A reader that does not know them ignores them.
-pub(crate) fn append_flags(saved: Vec<u8>, flags: &[Vec<bool>]) -> Option<Vec<u8>> {
-    postcard::to_extend(flags, saved).ok()
-}
-
-/// Decodes the lists that [`append_flags`] has appended. `rest` is what follows the engine's data.
-pub(crate) fn appended_flags<const N: usize>(rest: &[u8]) -> Option<[Vec<bool>; N]> {
-    postcard::from_bytes::<Vec<Vec<bool>>>(rest)
-        .ok()?
-        .try_into()
-        .ok()
 }

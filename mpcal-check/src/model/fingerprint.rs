@@ -157,10 +157,6 @@ pub(crate) fn bit(number: usize) -> u32 {
 
 #[cfg(feature = "interpret")]
 impl Fingerprint {
-    /// Computes the fingerprint of a sequence of numbers.
-    pub(crate) fn of_numbers(numbers: &[u32]) -> Self {
-        Self(xxh3_128(bytemuck::cast_slice(numbers)))
-    }
 
     /// Returns the fingerprint of a state with this well-mixed hash.
     #[inline]

@@ -29,7 +29,10 @@ use crate::store::visited::{VisitedEntry, VisitedSet};
 /// Raise the format number when the file format changes. Also raise it whenever an unchanged model gets different
 /// states or verdicts, for example after a fix to an operator or to the parsing of configurations. A checkpoint
 /// identifies its model by its sources and inputs, so it cannot detect such a change.
-pub(crate) const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " 7");
+pub(crate) const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " 8");
+
+/// The first block of the checkpoint of a distributed search. The second block has its version.
+pub(crate) const DISTRIBUTED_MAGIC: &[u8] = b"mpcal distributed checkpoint";
 
 /// The block that ends the visited set if a graph follows. No batch of visited states has this length.
 const GRAPH_MARKER: &[u8] = b"graph";
@@ -57,10 +60,21 @@ pub(crate) type GraphLoader<'g> =
 /// Returns `true` if the checkpoint in `file` was written by an earlier version of the checker. A search cannot resume
 /// from such a checkpoint, and starts again from the initial states.
 pub(crate) fn is_outdated(file: &Path) -> bool {
-    let head = BlockReader::open(file)
-        .and_then(|mut input| input.block())
-        .unwrap_or_default();
-    postcard::take_from_bytes::<&str>(&head).is_ok_and(|(version, _)| precedes(version, VERSION))
+    read_version(file).is_some_and(|version| precedes(&version, VERSION))
+}
+
+/// Returns the [`VERSION`] of the program that wrote a checkpoint of either kind.
+fn read_version(file: &Path) -> Option<String> {
+    let mut input = BlockReader::open(file).ok()?;
+    let head = input.block().ok()?;
+    if head != DISTRIBUTED_MAGIC {
+        return postcard::from_bytes(&head).ok();
+    }
+
+    // A distributed search appends a dot, the number of its own format and the kind of machine.
+    let text = String::from_utf8(input.block().ok()?).ok()?;
+    let (version, _) = text.rsplit_once('.')?;
+    Some(version.to_owned())
 }
 
 /// Returns `true` if the checkpoint version `version` is older than `other`. Each string holds a crate version and a

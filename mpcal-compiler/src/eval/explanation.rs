@@ -36,7 +36,7 @@ impl Program {
                 .map(|(role, clause)| {
                     (
                         *role,
-                        lower(&mut lowering, *role, *role == Role::Property, clause),
+                        lower(&mut lowering, *role, *role == Role::Property, clause, 0),
                     )
                 })
                 .collect();

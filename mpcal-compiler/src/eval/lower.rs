@@ -16,7 +16,7 @@ use mpcal_values::Value;
 
 use super::fault::location;
 use super::inputs::{Input, Inputs};
-use super::program::Program;
+use super::program::{Program, VariableLocation};
 use super::warnings::OperatorOrigin;
 use crate::base::operators::{Fixity, Op, Operator, Runtime};
 use crate::base::source::Span;
@@ -30,6 +30,8 @@ use crate::syntax::ast::Quantifier;
 pub(super) enum Target<'p> {
     /// A critical section or an initializer.
     Section,
+    /// A critical section that the evaluator runs, and whose global variables are the evaluator's first variables.
+    Statement,
     /// A state or a step.
     Property {
         /// The term for each variable that the expressions mention.
@@ -49,6 +51,8 @@ pub(super) struct Lowering<'p> {
     used: Vec<OperatorId>,
     definitions: HashMap<OperatorId, DefinitionId>,
     next_local: u32,
+    /// The terms that replace free names, outside the definitions of operators.
+    pub(super) substitutions: HashMap<LocalId, TermKind>,
 }
 
 /// Returns the free name that stands for `input` in a critical section.
@@ -155,12 +159,26 @@ impl<'p> Lowering<'p> {
             spec,
             used: Vec::new(),
             definitions: HashMap::new(),
+            substitutions: HashMap::new(),
             next_local,
         }
     }
 
     /// Translates the operators that have been used, and returns them as a specification without variables.
     pub(super) fn finish(mut self) -> Spec {
+        self.define_used();
+        self.spec
+    }
+
+    /// Changes the target. Later expressions get their own copies of the operators.
+    pub(super) fn retarget(&mut self, target: Target<'p>) {
+        self.define_used();
+        self.definitions.clear();
+        self.target = target;
+    }
+
+    fn define_used(&mut self) {
+        self.substitutions.clear();
         while let Some(id) = self.used.get(self.spec.definitions.len()).copied() {
             let own = &self.program.model.operators[id.index()];
             let mut definition = self.definition(own.name, &own.parameters, &own.body);
@@ -171,20 +189,17 @@ impl<'p> Lowering<'p> {
             );
             self.spec.definitions.push(definition);
         }
-        self.spec
     }
 
-    fn fresh(&mut self) -> LocalId {
+    pub(super) fn fresh(&mut self) -> LocalId {
         self.next_local += 1;
         LocalId(self.next_local - 1)
     }
 
     fn extra_parameters(&self, id: OperatorId) -> Vec<LocalId> {
-        let inputs = self
-            .inputs
-            .of_operator(id)
-            .iter()
-            .filter(|_| matches!(self.target, Target::Section));
+        let inputs = self.inputs.of_operator(id).iter().filter(|input| {
+            !matches!(self.target, Target::Property { .. }) && self.global(**input).is_none()
+        });
         inputs
             .map(|input| parameter(&self.program.model, *input))
             .collect()
@@ -371,11 +386,27 @@ impl<'p> Lowering<'p> {
         TermKind::Let(Vec::new(), Box::new(value))
     }
 
+    /// Returns the evaluator's variable for `input`, if that is a global variable in a [`Target::Statement`].
+    fn global(&self, input: Input) -> Option<TermKind> {
+        let (Target::Statement, Input::Variable(id)) = (&self.target, input) else {
+            return None;
+        };
+        let VariableLocation::Global(at) = self.program.location(id) else {
+            return None;
+        };
+        Some(TermKind::Variable(at.into()))
+    }
+
+    fn free_name(&self, id: LocalId) -> TermKind {
+        let substitute = self.substitutions.get(&id).cloned();
+        substitute.unwrap_or(TermKind::Local(id, Vec::new()))
+    }
+
     fn input(&self, input: Input) -> TermKind {
         match (&self.target, input) {
-            (Target::Section, _) => {
-                TermKind::Local(parameter(&self.program.model, input), Vec::new())
-            }
+            (Target::Section | Target::Statement, _) => self
+                .global(input)
+                .unwrap_or_else(|| self.free_name(parameter(&self.program.model, input))),
             (Target::Property { variables, .. }, Input::Variable(id)) => variables[&id].clone(),
             (
                 Target::Property { .. },
@@ -390,6 +421,7 @@ impl<'p> Lowering<'p> {
             arity @ 1.. if arguments.is_empty() => self.lambda(arity, span, |_, arguments| {
                 TermKind::Local(LocalId(id.0), arguments)
             }),
+            0 => self.free_name(LocalId(id.0)),
             _ => TermKind::Local(LocalId(id.0), self.all(arguments)),
         }
     }
@@ -410,7 +442,7 @@ impl<'p> Lowering<'p> {
 
     fn builtin(&mut self, op: &Operator, mut arguments: Vec<Term>) -> TermKind {
         let (is_property, is_stuttering) = match self.target {
-            Target::Section => (false, false),
+            Target::Section | Target::Statement => (false, false),
             Target::Property { is_stuttering, .. } => (true, is_stuttering),
         };
         match op.id {
@@ -445,7 +477,7 @@ impl<'p> Lowering<'p> {
         let extra: Vec<_> = self
             .extra_parameters(id)
             .into_iter()
-            .map(|id| name(id, span))
+            .map(|id| term(self.free_name(id), span))
             .collect();
         let call = |arguments: Vec<Term>| {
             term(

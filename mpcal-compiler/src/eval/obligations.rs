@@ -13,7 +13,7 @@ use super::fault::{Eval, Fault};
 use super::lower::{term, Lowering};
 use super::predicate::Predicate;
 use super::program::{Process, Program};
-use super::property_code::Variables;
+use super::property_code::{mentioned_variables, Variables};
 use crate::base::source::Span;
 use crate::base::stack::with_stack;
 use crate::base::symbol::Symbol;
@@ -104,6 +104,7 @@ impl Program {
                     own.role,
                     is_temporal(own.role, clause),
                     clause,
+                    0,
                 )
             })
             .collect();
@@ -121,9 +122,7 @@ impl Program {
         let truth = term(TermKind::Literal(Value::Bool(true)), Span::default());
         let truth = builder.expression(&truth);
         for ((own, clause), term) in clauses.iter().zip(&terms) {
-            let mentioned: Arc<[_]> = variables
-                .mentioned_by(&spec, std::slice::from_ref(term))
-                .into();
+            let mentioned: Arc<[_]> = mentioned_variables(&spec, vec![term]).into();
             let clause = compile(&mut builder, is_temporal(own.role, clause), clause, term);
             compiled.push((clause.map_err(Fault::of_evaluator)?, mentioned));
         }
@@ -164,11 +163,13 @@ impl Program {
 }
 
 /// Translates a clause. It becomes a temporal formula if `is_temporal` is `true`, and otherwise a predicate.
+/// The subscript `vars` becomes the tuple of the first `variable_count` variables.
 pub(super) fn lower(
     lowering: &mut Lowering<'_>,
     role: Role,
     is_temporal: bool,
     clause: &Clause,
+    variable_count: usize,
 ) -> Term {
     let head = lowering.expr(clause.formula.head());
     let span = clause.formula.head().span;
@@ -182,9 +183,11 @@ pub(super) fn lower(
         Formula::Initially(_) => head,
         Formula::Always(_) => apply(Builtin::Always, vec![head]),
         Formula::Steps(_, subscript) => {
-            let subscript = subscript
-                .as_ref()
-                .map_or_else(|| apply(Builtin::Tuple, Vec::new()), |v| lowering.expr(v));
+            let variables = (0..variable_count).map(|at| term(TermKind::Variable(at), span));
+            let subscript = subscript.as_ref().map_or_else(
+                || apply(Builtin::Tuple, variables.collect()),
+                |v| lowering.expr(v),
+            );
             apply(
                 Builtin::Always,
                 vec![apply(Builtin::ActionOrStutter, vec![head, subscript])],

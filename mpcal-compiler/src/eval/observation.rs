@@ -126,7 +126,7 @@ impl Program {
 
     /// Returns the value that a procedure's variable has before the first call by the process `id`. `pending` holds the
     /// variables whose initializers are waiting for this one.
-    fn value_before_call(
+    pub(super) fn value_before_call(
         &self,
         variable: VariableId,
         id: &Value,

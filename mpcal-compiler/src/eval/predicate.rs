@@ -11,7 +11,7 @@ use mpcal_values::Value;
 use super::context::EvalContext;
 use super::fault::{Eval, Fault};
 use super::program::{dummy_process, Process, Program, State};
-use super::property_code::{PropertyCode, Variables};
+use super::property_code::{mentioned_variables, PropertyCode, Variables};
 use crate::base::source::Span;
 use crate::base::stack::with_stack;
 use crate::ir::resolved::{Expr, ExprKind, VariableId};
@@ -251,7 +251,7 @@ impl Program {
             let spec = variables.declare(lowering.finish());
             let mut builder = variables.builder(&spec);
             let indices: Vec<_> = terms.iter().map(|term| builder.expression(term)).collect();
-            let mentioned: Arc<[_]> = variables.mentioned_by(&spec, &terms).into();
+            let mentioned: Arc<[_]> = mentioned_variables(&spec, terms.iter().collect()).into();
             let code = variables.finish(builder);
             let predicate = |(index, e): (_, &Expr)| Predicate {
                 code: code.clone(),

@@ -68,7 +68,7 @@ pub struct Program {
     /// The record of the branches that steps have taken, once it has been asked for.
     pub(super) arms: OnceLock<ArmTable>,
     /// For each mapping macro, `true` once it has blocked a write.
-    pub(super) blocked_writes: Vec<AtomicBool>,
+    pub(super) blocked_writes: Vec<Arc<AtomicBool>>,
     /// The original program, if this one has [environment steps](Self::with_environment).
     pub(super) without_environment: Option<Arc<Program>>,
     /// The compiled expressions. They are compiled on first use, after which no other field may change.
@@ -171,8 +171,7 @@ impl Process {
     }
 
     /// Returns a copy of this process with `map` applied to its identifier and to the value of each variable.
-    ///
-    /// Symmetry reduction uses this to permute model values.
+
     #[must_use]
     pub fn map_values(&self, map: &dyn Fn(&Value) -> Value) -> Self {
         let mut other = Self {
@@ -238,7 +237,7 @@ impl Program {
             blocked_writes: model
                 .mapping_macros
                 .iter()
-                .map(|_| AtomicBool::default())
+                .map(|_| Arc::default())
                 .collect(),
             model,
             normal,
@@ -313,11 +312,7 @@ impl Program {
     /// Returns a copy that has compiled nothing yet, so that its constants can still change.
     pub(super) fn uncompiled(&self) -> Self {
         Self {
-            blocked_writes: self
-                .blocked_writes
-                .iter()
-                .map(|_| AtomicBool::default())
-                .collect(),
+            blocked_writes: self.blocked_writes.iter().map(|_| Arc::default()).collect(),
             model: self.model.clone(),
             normal: self.normal.clone(),
             constants: self.constants.clone(),
@@ -490,7 +485,7 @@ impl Program {
     }
 
     /// Returns the body that a process is executing: its innermost procedure, or else its archetype.
-    fn body(&self, process: &Process) -> &Body {
+    pub(super) fn body(&self, process: &Process) -> &Body {
         match process.stack.last() {
             Some(frame) => &self.normal.procedures[frame.procedure as usize],
             None => {

@@ -132,28 +132,6 @@ impl<'p> Variables<'p> {
         )
     }
 
-    /// Returns the evaluator's variables that `terms` may read, in ascending order.
-    pub(super) fn mentioned_by(&self, spec: &Spec, terms: &[Term]) -> Vec<usize> {
-        let mut is_mentioned = vec![false; self.sources.len()];
-        let mut is_visited = vec![false; spec.definitions.len()];
-        let mut pending: Vec<_> = terms.iter().collect();
-        while let Some(term) = pending.pop() {
-            match term.kind {
-                TermKind::Variable(at) => is_mentioned[at] = true,
-                TermKind::Call(id, _)
-                    if !std::mem::replace(&mut is_visited[id.0 as usize], true) =>
-                {
-                    pending.push(&spec.definitions[id.0 as usize].body);
-                }
-                _ => {}
-            }
-            term.each_child(|child| pending.push(child));
-        }
-        (0..self.sources.len())
-            .filter(|at| is_mentioned[*at])
-            .collect()
-    }
-
     /// Returns the value of each of the evaluator's variables in `state`, if it has one.
     pub(super) fn values(&self, state: &StateView<'_>) -> Vec<Option<Value>> {
         let empty = Builder::new(&Spec::default(), Settings::default()).finish(&[]);
@@ -394,4 +372,24 @@ impl PropertyCode {
             parts,
         }
     }
+}
+
+/// Returns the variables of `spec` that the terms in `pending` may read, in ascending order.
+pub(super) fn mentioned_variables<'s>(spec: &'s Spec, mut pending: Vec<&'s Term>) -> Vec<usize> {
+    let mut is_mentioned = vec![false; spec.variables.len()];
+    let mut is_visited = vec![false; spec.definitions.len()];
+
+    while let Some(term) = pending.pop() {
+        match term.kind {
+            TermKind::Variable(at) => is_mentioned[at] = true,
+            TermKind::Call(id, _) if !std::mem::replace(&mut is_visited[id.0 as usize], true) => {
+                pending.push(&spec.definitions[id.0 as usize].body);
+            }
+            _ => {}
+        }
+        term.each_child(|child| pending.push(child));
+    }
+    (0..spec.variables.len())
+        .filter(|at| is_mentioned[*at])
+        .collect()
 }

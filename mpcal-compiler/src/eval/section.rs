@@ -188,6 +188,32 @@ impl Program {
         run.blocked_at.unwrap_or_default()
     }
 
+    /// Returns the variable and the mapping macro that `process` reaches through `parameter`.
+    pub(super) fn referent(&self, process: &Process, parameter: VariableId) -> Referent {
+        if let Some(target) = process.stack.last().and_then(|f| f.refs.get(&parameter)) {
+            return target.clone();
+        }
+        let instance = &self.model.processes[process.declaration];
+        let archetype = &self.model.archetypes[instance.archetype.index()];
+        match archetype.parameters.iter().position(|p| *p == parameter) {
+            Some(at) => {
+                let variable = if let Argument::Ref(g, ..) = &instance.arguments[at] {
+                    *g
+                } else {
+                    parameter
+                };
+                Referent {
+                    variable,
+                    mapping: instance.mappings[at],
+                }
+            }
+            None => Referent {
+                variable: parameter,
+                mapping: None,
+            },
+        }
+    }
+
     /// Returns all states that one step of any process leads to.
     pub(super) fn successors(&self, state: &State) -> Result<Vec<State>, Fault> {
         let mut states = Vec::new();
@@ -630,29 +656,7 @@ impl<'r> EvalContext<'r> {
     /// Returns the variable that an access to `parameter` actually reaches, and the mapping macro on the way, if any.
     /// `parameter` is either a `ref` parameter or an ordinary variable that is being passed by `ref`.
     pub(super) fn target(&self, parameter: VariableId) -> Referent {
-        let process = self.process();
-        if let Some(target) = process.stack.last().and_then(|f| f.refs.get(&parameter)) {
-            return target.clone();
-        }
-        let instance = &self.program.model.processes[process.declaration];
-        let archetype = &self.program.model.archetypes[instance.archetype.index()];
-        match archetype.parameters.iter().position(|p| *p == parameter) {
-            Some(at) => {
-                let variable = if let Argument::Ref(g, ..) = &instance.arguments[at] {
-                    *g
-                } else {
-                    parameter
-                };
-                Referent {
-                    variable,
-                    mapping: instance.mappings[at],
-                }
-            }
-            None => Referent {
-                variable: parameter,
-                mapping: None,
-            },
-        }
+        self.program.referent(self.process(), parameter)
     }
 
     fn indices(&self, list: &'r [Expr]) -> Eval<Vec<Value>> {

@@ -5,6 +5,7 @@
 
 use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::Arc;
 
 use foldhash::{HashMap, HashSet};
 
@@ -47,7 +48,7 @@ struct ArmRecord {
     is_reported: bool,
     /// The indices of all arms of the statement.
     statement: Range<usize>,
-    is_taken: AtomicBool,
+    is_taken: Arc<AtomicBool>,
     is_uncertain: AtomicBool,
 }
 
@@ -187,6 +188,13 @@ impl Program {
         });
     }
 
+    /// Returns the flag that says that a step has taken `arm`, a block or a list of steps, if branches are recorded.
+    pub(super) fn arm_flag<T>(&self, arm: &T) -> Option<Arc<AtomicBool>> {
+        let table = self.arms.get()?;
+        let index = table.indices.get(&address(arm))?;
+        Some(table.arms[*index].is_taken.clone())
+    }
+
     fn arms(&self) -> &[ArmRecord] {
         self.arms.get().map_or(&[], |table| &table.arms)
     }
@@ -284,7 +292,7 @@ impl Program {
         let flags = self
             .arms()
             .iter()
-            .flat_map(|arm| [&arm.is_taken, &arm.is_uncertain]);
+            .flat_map(|arm| [&*arm.is_taken, &arm.is_uncertain]);
         flags
             .zip(saved)
             .filter(|(_, is_set)| fits && **is_set)

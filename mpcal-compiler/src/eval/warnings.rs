@@ -230,8 +230,10 @@ impl Program {
         found.chain(lock(&watch.recorded).iter().copied()).collect()
     }
 
+    /// Adds a difference to the [`warnings`](Self::warnings).
+    #[doc(hidden)]
     #[cold]
-    pub(super) fn record_difference(&self, at: Span, difference: Difference) {
+    pub fn record_difference(&self, at: Span, difference: Difference) {
         self.watch
             .iter()
             .for_each(|watch| _ = lock(&watch.recorded).insert((location(at), Some(difference))));

@@ -6,7 +6,7 @@ use super::scope::Binding;
 use super::{Compiler, Predicate, Scoped};
 use crate::difference::Difference;
 use crate::machine::Code;
-use crate::spec::Term;
+use crate::spec::{LocalId, Term};
 
 impl<'s> Compiler<'s> {
     /// Returns `term` with each free name bound to its local in `parameters`, to which the missing locals are added.
@@ -17,11 +17,16 @@ impl<'s> Compiler<'s> {
     ) -> Scoped<'s> {
         let mut t = Scoped::closed(term);
         for id in &self.analysis.term(self.spec, term).free {
-            parameters.resize(parameters.len().max(id.0 as usize + 1), None);
-            let local = *parameters[id.0 as usize].get_or_insert_with(|| self.new_local());
+            let local = self.parameter(*id, parameters);
             t.scope = self.scopes.bind(*id, Binding::Local(local, None), t.scope);
         }
         t
+    }
+
+    /// Returns the local of the name `id` in `parameters`, to which it is added if it is missing.
+    pub(super) fn parameter(&mut self, id: LocalId, parameters: &mut Vec<Option<u32>>) -> u32 {
+        parameters.resize(parameters.len().max(id.0 as usize + 1), None);
+        *parameters[id.0 as usize].get_or_insert_with(|| self.new_local())
     }
 
     /// Adds the code that `compile` makes for a term outside any other to the predicates, and returns its index.

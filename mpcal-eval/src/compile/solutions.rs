@@ -99,6 +99,34 @@ pub(super) fn memoized(
     replay(m, words, next)
 }
 
+/// Appends the solutions that `collect` would append, from the memo table of `site` if possible. Every variable must be
+/// marked as assigned, and none may have been written.
+#[inline(always)]
+pub(super) fn collect_memoized(
+    m: &mut Machine,
+    site: &Site,
+    collect: impl FnOnce(&mut Machine) -> Eval<()>,
+) -> Eval<()> {
+    match m.look_up(site, false) {
+        Ok(0) => Ok(()),
+        Ok(offset) => {
+            let stored = &m.memo.outcomes[offset as usize..];
+            m.memo
+                .pending
+                .extend_from_slice(&stored[1..=stored[0] as usize]);
+            check_pending(m).map(drop)
+        }
+        Err(hash) => {
+            let lookup = m.begin(hash);
+            let start = m.memo.pending.len();
+            let result = collect(m);
+            let offset = result.is_ok().then(|| m.memo.store_pending(start));
+            m.end(site, lookup, offset, true);
+            result
+        }
+    }
+}
+
 /// Enumerates `action`, stores its solutions, and returns their offset in the memo tables' outcomes, or 0 for none.
 /// If that fails and `is_collecting` is `true`, the solutions before the error stay pending.
 fn record(

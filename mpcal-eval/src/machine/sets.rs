@@ -50,19 +50,21 @@ impl Machine {
     ) -> Eval {
         let key = (u64::from(one.0) << 32 | u64::from(other.0)) + ((operation as u64) << 24);
         let at = (key.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> (64 - CACHE_BITS)) as usize;
+        // An operation that has a result in a property may have to fail in a critical section.
+        let kind = (operation as u32) << 1 | u32::from(self.is_strict);
         self.work += 1;
         if let Some([.., result]) = self
             .operations
             .0
             .get(at)
-            .filter(|e| e[..3] == [operation as u32, one.0, other.0])
+            .filter(|e| e[..3] == [kind, one.0, other.0])
         {
             return Ok(ValueId(*result));
         }
         let result = compute(self)?;
         if self.noticed.is_none() {
             self.operations.0.resize(1 << CACHE_BITS, [0; 4]);
-            self.operations.0[at] = [operation as u32, one.0, other.0, result.0];
+            self.operations.0[at] = [kind, one.0, other.0, result.0];
         }
         Ok(result)
     }

@@ -442,6 +442,15 @@ impl Machine {
             .then(|| self.state.is_unchanged(one / 2))
     }
 
+    /// Writes one value to each variable of the next state.
+    pub(crate) fn write_variables(&mut self, values: &[mpcal_values::Value]) -> Eval<()> {
+        for (variable, value) in values.iter().enumerate() {
+            let value = self.store.intern_value(value);
+            self.write_node(variable, value)?;
+        }
+        Ok(())
+    }
+
     /// Writes `value` to a node of the next state.
     #[inline]
     pub(crate) fn write_node(&mut self, node: usize, value: ValueId) -> Eval<()> {

@@ -1,5 +1,8 @@
 //! [`Evaluator`], which computes states, successors and predicates of a [`Program`] on one thread.
 
+mod decoding;
+mod processes;
+
 use std::cell::RefCell;
 use std::hash::BuildHasher;
 use std::ops::{ControlFlow, Range};
@@ -7,6 +10,7 @@ use std::sync::Arc;
 
 use mpcal_values::Value;
 
+use self::decoding::Decoding;
 use super::digests::{Digests, Permutations};
 use super::Program;
 use crate::compile::{Label, Solution, COLLECT};
@@ -33,6 +37,8 @@ pub struct Evaluator {
     has_digests: bool,
     /// The hashes that ignore `SYMMETRY` and `VIEW`. They also seed the random choices of a portable program.
     seeds: Digests,
+    /// The cache for a program whose state vectors are those of another engine.
+    decoding: Option<Decoding>,
 }
 
 /// A successor of the current state.
@@ -44,6 +50,7 @@ pub struct Successor {
     /// The number of times that TLC would generate the successor, once for each way in which the guards hold.
     pub weight: u32,
     changes: Range<u32>,
+    writes: Range<u32>,
 }
 
 #[derive(Default)]
@@ -121,6 +128,7 @@ impl Successors {
                 label,
                 weight,
                 changes: start..self.changes.len() as u32,
+                writes: start..self.writes.len() as u32,
             });
         }
         Ok(())
@@ -141,6 +149,7 @@ impl Evaluator {
         let found = Successors::default();
         let digests = Digests::default();
         Self {
+            decoding: program.encoding.as_ref().map(Decoding::new),
             program,
             machine,
             max_bytes,
@@ -212,6 +221,13 @@ impl Evaluator {
         m.memo.limit_outcomes();
         // No shared id has all bits set.
         self.loaded.resize(state.len(), u32::MAX);
+        self.has_digests = false;
+        if let Some(decoding) = &mut self.decoding {
+            decoding.write_differences(m, &self.loaded, state);
+            m.state.commit();
+            return self.loaded.copy_from_slice(state);
+        }
+
         for (at, (old, new)) in self.loaded.iter_mut().zip(state).enumerate() {
             if old != new {
                 *old = *new;
@@ -219,7 +235,6 @@ impl Evaluator {
                 m.state.load(m.state.layout.slots[at] as usize, value);
             }
         }
-        self.has_digests = false;
     }
 
     #[cold]
@@ -297,9 +312,7 @@ impl Evaluator {
         collect: &dyn Fn(&mut Machine) -> Eval<bool>,
     ) -> Result<(), Error> {
         self.begin_step();
-        self.found.list.clear();
-        self.found.changes.clear();
-        self.found.writes.clear();
+        self.clear_successors();
         let (Some((_, next)), labels) = (&self.program.behaviour, &self.program.labels) else {
             return Ok(());
         };
@@ -368,7 +381,7 @@ impl Evaluator {
     /// Selects the step to the successor with the index `at`.
     #[inline]
     pub fn select(&mut self, at: usize) {
-        let Range { start, end } = self.found.list[at].changes.clone();
+        let Range { start, end } = self.found.list[at].writes.clone();
         let state = &mut self.machine.state;
         state.rewind();
         self.found.writes[start as usize..end as usize]
@@ -382,6 +395,11 @@ impl Evaluator {
     pub fn select_state(&mut self, next: &[u32]) {
         let m = &mut self.machine;
         m.state.rewind();
+        if let Some(decoding) = &mut self.decoding {
+            decoding.write_differences(m, &self.loaded, next);
+            return m.state.complete();
+        }
+
         for (at, (_, new)) in self
             .loaded
             .iter()
@@ -434,7 +452,7 @@ impl Evaluator {
         if !std::mem::replace(&mut self.has_digests, true) {
             self.digests.load(&self.program.permutations, &self.machine);
         }
-        let Range { start, end } = successor.map_or(0..0, |at| self.found.list[at].changes.clone());
+        let Range { start, end } = successor.map_or(0..0, |at| self.found.list[at].writes.clone());
         let writes = self.found.writes[start as usize..end as usize]
             .iter()
             .copied();
@@ -449,7 +467,7 @@ impl Evaluator {
         let identity = Permutations::identity();
         self.seeds.load(&identity, &self.machine);
 
-        let Range { start, end } = successor.map_or(0..0, |at| self.found.list[at].changes.clone());
+        let Range { start, end } = successor.map_or(0..0, |at| self.found.list[at].writes.clone());
         let writes = self.found.writes[start as usize..end as usize]
             .iter()
             .copied();

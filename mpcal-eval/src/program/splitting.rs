@@ -46,7 +46,16 @@ pub(super) fn choose_layout(
     (machine.state.side, machine.is_replaying) = (NOW, false);
     *machine.run.registers.lock() = registers;
 
-    let first = first.into_inner();
+    split(machine, &first.into_inner(), depths, permutations);
+}
+
+/// Gives `machine` the layout for states like `first`, which holds the value of each variable.
+pub(super) fn split(
+    machine: &mut Machine,
+    first: &[ValueId],
+    depths: &[usize],
+    permutations: &Permutations,
+) {
     let mut shapes = vec![Shape::Slot; depths.len()];
     let mut slot_count = machine.state.layout.variables.len();
     let added = |shape: &Shape| {

@@ -381,7 +381,7 @@ fn each_form_of_input_is_checked_or_rejected() {
         ("P == <>(x = 2)", "INIT Init\nNEXT Next\nPROPERTY P", 1, "property P is violated"),
         ("Begin == x = 1", "INIT Begin\nNEXT Next", 1, "gives no value to `pc`"),
         ("P == {}", "SPECIFICATION Spec\nSYMMETRY P", 0, "no error was found"),
-        ("P == {1}", "SPECIFICATION Spec\nSYMMETRY P", 1, "is not a set of permutations of model values"),
+        ("P == {1}", "SPECIFICATION Spec\nSYMMETRY P", 1, "expected a permutation of model values in the SYMMETRY"),
         ("P == [y |-> 7 * x]\nI == x < 2", "ALIAS P\nINVARIANT I", 1, "takes a\n    y = 14\n"),
         ("P == x\nI == x < 2", "ALIAS P\nINVARIANT I", 1, "takes a\n    x = 2\n"),
         ("", "SPECIFICATION Spec\nPROPERTY Termination", 0, "checked: Termination"),

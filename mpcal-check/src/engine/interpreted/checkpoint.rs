@@ -1,116 +1,101 @@
-//! Saves and restores the interned values of an interpreted model. The states in a checkpoint hold only the ids of
-//! values, so the checkpoint must also store the value for each id.
+//! The data that archetypes add to the checkpoint of their specification: branches, warnings, and the values of
+//! generated code.
 
-use mpcal_values::Value;
+use std::sync::atomic::Ordering;
 
-use super::ModelContext;
+use serde::{Deserialize, Serialize};
+
+use super::engine::Archetypes;
+use super::{warnings, ModelContext};
 use crate::model::fingerprint::{checksum, Fingerprint};
 
-/// The interned values as a checkpoint stores them. The elements are:
-///
-/// 1. A hash of the model.
-/// 2. For each state component, the interpreter's values in the order of their ids.
-/// 3. A hash of the generated code's text, and the generated code's interned values. This element is `None` if the
-///    search uses only the interpreter.
-type SavedInterners = (u128, Vec<Vec<Value>>, Option<(u64, Vec<Vec<u8>>)>);
-
-/// Serializes the tables that map ids to values, for a checkpoint. The states in a checkpoint hold only ids, so they
-/// cannot be decoded without these tables. Returns `None` if serialization fails.
-pub(super) fn save(shared: &ModelContext) -> Option<Vec<u8>> {
-    let globals = shared
-        .globals
-        .iter()
-        .map(|values| values.all().cloned().collect());
-    let processes = shared
-        .processes
-        .iter()
-        .map(|states| states.all().map(|process| process.to_value()).collect());
-    let typed = match &shared.code {
-        Some(code) => Some((
-            checksum(code.text.as_bytes()),
-            (code.machine)().ok()?.save()?,
-        )),
-        None => None,
-    };
-    let saved: SavedInterners = (model(shared), globals.chain(processes).collect(), typed);
-    postcard::to_allocvec(&saved).ok()
+/// The part of a checkpoint that belongs to archetypes.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ArchetypeCheckpoint {
+    model: u128,
+    branches: Option<Vec<bool>>,
+    /// A hash of the generated code's text, and the code's values for each component, if it computes the successors.
+    generated: Option<(u64, Vec<Vec<u8>>)>,
 }
 
-/// Reloads the tables that map ids to values from `saved`, so that the states in a checkpoint can be decoded.
-/// Returns the bytes that follow the tables.
-///
-/// Fails if the tables belong to another model, or if a value does not get the same id as when it was saved.
-///
-/// Also fails if a saved state uses an id that the tables lack. For that check, `greatest[i]` is the largest id that
-/// any unexplored state has at index `i` of its state vector.
-pub(super) fn restore<'s>(
-    shared: &ModelContext,
-    saved: &'s [u8],
-    greatest: &[u32],
-) -> Result<&'s [u8], String> {
-    let mismatch = || "the checkpoint belongs to another model or another configuration".to_owned();
-    let ((model_hash, values, typed), rest): (SavedInterners, _) =
-        postcard::take_from_bytes(saved).map_err(|_| mismatch())?;
-    let globals = &shared.globals;
-    let processes = &shared.processes;
-    if model_hash != model(shared) || values.len() != globals.len() + processes.len() {
-        return Err(mismatch());
+impl Archetypes {
+    /// Returns the data for a checkpoint of a search of `program`, or `None` if serialization fails.
+    pub(crate) fn save(&self, program: &mpcal_eval::Program) -> Option<ArchetypeCheckpoint> {
+        if let Some(path) = &*self.warnings_file.lock() {
+            warnings::collect(&self.model, program);
+            warnings::save(&self.model, path);
+        }
+
+        let generated = match self.generated.as_ref().map(|own| &own.code) {
+            Some(code) => Some((
+                checksum(code.text.as_bytes()),
+                (code.machine)().ok()?.save()?,
+            )),
+            None => None,
+        };
+        Some(ArchetypeCheckpoint {
+            model: model(&self.model),
+            branches: self.save_branches(),
+            generated,
+        })
     }
-    for (at, values) in values.iter().enumerate() {
-        for (expected, value) in (0..).zip(values) {
-            let number = match at.checked_sub(globals.len()) {
-                None => Some(globals[at].number(value)),
-                Some(n) => shared.first[n]
-                    .decode_state(value)
-                    .map(|process| processes[n].number(&process)),
-            };
-            if number != Some(expected) {
-                return Err(mismatch());
+
+    /// Restores the result of [`save`](Self::save). `greatest` has the largest id of each component in the saved states.
+    pub(crate) fn restore(
+        &self,
+        saved: Option<ArchetypeCheckpoint>,
+        greatest: &[u32],
+    ) -> Result<(), &'static str> {
+        const MISMATCH: &str = "the checkpoint belongs to another model or another configuration";
+        let saved = saved
+            .filter(|saved| saved.model == model(&self.model))
+            .ok_or(MISMATCH)?;
+
+        match (self.generated.as_ref().map(|own| &own.code), saved.generated) {
+            (None, None) => {}
+            (None, Some(_)) => return Err("the checkpoint was written by a search of the compiled code: resume with `--compiled`"),
+            (Some(_), None) => return Err("the checkpoint was written by the interpreter: resume without `--compiled`"),
+            (Some(code), Some((text, _))) if text != checksum(code.text.as_bytes()) => {
+                return Err("the checkpoint was written by different generated code: start a new search");
+            }
+            (Some(code), Some((_, values))) => {
+                let machine = (code.machine)().map_err(|_| MISMATCH)?;
+                let counts = machine.restore(&values).ok_or(MISMATCH)?;
+                if counts.iter().zip(greatest).any(|(count, id)| *id as usize >= *count) {
+                    return Err(MISMATCH);
+                }
             }
         }
+
+        self.restore_branches(saved.branches);
+        if let Some(path) = &*self.warnings_file.lock() {
+            warnings::restore(&self.model, path);
+        }
+        Ok(())
     }
-    let counts = match (&shared.code, typed) {
-        (None, None) => values.iter().map(Vec::len).collect(),
-        (Some(code), Some((text, _))) if text != checksum(code.text.as_bytes()) => {
-            return Err(
-                "the checkpoint was written by different generated code: start a new search"
-                    .to_owned(),
-            )
-        }
-        (Some(code), Some((_, typed))) => (code.machine)()
-            .ok()
-            .and_then(|machine| machine.restore(&typed))
-            .ok_or_else(mismatch)?,
-        (None, Some(_)) => return Err(
-            "the checkpoint was written by a search of the compiled code: resume with `--compiled`"
-                .to_owned(),
-        ),
-        (Some(_), None) => {
-            return Err(
-                "the checkpoint was written by the interpreter: resume without `--compiled`"
-                    .to_owned(),
-            )
-        }
-    };
-    match counts
-        .iter()
-        .zip(greatest)
-        .all(|(count, number)| (*number as usize) < *count)
-    {
-        true => Ok(rest),
-        false => Err(mismatch()),
+
+    /// Returns the record of the branches that steps have taken, if it is complete.
+    pub(crate) fn save_branches(&self) -> Option<Vec<bool>> {
+        let is_complete = self.finds_vacuity.load(Ordering::Relaxed)
+            && !self.has_lost_flags.load(Ordering::Relaxed);
+        is_complete.then(|| self.model.program.save_branches())
+    }
+
+    /// Adds a result of [`save_branches`](Self::save_branches) to the record, or notes that it is missing.
+    pub(crate) fn restore_branches(&self, saved: Option<Vec<bool>>) {
+        let is_restored = saved.is_some_and(|saved| self.model.program.restore_branches(&saved));
+        self.has_lost_flags.store(!is_restored, Ordering::Relaxed);
+    }
+
+    /// Returns the settings on which the processes of a distributed search must agree.
+    #[cfg(feature = "distributed")]
+    pub(crate) fn settings(&self) -> [bool; 2] {
+        [&self.counts_branches, &self.finds_vacuity].map(|flag| flag.load(Ordering::Relaxed))
     }
 }
 
-/// Returns a hash that identifies the model, so that a search cannot resume from the checkpoint of a different model.
-/// The hash covers the source text of the model, of the modules that it extends and of its TLC configuration.
+/// Returns a hash of the source text of the model, of the modules that it extends and of its configuration.
 pub(super) fn model(shared: &ModelContext) -> u128 {
-    Fingerprint::of_value(
-        &shared
-            .sources
-            .files()
-            .map(|file| &file.text[..])
-            .collect::<Vec<_>>(),
-    )
-    .bits()
+    let texts: Vec<_> = shared.sources.files().map(|file| &file.text[..]).collect();
+    Fingerprint::of_value(&texts).bits()
 }

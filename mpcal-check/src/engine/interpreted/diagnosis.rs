@@ -5,15 +5,13 @@ use std::sync::atomic::Ordering;
 use foldhash::HashSet;
 use mpcal_compiler::diagnostic::count_of;
 use mpcal_compiler::eval::{Arm, Process, Program, UntakenBranch};
-use mpcal_compiler::{with_stack, Span};
-use mpcal_eval::Probes;
+use mpcal_compiler::Span;
 use mpcal_values::Value;
 
-use super::engine::Engine;
-use super::{Interpreted, ModelContext, PredicateKind};
+use super::{Interpreted, ModelContext};
 use crate::engine::excerpt::Excerpt;
 use crate::engine::explanation::Explanation;
-use crate::engine::vacuity::{append_flags, appended_flags, Vacuity, VacuityKind};
+use crate::engine::vacuity::{Vacuity, VacuityKind};
 use crate::model::report::{Report, State};
 use crate::model::system::StateVector;
 
@@ -56,53 +54,33 @@ impl BranchSampler {
     }
 }
 
-impl ModelContext {
-    /// Returns the probes of the invariants, which are all compiled together.
-    fn probes(&self) -> Option<&Probes> {
-        match &self.predicates[*self.invariants.first()?].kind {
-            PredicateKind::State(predicate) => Some(predicate.probes()),
-            PredicateKind::Step(..) | PredicateKind::Idle => None,
-        }
-    }
-}
-
 impl Interpreted {
     /// Makes searches record what [`vacuity`](Self::vacuity) needs. Call this before the first search.
     #[must_use]
     pub fn find_vacuity(self) -> Self {
-        self.shared.program.record_branches();
+        self.archetypes()
+            .finds_vacuity
+            .store(true, Ordering::Relaxed);
         self
     }
 
     /// Explains the violation of an invariant that the latest [`check`](Self::check) has reported, if there is one.
     #[must_use]
     pub fn explanation(&self) -> Option<Explanation> {
-        let (name, state) = self.details.lock().violation()?;
-        self.explain(&name, &state)
+        self.specification().explanation()
     }
 
     /// Returns the counterexample of the latest [`check`](Self::check), whose result is `report`, with the variables in
     /// place of the `ALIAS`. Returns `None` if the report already has the variables.
     #[must_use]
     pub fn without_alias(&self, report: &Report) -> Option<Vec<State>> {
-        let shared = &self.shared;
-        shared.alias.as_ref().filter(|_| self.display.alias)?;
-        let engine = Engine::new(shared).ok()?;
-        Some(self.details.lock().redecoded(report, |state| {
-            engine.with_state(state, |seen| shared.components(seen))
-        }))
+        self.specification().without_alias(report)
     }
 
     /// Explains why the invariant or property `name` is false in `state`. Returns `None` if it is not false there.
     #[must_use]
     pub fn explain(&self, name: &str, state: &StateVector) -> Option<Explanation> {
-        let shared = &self.shared;
-        let found = with_stack(|| {
-            Engine::new(shared)
-                .ok()?
-                .with_state(state, |seen| shared.program.explain(name, seen))
-        });
-        found.map(|found| Explanation::new(found, &shared.sources))
+        self.specification().explain(name, state)
     }
 
     /// Returns what the latest [`check`](Self::check), whose result is `report`, has not put to the test.
@@ -117,7 +95,8 @@ impl Interpreted {
             first,
             ..
         } = &*self.shared;
-        let mut vacuity = Vacuity::after(report).filter(|_| program.records_branches())?;
+        let mut vacuity = Vacuity::after(report)
+            .filter(|_| self.archetypes().finds_vacuity.load(Ordering::Relaxed))?;
         for (archetype, label) in report.never_taken() {
             let mut processes = first
                 .iter()
@@ -135,14 +114,12 @@ impl Interpreted {
                 message,
             );
         }
-        if self.has_lost_flags.load(Ordering::Relaxed) {
+        if self.archetypes().has_lost_flags.load(Ordering::Relaxed) {
             vacuity.add_missing_flags();
             return Some(vacuity);
         }
-        self.shared
-            .probes()
-            .into_iter()
-            .for_each(|probes| vacuity.add_probes(probes, sources));
+        vacuity.add_probes(self.specification().program().probes(), sources);
+
         let (certain, open): (Vec<_>, Vec<_>) = program
             .untaken_branches()
             .into_iter()
@@ -193,36 +170,9 @@ impl Interpreted {
     /// `None` if generated code computes the steps.
     #[must_use]
     pub fn blocked_writes(&self) -> Option<Vec<Span>> {
-        self.shared
-            .code
+        self.archetypes()
+            .generated
             .is_none()
             .then(|| self.shared.program.blocked_writes())
-    }
-
-    /// Appends the flags behind [`vacuity`](Self::vacuity) to the data for a checkpoint, if they are complete.
-    pub(super) fn save_flags(&self, saved: Vec<u8>) -> Option<Vec<u8>> {
-        let program = &self.shared.program;
-        if !program.records_branches() || self.has_lost_flags.load(Ordering::Relaxed) {
-            return Some(saved);
-        }
-        append_flags(
-            saved,
-            &[
-                program.save_branches(),
-                self.shared.probes().map(Probes::save).unwrap_or_default(),
-            ],
-        )
-    }
-
-    /// Restores the flags that [`save_flags`](Self::save_flags) has appended, or notes that they are missing.
-    pub(super) fn restore_flags(&self, rest: &[u8]) {
-        let is_restored = appended_flags(rest).is_some_and(|[branches, implications]| {
-            self.shared.program.restore_branches(&branches)
-                && self
-                    .shared
-                    .probes()
-                    .is_none_or(|probes| probes.restore(&implications))
-        });
-        self.has_lost_flags.store(!is_restored, Ordering::Relaxed);
     }
 }

@@ -470,7 +470,6 @@ impl Observer {
                     evaluation => evaluation,
                 }
             }
-            (PredicateKind::Idle, _) => return Ok(()),
         };
         for variable in ObservedVariable::read_by(&evaluation, now) {
             if let Some(why) = self.hidden.get(&variable) {

@@ -1,25 +1,24 @@
-//! The construction of an [`Interpreted`] system: its predicates, its liveness properties and its initial states.
+//! The construction of an [`Interpreted`] system: its predicates, its initial states and its specification.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use mpcal_compiler::eval::{
-    ConfiguredProperty, Fault, Obligation, Program, Role, Suspects, Temporal,
+    ConfiguredProperty, Fault, Obligation, ProcessSystem, Program, Role, State, Suspects,
 };
-use mpcal_compiler::{Compilation, Sources};
-use mpcal_values::Value;
+use mpcal_compiler::{with_stack, Compilation, Sources};
+use mpcal_eval::Evaluator;
+use mpcal_values::{EvalError, Value};
 use parking_lot::Mutex;
 
-use super::canonicalizer::Canonicalizer;
-use super::engine::Engine;
-use super::predicate_cache::SharedResults;
+use super::engine::Archetypes;
+use super::generated::{GeneratedCode, GeneratedStates};
 use super::{
-    describe_fault, file_and_line, DisplayOptions, Interpreted, ModelContext, NamedPredicate,
-    PredicateKind,
+    describe_fault, file_and_line, Interpreted, ModelContext, NamedPredicate, PredicateKind,
 };
-use crate::collections::interner::Interner;
 use crate::engine::code::Code;
-use crate::search::liveness::{Formula, Property};
+use crate::engine::specification::{span, Specification};
+use crate::search::liveness::Property;
 
 const NO_START: &str = "the specification has no initial state, so nothing would be checked";
 
@@ -37,7 +36,21 @@ impl Interpreted {
             program.with_environment(compilation)?
         };
         let suspects = (warns && code.is_some()).then(|| Suspects::of(&program, compilation));
-        Self::build(program, compilation.sources().clone(), code, suspects)
+        let (mut system, states) =
+            Self::with_initial_states(program, compilation.sources().clone())?;
+        if code.is_some() {
+            system.check_compilable()?;
+        }
+
+        let specification = with_stack(|| {
+            let generated = code.map(|code| GeneratedCode::new(&system.shared, code, suspects));
+            system
+                .shared
+                .specification(&states, generated.transpose()?.map(Arc::new), warns)
+        });
+        system.specification =
+            Some(specification.map_err(|EvalError(why)| format!("error: {why}"))?);
+        Ok(system)
     }
 
     /// Returns the system that a recording is validated against, or `None` if that is this one. It has no environment
@@ -61,7 +74,7 @@ impl Interpreted {
             .then(|| program.with_opaque_values(&values))
             .or(original);
         extended
-            .map(|program| Self::build(program, sources.clone(), None, None))
+            .map(|program| Self::build(program, sources.clone()))
             .transpose()
     }
 
@@ -83,7 +96,7 @@ impl Interpreted {
                     .unwrap_or(program)
                     .with_observed_opaque_values(),
             };
-            Self::build(observed, sources.clone(), None, None).map(Box::new)
+            Self::build(observed, sources.clone()).map(Box::new)
         };
         self.simulated
             .get_or_init(build)
@@ -91,16 +104,18 @@ impl Interpreted {
             .map_err(Clone::clone)
     }
 
-    fn build(
+    fn build(program: Program, sources: Sources) -> Result<Self, String> {
+        Self::with_initial_states(program, sources).map(|(system, _)| system)
+    }
+
+    /// Returns the system without its specification, and the states that the declarations of variables allow.
+    fn with_initial_states(
         program: Program,
         sources: Sources,
-        code: Option<Code>,
-        suspects: Option<Suspects>,
-    ) -> Result<Self, String> {
+    ) -> Result<(Self, Vec<State>), String> {
         let report = |fault: Fault| format!("error: {}", describe_fault(&sources, &fault));
-        let skipped = program
-            .check_assumptions()
-            .map_err(report)?
+        let skipped = program.check_assumptions().map_err(report)?;
+        let skipped = skipped
             .into_iter()
             .map(|at| file_and_line(&sources, at))
             .collect();
@@ -110,89 +125,43 @@ impl Interpreted {
             .ok_or(format!("error: {NO_START}"))?
             .processes
             .clone();
-        let questions = program.properties(&first).map_err(report)?;
+
+        let mut properties = program.properties(&first).map_err(report)?;
+        properties.retain(|property| matches!(property.role, Role::Invariant | Role::Property));
+        let mut property_names: Vec<_> = properties
+            .iter()
+            .map(|property| property.name.to_string())
+            .collect();
+        property_names.dedup();
+
         let mut shared = ModelContext {
-            globals: program.globals().map(|_| Interner::default()).collect(),
-            processes: first.iter().map(|_| Interner::default()).collect(),
-            suspects,
             program,
             sources,
-            code,
-            alias: None,
-            stop_reason: std::sync::OnceLock::new(),
             first,
             predicates: Vec::new(),
-            predicate_results: SharedResults::default(),
             invariants: Vec::new(),
-            initially: Vec::new(),
-            constraints: Vec::new(),
-            action_constraints: Vec::new(),
             steps: Vec::new(),
-            idle: None,
-            temporal_predicates: Vec::new(),
-            canonicalizer: Canonicalizer::default(),
-            initial: Vec::new(),
         };
-        if shared.program.has_stuttering_actions() {
-            shared.idle = Some(shared.predicates.len());
-            shared.predicates.push(NamedPredicate {
-                name: "the specification".into(),
-                kind: PredicateKind::Idle,
-            });
-        }
-        let mut properties = Vec::new();
-        for asked in questions {
-            match (asked.role, &asked.claim) {
-                (Role::View, Obligation::Always(view)) => {
-                    shared.canonicalizer.view = Some(view.clone())
-                }
-                (Role::Alias, Obligation::Always(alias)) => shared.alias = Some(alias.clone()),
-                (Role::Symmetry, Obligation::Always(set)) => {
-                    let permuted =
-                        shared
-                            .canonicalizer
-                            .add_symmetry(&shared.program, set, &shared.first);
-                    permuted.map_err(|why| format!("error: {why}"))?;
-                }
-                _ => properties.extend(shared.register(asked)),
-            }
-        }
         properties
-            .iter()
-            .try_for_each(Property::check_size)
-            .map_err(|why| format!("error: {why}"))?;
-        let rows = match &shared.code {
-            Some(code) => code.initial.clone(),
-            None => states
-                .iter()
-                .map(|state| shared.row(&state.view()))
-                .collect(),
-        };
-        let mut shared = Arc::new(shared);
-        let initial =
-            filter_initial_states(&shared, rows).map_err(|why| format!("error: {why}"))?;
-        Arc::get_mut(&mut shared)
-            .expect("no worker holds a reference yet")
-            .initial = initial;
-        Ok(Self {
-            shared,
-            memo: Arc::default(),
-            properties,
+            .into_iter()
+            .for_each(|property| shared.register(property));
+        let system = Self {
+            shared: Arc::new(shared),
+            specification: None,
+            property_names,
             skipped,
-            display: DisplayOptions::default(),
-            warnings_file: Mutex::default(),
-            details: Mutex::default(),
-            has_lost_flags: false.into(),
             #[cfg(feature = "runtime")]
             simulated: std::sync::OnceLock::new(),
-        })
+        };
+        Ok((system, states))
     }
 
     /// Returns the reason why a liveness property cannot be checked, if the configuration also has a constraint.
     pub(super) fn constrained_liveness(&self) -> Option<String> {
+        let spec = self.specification().spec();
         let constraints = [
-            (&self.shared.constraints, "a CONSTRAINT"),
-            (&self.shared.action_constraints, "an ACTION_CONSTRAINT"),
+            (&spec.constraints, "a CONSTRAINT"),
+            (&spec.action_constraints, "an ACTION_CONSTRAINT"),
         ];
         let (_, keyword) = constraints.into_iter().find(|(list, _)| !list.is_empty())?;
         self.liveness_under(
@@ -204,13 +173,13 @@ impl Interpreted {
     fn liveness_under(&self, reduction: &str, why: &str) -> Option<String> {
         Some(format!(
             "the property {} cannot be checked under {reduction}: {why}",
-            self.properties.first()?.name
+            self.properties().first()?.name
         ))
     }
 
     /// Fails if the system has a liveness property, and a constraint, a view or a symmetry.
     pub(super) fn without_unsound_liveness(self) -> Result<Self, String> {
-        let reduced = if self.shared.canonicalizer.view.is_some() {
+        let reduced = if self.specification().spec().view.is_some() {
             self.liveness_under(
                 "a VIEW",
                 "states with the same view may have different successors",
@@ -218,7 +187,7 @@ impl Interpreted {
         } else {
             let why = "fairness applies to individual processes, which symmetry reduction does not distinguish";
             self.liveness_under("SYMMETRY", why)
-                .filter(|_| self.shared.canonicalizer.is_symmetric())
+                .filter(|_| self.specification().program().identifies_states())
         };
         self.constrained_liveness()
             .or(reduced)
@@ -227,86 +196,119 @@ impl Interpreted {
 }
 
 impl ModelContext {
-    /// Adds an invariant, constraint or property from the TLC configuration to the predicates that the search
-    /// evaluates.
-    ///
-    /// A liveness property cannot be decided during the search, so only the state predicates inside its formula are
-    /// added. The property is then returned, for the caller to check later. In all other cases the result is `None`.
-    fn register(
-        &mut self,
-        ConfiguredProperty { name, role, claim }: ConfiguredProperty,
-    ) -> Option<Property> {
-        let name: Arc<str> = (&*name).into();
-        let (predicates, kind) = match claim {
-            Obligation::Always(p) if role == Role::Constraint => {
-                (&mut self.constraints, PredicateKind::State(p))
+    /// Adds a property to the predicates, if a single state or step of a running system can violate it.
+    fn register(&mut self, property: ConfiguredProperty) {
+        let (indices, kind) = match property.claim {
+            Obligation::Always(predicate) => {
+                (&mut self.invariants, PredicateKind::State(predicate))
             }
-            Obligation::Always(p) => (&mut self.invariants, PredicateKind::State(p)),
-            Obligation::Initially(p) => (&mut self.initially, PredicateKind::State(p)),
-            Obligation::Steps(a, v) if role == Role::ActionConstraint => {
-                (&mut self.action_constraints, PredicateKind::Step(a, v))
+            Obligation::Steps(action, subscript) => {
+                (&mut self.steps, PredicateKind::Step(action, subscript))
             }
-            Obligation::Steps(a, v) => (&mut self.steps, PredicateKind::Step(a, v)),
-            Obligation::Temporal(formula) => {
-                return Some(Property {
-                    formula: self.formula(&name, formula),
-                    name,
-                })
-            }
+            Obligation::Initially(_) | Obligation::Temporal(_) => return,
         };
-        predicates.push(self.predicates.len());
-        self.predicates.push(NamedPredicate { name, kind });
-        None
+        indices.push(self.predicates.len());
+        self.predicates.push(NamedPredicate {
+            name: (*property.name).into(),
+            kind,
+        });
     }
 
-    /// Converts a temporal formula of the property `name` to the form that the liveness checker uses. Each state
-    /// predicate in the formula is moved into `predicates`, and the result refers to it by its index in
-    /// `temporal_predicates`.
-    fn formula(&mut self, name: &Arc<str>, formula: Temporal) -> Formula {
-        match formula {
-            Temporal::Holds(p) => {
-                self.temporal_predicates.push(self.predicates.len());
-                self.predicates.push(NamedPredicate {
-                    name: name.clone(),
-                    kind: PredicateKind::State(p),
-                });
-                Formula::Holds(self.temporal_predicates.len() - 1)
+    /// Compiles the model for a search. `states` are those that the declarations of its variables allow.
+    fn specification(
+        self: &Arc<Self>,
+        states: &[State],
+        generated: Option<Arc<GeneratedCode>>,
+        warns: bool,
+    ) -> Result<Specification, EvalError> {
+        // The compiled sections set the flags of their branches, so the flags must exist first.
+        self.program.record_branches();
+        let ProcessSystem {
+            spec,
+            processes,
+            layout,
+            observed,
+        } = ProcessSystem::new(&self.program, &states[0]);
+        let layout = Arc::new(layout);
+        let encoding = generated
+            .as_ref()
+            .map(|code| code.encoding(&layout, observed));
+        let program = mpcal_eval::Program::of_processes(&spec, &processes, encoding, warns);
+        let program = Arc::new(program.map_err(|error| self.setup_error(error))?);
+
+        let mut initial = Vec::new();
+        if let Some(code) = &generated {
+            initial = self.generated_initial_states(code, states)?;
+        } else {
+            let mut evaluator = Evaluator::new(program.clone());
+            for state in states {
+                if self.may_start_in(state)? {
+                    let vector = evaluator.encode(&layout.encode(&self.program, state));
+                    initial.extend(vector.map_err(|error| self.setup_error(error))?);
+                }
             }
-            Temporal::Not(inner) => !self.formula(name, *inner),
-            Temporal::All(parts) => Formula::All(
-                parts
-                    .into_iter()
-                    .map(|part| self.formula(name, part))
-                    .collect(),
-            ),
-            Temporal::Always(inner) => self.formula(name, *inner).always(),
         }
-    }
-}
+        if initial.is_empty() {
+            return Err(EvalError(NO_START.to_owned()));
+        }
 
-/// Returns the states in which the search starts, concatenated into one vector.
-///
-/// `rows` holds the states that the algorithm's variable declarations allow. The specification's initial predicate can
-/// be stricter, so the states that do not satisfy it are dropped.
-fn filter_initial_states(
-    shared: &Arc<ModelContext>,
-    rows: Vec<Vec<u32>>,
-) -> Result<Vec<u32>, String> {
-    let engine = Engine::new(shared).map_err(|why| why.0)?;
-    let mut all = Vec::new();
-    for row in rows {
-        if engine
-            .with_state(&row, |seen| shared.program.allows_initial_state(seen))
-            .map_err(|fault| describe_fault(&shared.sources, &fault))?
-        {
-            all.extend(
-                row.into_iter()
-                    .chain(shared.exclusion_component().map(|_| 0)),
-            );
+        let archetypes = Archetypes {
+            model: self.clone(),
+            layout,
+            generated,
+            initial,
+            counts_branches: false.into(),
+            finds_vacuity: false.into(),
+            has_lost_flags: false.into(),
+            warnings_file: Mutex::default(),
+        };
+        let specification = Specification::of_archetypes(spec, program, &self.sources, archetypes);
+        specification
+            .properties()
+            .iter()
+            .try_for_each(Property::check_size)
+            .map_err(|why| EvalError(why.to_string()))?;
+        Ok(specification)
+    }
+
+    /// Returns the concatenated vectors in which a search of generated code starts. Fails unless the code's initial states
+    /// are the `expected` ones.
+    fn generated_initial_states(
+        &self,
+        generated: &Arc<GeneratedCode>,
+        expected: &[State],
+    ) -> Result<Vec<u32>, EvalError> {
+        let converter = GeneratedStates::new(generated)?;
+        let mut found = BTreeSet::new();
+        let mut vectors = Vec::new();
+        for vector in &generated.code.initial {
+            let state = converter.decode(vector).clone();
+            if self.may_start_in(&state)? {
+                vectors.extend(vector);
+            }
+            found.insert(state);
         }
+
+        if found != expected.iter().cloned().collect() {
+            return Err(EvalError(
+                "the initial states of the compiled code differ from the model's".to_owned(),
+            ));
+        }
+        Ok(vectors)
     }
-    if all.is_empty() && !shared.first.is_empty() {
-        return Err(NO_START.to_owned());
+
+    /// Evaluates the conditions that the specification's initial predicate adds to the declarations of variables.
+    fn may_start_in(&self, state: &State) -> Result<bool, EvalError> {
+        let is_allowed = self.program.allows_initial_state(&state.view());
+        is_allowed.map_err(|fault| EvalError(describe_fault(&self.sources, &fault)))
     }
-    Ok(all)
+
+    fn setup_error(&self, error: mpcal_eval::Error) -> EvalError {
+        let fault = Fault {
+            message: error.message,
+            at: error.location.map(span),
+            used_at: None,
+        };
+        EvalError(describe_fault(&self.sources, &fault))
+    }
 }

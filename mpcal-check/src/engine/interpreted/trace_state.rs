@@ -98,7 +98,7 @@ impl Interpreted {
 
     /// Returns the number of processes.
     pub(crate) fn process_count(&self) -> usize {
-        self.shared.processes.len()
+        self.shared.first.len()
     }
 
     /// Returns the display name of process `n`.

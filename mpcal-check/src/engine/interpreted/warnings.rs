@@ -1,10 +1,10 @@
 //! Collects warnings about results that may differ from TLC's.
 //!
-//! Only the interpreter detects such differences, and two kinds of search do not run every step through it:
+//! Only the evaluator detects such differences, and two kinds of search do not run every step through it:
 //!
 //! * A search that resumes from a checkpoint skips the steps before the checkpoint. It reads their warnings from a file
 //!   beside the checkpoint.
-//! * A search that runs generated code bypasses the interpreter. It therefore runs selected steps a second time, in the
+//! * A search that runs generated code bypasses the evaluator. It therefore runs selected steps a second time, in the
 //!   interpreter.
 
 use std::io::Write;
@@ -12,8 +12,10 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use foldhash::HashMap;
+use mpcal_eval::spec::Location;
 
 use super::ModelContext;
+use crate::engine::specification::span;
 use crate::model::fingerprint::checksum;
 
 /// Returns the path of the file in which a search saves its warnings, so that it can still report them after it
@@ -22,6 +24,16 @@ pub(super) fn path(checkpoint: &Path) -> PathBuf {
     let mut path = checkpoint.as_os_str().to_owned();
     path.push(".warnings");
     path.into()
+}
+
+/// Adds the differences that a search of `program` has found to the model's warnings.
+pub(super) fn collect(model: &ModelContext, program: &mpcal_eval::Program) {
+    for (location, difference) in program.differences() {
+        // A term without source text only encodes the state of processes, and TLC does not evaluate it.
+        if location != Location::default() {
+            model.program.record_difference(span(location), difference);
+        }
+    }
 }
 
 /// Writes the warnings collected so far to `path`, so that a resumed search can still report them. This is called

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::inputs::Inputs;
 use super::Specification;
-use crate::engine::vacuity::{append_flags, appended_flags};
+use crate::engine::interpreted::checkpoint::ArchetypeCheckpoint;
 use crate::model::fingerprint::Fingerprint;
 
 #[derive(Serialize, Deserialize)]
@@ -21,6 +21,9 @@ struct Header {
     initial_exclusions: Vec<bool>,
     /// The step to each state, or no bytes if the specification does not read them.
     history: Vec<u8>,
+    archetypes: Option<ArchetypeCheckpoint>,
+    /// The flags of the probes, if they are complete.
+    probes: Option<Vec<bool>>,
 }
 
 impl Specification {
@@ -51,7 +54,15 @@ impl Specification {
 
     pub(super) fn save(&self) -> Option<Vec<u8>> {
         let context = &self.context;
+        let archetypes = match self.archetypes() {
+            Some(own) => Some(own.save(&context.program)?),
+            None => None,
+        };
+        let has_flags = self.finds_vacuity && !self.has_lost_flags.load(Ordering::Relaxed);
+
         let header = Header {
+            archetypes,
+            probes: has_flags.then(|| context.program.probes().save()),
             identity: self.identity(),
             inputs: self.recorded_inputs(),
             seed: context.program.used_seed(),
@@ -68,19 +79,19 @@ impl Specification {
                 .map(|history| history.save())
                 .unwrap_or_default(),
         };
-        let saved = postcard::to_allocvec(&header).ok()?;
-
-        if !self.finds_vacuity || self.has_lost_flags.load(Ordering::Relaxed) {
-            return Some(saved);
-        }
-        append_flags(saved, &[context.program.probes().save()])
+        postcard::to_allocvec(&header).ok()
     }
 
-    pub(super) fn restore(&self, saved: &[u8]) -> Result<(), String> {
+    pub(super) fn restore(&self, saved: &[u8], greatest: &[u32]) -> Result<(), String> {
         const MISMATCH: &str =
             "the checkpoint belongs to another specification or another configuration";
         let context = &self.context;
-        let (header, rest): (Header, _) = postcard::take_from_bytes(saved).map_err(|_| MISMATCH)?;
+        let header: Header = postcard::from_bytes(saved).map_err(|_| MISMATCH)?;
+        match self.archetypes() {
+            Some(archetypes) => archetypes.restore(header.archetypes, greatest)?,
+            None if header.archetypes.is_some() => return Err(MISMATCH.to_owned()),
+            None => {}
+        }
 
         // The inputs and the seed can change the layout of a state, so they are the more precise cause.
         let has_environment = header.inputs.has_environment();
@@ -110,8 +121,9 @@ impl Specification {
             history.restore(&header.history).map_err(|_| MISMATCH)?;
         }
 
-        let has_flags =
-            appended_flags(rest).is_some_and(|[flags]| context.program.probes().restore(&flags));
+        let has_flags = header
+            .probes
+            .is_some_and(|flags| context.program.probes().restore(&flags));
         self.has_lost_flags.store(!has_flags, Ordering::Relaxed);
         self.has_started.store(true, Ordering::Relaxed);
         Ok(())

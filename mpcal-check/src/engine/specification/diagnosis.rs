@@ -7,12 +7,12 @@ use mpcal_eval::spec::{NamedTerm, Spec, Term};
 use mpcal_eval::Evaluator;
 use mpcal_values::Value;
 
-use super::Specification;
+use super::{is_shortened, Specification};
 use crate::engine::excerpt::Excerpt;
 use crate::engine::explanation::Explanation;
 use crate::engine::vacuity::{Vacuity, VacuityFinding, VacuityKind};
 use crate::model::report::{Report, State};
-use crate::model::system::{StateVector, System, Worker};
+use crate::model::system::{StateVector, System};
 use crate::search::liveness::CutOff;
 
 fn named<'s>(all: &'s [NamedTerm], name: &str) -> Vec<&'s Term> {
@@ -52,12 +52,12 @@ impl Specification {
         self.spec
             .alias
             .as_ref()
-            .filter(|_| self.context.shows_alias)?;
+            .filter(|_| self.context.shows_alias.load(Ordering::Relaxed))?;
         let worker = self.worker().ok()?;
         Some(
             self.details
                 .lock()
-                .redecoded(report, |state| worker.variables(state)),
+                .redecoded(report, |state| worker.without_alias(state)),
         )
     }
 
@@ -75,12 +75,17 @@ impl Specification {
         let spec = &*self.spec;
         let program = &self.context.program;
         let found = with_stack(|| {
+            if self.archetypes().is_some() {
+                let worker = self.worker().ok()?;
+                let (engine, state) = worker.decoded(state)?;
+                return engine.explain(name, &state);
+            }
+
             let mut evaluator = Evaluator::new(program.clone());
             evaluator.load(state.get(..program.width())?);
 
             // A shortened value would give a wrong explanation.
-            let is_whole =
-                |value: &Value| !matches!(value, Value::Model(name) if name.ends_with('…'));
+            let is_whole = |value: &Value| !is_shortened(value);
             let values = evaluator
                 .displayed_variables()
                 .into_iter()

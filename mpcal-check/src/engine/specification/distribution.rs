@@ -10,13 +10,20 @@ use mpcal_eval::Difference;
 use super::Specification;
 use crate::distributed::system::{Distributable, ValueCodec};
 use crate::distributed::{self, Cluster, Error, Usage};
+use crate::engine::interpreted::engine::Archetypes;
 use crate::model::fingerprint::Fingerprint;
 use crate::model::report::Report;
 use crate::search::limits::Progress;
 use crate::search::SearchOptions;
 
-/// The flags of the probes, the numbers of witnesses for `_POSSIBLE`, and the range and name of each difference from TLC.
-type Findings<'f> = (Vec<bool>, Vec<u64>, Vec<(u32, u32, &'f str)>);
+/// The flags of the probes, the numbers of witnesses for `_POSSIBLE`, the range and name of each difference from TLC, and
+/// the record of the branches of archetypes.
+type Findings<'f> = (
+    Vec<bool>,
+    Vec<u64>,
+    Vec<(u32, u32, &'f str)>,
+    Option<Vec<bool>>,
+);
 
 impl Specification {
     /// Runs this process's part of a breadth-first search on all processes of `cluster`, each of which must call this
@@ -58,11 +65,19 @@ impl Distributable for Specification {
                     .to_owned(),
             );
         }
+        if self
+            .archetypes()
+            .is_some_and(Archetypes::runs_generated_code)
+        {
+            return Err("the values of generated code cannot be sent, so the interpreter must run the model".to_owned());
+        }
+
         program.make_portable();
         Ok(Fingerprint::of_value(&(
             self.identity(),
             program.effective_seed(),
             self.finds_vacuity,
+            self.archetypes().map(Archetypes::settings),
         ))
         .bits())
     }
@@ -111,12 +126,18 @@ impl Distributable for Specification {
                 .into_iter()
                 .filter_map(named)
                 .collect(),
+            self.archetypes().and_then(Archetypes::save_branches),
         );
         postcard::to_allocvec(&findings).expect("serializing to memory cannot fail")
     }
 
     fn merge_findings(&self, findings: &[u8]) -> Option<()> {
-        let (flags, counts, differences): Findings<'_> = postcard::from_bytes(findings).ok()?;
+        let (flags, counts, differences, branches): Findings<'_> =
+            postcard::from_bytes(findings).ok()?;
+        if let Some(archetypes) = self.archetypes() {
+            archetypes.restore_branches(branches);
+        }
+
         // Without `TLCGet`, it only matters whether a count is 0.
         for (own, count) in self.context.witness_counts.iter().zip(counts) {
             own.fetch_max(count, Ordering::Relaxed);

@@ -81,7 +81,8 @@ impl Specification {
         let context = &self.context;
         let checks = context.program.checks();
 
-        let mut hasher = SpecificationWorker::new(context.clone());
+        let mut hasher = SpecificationWorker::new(context.clone())
+            .expect("only generated code can fail to start");
         let visited_key = hasher.key(visited);
 
         let mut evaluator = self.muted_evaluator(state);

@@ -7,11 +7,14 @@ use std::cell::RefCell;
 use std::sync::atomic::Ordering;
 use std::sync::Arc;
 
-use mpcal_eval::{Check, Error, Evaluator};
+use mpcal_compiler::eval::State;
+use mpcal_eval::{Check, Error, Evaluator, Temporal};
+use mpcal_values::EvalError;
 
 use super::coverage::BatchRecord;
 use super::exclusion::{excluded_key, EXCLUDED};
 use super::SpecificationContext;
+use crate::engine::interpreted::engine::Engine;
 use crate::model::expansion::{Expansion, ExpansionView};
 use crate::model::fingerprint::Fingerprint;
 use crate::model::system::{
@@ -22,6 +25,8 @@ use crate::model::system::{
 pub struct SpecificationWorker {
     context: Arc<SpecificationContext>,
     evaluator: Evaluator,
+    /// The source of the successors, unless that is the next-state relation.
+    engine: Option<Engine>,
     /// The evaluator for the methods that display states, created on first use.
     display: RefCell<Option<Evaluator>>,
     /// The state whose fingerprint was computed last: each component with its part of the fingerprint.
@@ -49,6 +54,14 @@ enum Admission {
 
 /// The name under which an error in a liveness property or a fairness condition is reported.
 const TEMPORAL: &str = "a temporal formula";
+
+fn mentions(formula: &Temporal, predicate: usize) -> bool {
+    match formula {
+        Temporal::Predicate(own) => *own == predicate,
+        Temporal::Not(inner) | Temporal::Always(inner) => mentions(inner, predicate),
+        Temporal::All(parts) => parts.iter().any(|part| mentions(part, predicate)),
+    }
+}
 
 impl SpecificationContext {
     /// Makes `state` the evaluator's current state, and returns its level, or 0 if states have none.
@@ -135,6 +148,51 @@ impl SpecificationContext {
         Ok(())
     }
 
+    /// Loads and checks a state that is about to be expanded. Returns `false` if a constraint excludes it.
+    #[inline(always)]
+    pub(crate) fn enter(
+        &self,
+        evaluator: &mut Evaluator,
+        state: &StateVector,
+    ) -> Result<bool, Failure> {
+        let level = self.load(evaluator, state);
+        let checks = self.program.checks();
+        if !self.is_stack_search() {
+            self.admit(evaluator, state, level)?;
+        }
+
+        let is_excluded = if self.marks_excluded {
+            self.is_excluded(state)
+        } else {
+            (level == 1 || self.is_batched)
+                && self
+                    .first_false(&checks.constraints, |predicate| evaluator.holds(predicate))?
+                    .is_some()
+        };
+        if is_excluded {
+            return Ok(false);
+        }
+
+        if level == 1 && !evaluator.is_muted() {
+            self.count_witnesses(false, 1, |predicate| evaluator.holds(predicate))?;
+        }
+        Ok(true)
+    }
+
+    /// Returns the failure for an error in a predicate of a temporal formula.
+    #[cold]
+    fn temporal_failure(&self, predicate: usize, error: &Error) -> Failure {
+        // TLC does not name the property, and `as-tlc` follows it.
+        let mut properties = self
+            .program
+            .checks()
+            .liveness
+            .iter()
+            .filter(|_| self.archetypes.is_some());
+        let owner = properties.find(|(_, formula)| mentions(formula, predicate));
+        self.failure(owner.map_or(TEMPORAL, |(name, _)| name), error)
+    }
+
     /// Counts the witnesses of the entries of `_POSSIBLE` that `holds` evaluates: the actions if `is_step` is `true`,
     /// and otherwise the state predicates. Only a stateful specification can read the counts, so for any other this
     /// stops at the first witness.
@@ -160,6 +218,17 @@ impl SpecificationContext {
             }
         }
         Ok(())
+    }
+
+    /// Computes the successors of the current state from the next-state relation.
+    #[inline]
+    fn compute_successors(&self, evaluator: &mut Evaluator) -> Result<StateStatus, Failure> {
+        let computed = match &self.history {
+            None => evaluator.compute_successors(),
+            Some(history) => history.compute_successors(evaluator),
+        };
+        computed.map_err(|error| Failure::Step(self.message(&error).into()))?;
+        Ok(StateStatus::Goes)
     }
 
     /// Checks the selected step, which leads from `state` to the successor with the index `at`. Returns whether the
@@ -248,13 +317,14 @@ impl SpecificationContext {
 }
 
 impl SpecificationWorker {
-    pub(super) fn new(context: Arc<SpecificationContext>) -> Self {
+    pub(super) fn new(context: Arc<SpecificationContext>) -> Result<Self, EvalError> {
         let parts: Vec<_> = (0..context.program.width() as u32)
             .map(|at| (0, Fingerprint::of_component(at, 0)))
             .collect();
         let has_batch = context.uses_stack || !context.coverage.is_empty();
         let taken = vec![0; context.program.labels().len()];
-        Self {
+        Ok(Self {
+            engine: context.archetypes.as_ref().map(Engine::new).transpose()?,
             evaluator: Evaluator::new(context.program.clone()),
             display: RefCell::new(None),
             fingerprint: Fingerprint::of(&vec![0; parts.len()]),
@@ -263,10 +333,10 @@ impl SpecificationWorker {
             uncounted: 0,
             batch: has_batch.then(|| BatchRecord::new(context.program.labels().len())),
             context,
-        }
+        })
     }
 
-    /// Checks `state`, and calls `visit` with the index of each successor that the search must follow. For a
+    /// Checks `state`, and calls `visit` with the index and action of each successor that the search must follow. For a
     /// successor that must be marked as excluded, `visit` also gets the change that marks it.
     #[inline(always)]
     fn explore(
@@ -276,6 +346,7 @@ impl SpecificationWorker {
             &mut Evaluator,
             &[(u32, Fingerprint)],
             usize,
+            Action,
             Option<[u32; 2]>,
         ) -> Result<(), Error>,
     ) -> Result<StateStatus, Failure> {
@@ -298,6 +369,7 @@ impl SpecificationWorker {
             &mut Evaluator,
             &[(u32, Fingerprint)],
             usize,
+            Action,
             Option<[u32; 2]>,
         ) -> Result<(), Error>,
     ) -> Result<StateStatus, Failure> {
@@ -321,37 +393,25 @@ impl SpecificationWorker {
             &mut Evaluator,
             &[(u32, Fingerprint)],
             usize,
+            Action,
             Option<[u32; 2]>,
         ) -> Result<(), Error>,
     ) -> Result<StateStatus, Failure> {
         let Self {
             context,
             evaluator,
+            engine,
             parts,
             taken,
             uncounted,
             batch,
             ..
         } = self;
-        let level = context.load(evaluator, state);
         let checks = context.program.checks();
-        if !context.is_stack_search() {
-            context.admit(evaluator, state, level)?;
-        }
-        let is_excluded = if context.marks_excluded {
-            context.is_excluded(state)
-        } else {
-            level == 1
-                && context
-                    .first_false(&checks.constraints, |predicate| evaluator.holds(predicate))?
-                    .is_some()
-        };
-        if is_excluded {
+        if !context.enter(evaluator, state)? {
             return Ok(StateStatus::Excluded);
         }
-        if level == 1 && !evaluator.is_muted() {
-            context.count_witnesses(false, 1, |predicate| evaluator.holds(predicate))?;
-        }
+
         for guard in &checks.fairness_guards {
             evaluator
                 .holds(*guard)
@@ -366,9 +426,9 @@ impl SpecificationWorker {
             );
         }
 
-        let computed = match &context.history {
-            None => evaluator.compute_successors(),
-            Some(history) => history.compute_successors(evaluator),
+        let status = match engine {
+            Some(engine) => engine.compute_successors(context, evaluator, state),
+            None => context.compute_successors(evaluator),
         };
         if let Some(batch) = batch.as_mut().filter(|_| !evaluator.is_muted()) {
             batch.count_generated(evaluator.successors());
@@ -380,6 +440,7 @@ impl SpecificationWorker {
                 .program
                 .update_statistics(|statistics| statistics.generated += count as u64);
         }
+
         let has_step_checks = [
             &checks.constraints,
             &checks.action_constraints,
@@ -390,9 +451,16 @@ impl SpecificationWorker {
         .any(|list| !list.is_empty())
             || !doubtful.is_empty();
         for at in 0..count {
+            let action = match engine {
+                Some(engine) => engine.actions[at],
+                None => Action {
+                    process: 0,
+                    way: at as u32,
+                },
+            };
             let label = evaluator.successors()[at].label;
             let weight = evaluator.successors()[at].weight;
-            let (admission, violated) = if has_step_checks {
+            let (admission, violated) = if has_step_checks && !context.is_batched {
                 evaluator.select(at);
                 context
                     .history
@@ -402,6 +470,7 @@ impl SpecificationWorker {
             } else {
                 (Admission::Allowed, Ok(None))
             };
+
             let is_followed = admission != Admission::Dropped;
             taken[label as usize] += 1;
             *uncounted += u64::from(weight) - u64::from(is_followed);
@@ -412,26 +481,21 @@ impl SpecificationWorker {
                 }
                 let is_marked = admission == Admission::Reported && context.marks_excluded;
                 let mark = is_marked.then(|| context.excluding_change(state));
-                visit(evaluator, parts, at, mark)
+                visit(evaluator, parts, at, action, mark)
                     .map_err(|error| context.failure("the VIEW", &error))?;
             }
             if let Some(check) = violated? {
-                return Err(Failure::Property(
-                    check.name.clone(),
-                    Action {
-                        process: 0,
-                        way: at as u32,
-                    },
-                ));
+                return Err(Failure::Property(check.name.clone(), action));
             }
         }
-        computed.map_err(|error| Failure::Step(context.message(&error).into()))?;
-        if followed == 0 && count > 0 {
+
+        let status = status?;
+        if followed == 0 && count > 0 && status != StateStatus::Idles {
             // The search counts one generated state for this status.
             *uncounted -= 1;
             return Ok(StateStatus::MayEnd);
         }
-        Ok(StateStatus::Goes)
+        Ok(status)
     }
 
     /// Checks a state that the stack search has discovered.
@@ -466,6 +530,23 @@ impl SpecificationWorker {
         // The next state leaves the queue before it is expanded.
         program
             .update_statistics(|statistics| statistics.queue = statistics.queue.saturating_sub(1));
+    }
+
+    /// Returns `state` as variables and processes, with the engine that describes it, if the system has archetypes.
+    pub(super) fn decoded(&self, state: &StateVector) -> Option<(&Engine, State)> {
+        let engine = self.engine.as_ref()?;
+        Some((
+            engine,
+            self.displaying(state, |evaluator| engine.decode(evaluator, state)),
+        ))
+    }
+
+    /// Returns the components that `state` has without an `ALIAS`.
+    pub(super) fn without_alias(&self, state: &StateVector) -> Vec<Component> {
+        match self.decoded(state) {
+            Some((engine, state)) => engine.components(&state),
+            None => self.variables(state),
+        }
     }
 
     /// Runs `work` on the display evaluator, with `state` as its current state.
@@ -528,7 +609,7 @@ impl Worker for SpecificationWorker {
         let batch_len = self.batch.as_ref().map_or(0, |batch| batch.steps.len());
 
         let has_view = self.context.has_view;
-        let status = self.explore(state, |evaluator, _, at, mark| {
+        let status = self.explore(state, |evaluator, _, at, action, mark| {
             // `key` cannot report an error in the view.
             if has_view && mark.is_none() {
                 evaluator.digest(Some(at))?;
@@ -544,13 +625,7 @@ impl Worker for SpecificationWorker {
             history
                 .iter()
                 .for_each(|history| history.replace(state, at, &next));
-            visit(
-                Action {
-                    process: 0,
-                    way: at as u32,
-                },
-                &next,
-            );
+            visit(action, &next);
             Ok(())
         });
         self.evaluator.mute(false);
@@ -581,6 +656,21 @@ impl Worker for SpecificationWorker {
         states: &[&StateVector],
         scratch: &'e mut Expansion,
     ) -> ExpansionView<'e> {
+        if self.context.is_batched
+            && self
+                .engine
+                .as_ref()
+                .is_some_and(|engine| !engine.counts_branches())
+        {
+            let engine = self
+                .engine
+                .as_mut()
+                .expect("only archetypes are expanded in batches");
+            return engine.expand_batch(&self.context, &mut self.evaluator, states, scratch);
+        }
+
+        let wants_actions = scratch.wants_actions;
+        let mut actions = Vec::new();
         let needs_digests = self.context.program.needs_digests();
         let mut changes = Vec::new();
         let history = self.context.history.clone();
@@ -595,7 +685,10 @@ impl Worker for SpecificationWorker {
                 expansion.keys.push(key);
                 let first = expansion.steps.as_slice().len();
                 expansion.push(|from, steps| {
-                    self.explore(state, |evaluator, parts, at, mark| {
+                    self.explore(state, |evaluator, parts, at, action, mark| {
+                        if wants_actions {
+                            actions.push(action);
+                        }
                         let distance = if mark.is_some() {
                             key.distance_to(excluded_key(evaluator, Some(at)))
                         } else if needs_digests {
@@ -635,6 +728,7 @@ impl Worker for SpecificationWorker {
                     );
                 }
             }
+            expansion.actions = actions;
             expansion.uncounted = std::mem::take(&mut self.uncounted);
         })
     }
@@ -653,7 +747,7 @@ impl Worker for SpecificationWorker {
         self.context.load(&mut self.evaluator, state);
         self.evaluator
             .holds(predicate)
-            .map_err(|error| self.context.failure(TEMPORAL, &error))
+            .map_err(|error| self.context.temporal_failure(predicate, &error))
     }
 
     fn holds_on_step(
@@ -666,7 +760,7 @@ impl Worker for SpecificationWorker {
         self.evaluator.select_state(next);
         self.evaluator
             .holds(predicate)
-            .map_err(|error| self.context.failure(TEMPORAL, &error))
+            .map_err(|error| self.context.temporal_failure(predicate, &error))
     }
 
     fn check_state(&mut self, state: &StateVector) -> Result<(), Failure> {
@@ -728,7 +822,21 @@ impl Worker for SpecificationWorker {
         })
     }
 
+    fn fair(&self, state: &StateVector, action: Action, to: &mut Vec<u16>) {
+        if let Some(engine) = &self.engine {
+            self.displaying(state, |evaluator| engine.fair(evaluator, state, action, to));
+        }
+    }
+
+    fn standstill(&self, state: &StateVector) -> Vec<String> {
+        self.decoded(state)
+            .map_or_else(Vec::new, |(engine, state)| engine.standstill(&state))
+    }
+
     fn describe(&self, state: &StateVector, action: Action) -> (String, String) {
+        if let Some((engine, state)) = self.decoded(state) {
+            return engine.describe(&state, action);
+        }
         (
             String::new(),
             self.displaying(state, |evaluator| evaluator.describe(action.way as usize)),
@@ -736,21 +844,27 @@ impl Worker for SpecificationWorker {
     }
 
     fn components(&self, state: &StateVector) -> Vec<Component> {
-        components(self.displaying(state, |evaluator| {
+        let alias = |evaluator: &mut Evaluator| {
             evaluator.select_state(state);
-            self.context
-                .shows_alias
-                .then(|| evaluator.alias())
-                .flatten()
-                .unwrap_or_else(|| evaluator.displayed_variables())
-        }))
+            evaluator.alias()
+        };
+        let shows_alias = self.context.shows_alias.load(Ordering::Relaxed);
+        let fields = shows_alias.then(|| self.displaying(state, alias)).flatten();
+        fields.map_or_else(|| self.without_alias(state), components)
     }
 
     fn variables(&self, state: &StateVector) -> Vec<Component> {
-        components(self.displaying(state, Evaluator::displayed_variables))
+        match self.decoded(state) {
+            Some((engine, state)) => engine.variables(&state),
+            None => components(self.displaying(state, Evaluator::displayed_variables)),
+        }
     }
 
     fn taken(&self) -> Vec<(String, String, u64)> {
+        if let Some(engine) = &self.engine {
+            return engine.coverage();
+        }
+
         let all = self.context.program.labels().zip(&self.taken).enumerate();
         let shown = all
             .filter(|(at, (_, count))| **count > 0 || self.context.program.is_innermost_label(*at));
