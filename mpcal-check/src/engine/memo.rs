@@ -13,7 +13,6 @@ mod outcomes;
 #[cfg(test)]
 mod tests;
 
-use std::ops::Range;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Weak};
 
@@ -33,6 +32,13 @@ pub(crate) trait SectionRunner {
     /// Runs the next critical section of process `n` from `state`, with every combination of nondeterministic choices.
     /// Returns the variables that it accessed and its outcomes.
     fn run(&mut self, n: usize, state: &StateVector) -> (Vec<u16>, Outcomes);
+}
+
+/// Returns the number by which the table knows a local state with this id. Generated code numbers local states from 0.
+/// The evaluator's local state is a label, whose id is a small number below a three-bit tag.
+#[inline(always)]
+pub(crate) fn local_state(id: u32) -> u32 {
+    id & (u32::MAX >> 3)
 }
 
 /// The size limit of the memo table, in bytes. A table that exceeds it is discarded as a whole, because by then most of
@@ -55,14 +61,16 @@ impl MemoTable {
     /// Returns the cache contents that threads should use, called the current generation. Starts an empty generation if
     /// there is none yet or the current one is too large.
     ///
-    /// `processes` is the range of state-vector indices that hold the processes' local states.
-    fn current(&self, processes: Range<usize>) -> Arc<MemoGeneration> {
+    /// `processes` is the list of state-vector indices that hold the processes' local states.
+    fn current(&self, processes: &[usize]) -> Arc<MemoGeneration> {
         let mut current = self.0.lock();
         current
             .upgrade()
             .filter(|generation| !generation.is_full())
             .unwrap_or_else(|| {
                 let caches = processes
+                    .iter()
+                    .copied()
                     .map(|component| LockedCache(RwLock::new(TransitionCache::new(component))))
                     .collect();
                 let generation = Arc::new(MemoGeneration {
@@ -106,8 +114,8 @@ impl MemoGeneration {
 #[repr(align(128))]
 pub(crate) struct MemoClient {
     memo: Arc<MemoTable>,
-    /// The range of state-vector indices that hold the processes' local states.
-    processes: Range<usize>,
+    /// The list of state-vector indices that hold the processes' local states.
+    processes: Vec<usize>,
     generation: Arc<MemoGeneration>,
     deltas: DeltaTable,
     /// For each process, the cache entries that this thread has computed but not yet published to the shared memo
@@ -133,15 +141,16 @@ pub(crate) struct MemoClient {
 }
 
 impl MemoClient {
-    /// Creates one thread's handle to the shared successor cache `memo`. `processes` is the range of state-vector
+    /// Creates one thread's handle to the shared successor cache `memo`. `processes` is the list of state-vector
     /// indices that hold the processes' local states.
-    pub(crate) fn new(processes: Range<usize>, memo: &Arc<MemoTable>) -> Self {
-        let generation = memo.current(processes.clone());
+    pub(crate) fn new(processes: impl IntoIterator<Item = usize>, memo: &Arc<MemoTable>) -> Self {
+        let processes: Vec<_> = processes.into_iter().collect();
+        let generation = memo.current(&processes);
         Self {
             memo: memo.clone(),
             deltas: DeltaTable::new(&generation.deltas),
             generation,
-            buffers: processes.clone().map(|_| LocalBuffer::default()).collect(),
+            buffers: processes.iter().map(|_| LocalBuffer::default()).collect(),
             unpublished_count: 0,
             taken: vec![Vec::new(); processes.len()],
             processes,
@@ -151,6 +160,15 @@ impl MemoClient {
             lookups: LookupScratch::default(),
             next: Vec::new(),
         }
+    }
+
+    /// Returns an estimate of the largest number of keys that the lookups for one state try.
+    #[cfg(feature = "interpret")]
+    pub(crate) fn probe_count(&self) -> usize {
+        let caches = self.generation.caches.iter();
+        caches
+            .map(|LockedCache(cache)| cache.read().probe_count())
+            .sum()
     }
 
     /// Returns the coverage counts of process `n`. Each item is the id of one of the process's local states, and the
@@ -247,13 +265,11 @@ impl MemoClient {
             // The fast path handles consecutive processes whose successors are cached inline. The first process that
             // needs more takes the slow path below, and then the loop continues.
             let all = &self.successors[..];
-            let left = self.taken[n..]
-                .iter_mut()
-                .zip(&state[self.processes.start + n..]);
-            let usual = left.map_while(|(taken, process)| {
+            let left = self.taken[n..].iter_mut().zip(&self.processes[n..]);
+            let usual = left.map_while(|(taken, component)| {
                 let known = all[n * prepared + from as usize];
                 let (first, count) = known.inline_range()?;
-                taken[*process as usize] += u64::from(count);
+                taken[local_state(state[*component]) as usize] += u64::from(count);
                 (n, may_end) = (n + 1, may_end & (known == SuccessorsId::ENDED));
                 Some((first, count))
             });
@@ -282,7 +298,7 @@ impl MemoClient {
                 // The remaining processes have no transitions, or have not run because of a failure.
                 _ if out.actions.len() == end => return,
                 SuccessorsId::MISSING => {
-                    self.buffers[n].find(state[self.processes.start + n], state)
+                    self.buffers[n].find(local_state(state[self.processes[n]]), state)
                 }
                 known => Some(known),
             };
@@ -319,7 +335,7 @@ impl MemoClient {
         successors: SuccessorsId,
         runner: &mut impl SectionRunner,
     ) -> SuccessorsId {
-        let process = state[self.processes.start + n];
+        let process = local_state(state[self.processes[n]]);
         let successors = if successors == SuccessorsId::MISSING {
             self.buffers[n].find(process, state)
         } else {
@@ -365,7 +381,7 @@ impl MemoClient {
         }
         self.unpublished_count = 0;
         if self.generation.is_full() {
-            self.generation = self.memo.current(self.processes.clone());
+            self.generation = self.memo.current(&self.processes);
             self.deltas = DeltaTable::new(&self.generation.deltas);
         }
     }

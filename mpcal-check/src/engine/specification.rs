@@ -222,11 +222,6 @@ pub(crate) fn span(Location { start, end }: Location) -> Span {
     Span { start, end }
 }
 
-/// Returns `true` if `value` stands for one that is too large to display.
-pub(crate) fn is_shortened(value: &Value) -> bool {
-    matches!(value, Value::Model(name) if name.ends_with('…'))
-}
-
 /// Formats a message with the file, line and column of its location.
 fn located(sources: &Sources, location: Option<Location>, message: &str) -> String {
     let Some(at) = location.map(span) else {
@@ -405,9 +400,10 @@ impl Specification {
         };
         let properties: Vec<Property> = checks.liveness.iter().map(property).collect();
 
-        let is_batched = archetypes
-            .as_ref()
-            .is_some_and(Archetypes::runs_generated_code)
+        // The evaluator can drop an excluded successor cheaply, before the search stores it.
+        let may_defer_constraints =
+            |own: &Archetypes| own.runs_generated_code() || checks.constraints.is_empty();
+        let is_batched = archetypes.as_ref().is_some_and(may_defer_constraints)
             && !program.identifies_states()
             && [&checks.initial, &checks.action_constraints, &checks.steps]
                 .iter()

@@ -157,7 +157,6 @@ pub(crate) fn bit(number: usize) -> u32 {
 
 #[cfg(feature = "interpret")]
 impl Fingerprint {
-
     /// Returns the fingerprint of a state with this well-mixed hash.
     #[inline]
     pub(crate) fn of_digest(digest: u128) -> Self {

@@ -252,16 +252,23 @@ fn write_states(f: &mut fmt::Formatter<'_>, states: &[State]) -> fmt::Result {
     Ok(())
 }
 
+/// Returns `true` if `value` stands for one that is too large to display.
+pub(crate) fn is_shortened(value: &Value) -> bool {
+    matches!(value, Value::Model(name) if name.ends_with('…'))
+}
+
 impl Component {
     /// Fails if a value has been shortened for display, so that a program would take an excerpt for the value.
     #[doc(hidden)]
     pub fn check_exportable(components: &[Self]) -> Result<(), String> {
-        let is_shortened = |variable: &&Self| match &variable.value {
-            ComponentValue::Value(Value::Model(text)) => text.as_str().ends_with('…'),
-            ComponentValue::Value(_) | ComponentValue::Process(..) => false,
+        let is_excerpt = |variable: &&Self| match &variable.value {
+            ComponentValue::Value(value) => is_shortened(value),
+            ComponentValue::Process(_, locals) => {
+                locals.iter().any(|(_, value)| is_shortened(value))
+            }
         };
 
-        match components.iter().find(is_shortened) {
+        match components.iter().find(is_excerpt) {
             Some(variable) => Err(format!(
                 "the value of {} is too large to export",
                 variable.name

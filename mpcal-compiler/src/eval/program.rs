@@ -171,7 +171,6 @@ impl Process {
     }
 
     /// Returns a copy of this process with `map` applied to its identifier and to the value of each variable.
-
     #[must_use]
     pub fn map_values(&self, map: &dyn Fn(&Value) -> Value) -> Self {
         let mut other = Self {

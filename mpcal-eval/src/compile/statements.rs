@@ -16,6 +16,10 @@ use crate::processes::{Event, Part, Processes, Statement};
 use crate::spec::{LocalId, Location, Term, Update};
 use crate::value::ValueId;
 
+/// The largest number of memo tables for one point in the code. Processes read different slots, so a table that they
+/// shared would come to predict the reads of all of them.
+const MAX_TABLES: usize = 32;
+
 /// The compiled form of [`Processes`].
 pub(crate) struct ProcessCode {
     /// Each instruction, with the index of the one that follows it.
@@ -41,7 +45,8 @@ enum Instruction {
     Pick(u32, Code, Option<Event>),
     Either(Vec<usize>),
     Mark(Event),
-    Memoize(Site),
+    /// Looks up the solutions in the site at the running process's index, modulo the number of sites.
+    Memoize(Vec<Site>),
     End,
 }
 
@@ -57,6 +62,8 @@ struct StatementCompiler<'c, 's> {
     compiler: &'c mut Compiler<'s>,
     /// The machine's local for each name, by the name's id.
     locals: Vec<Option<u32>>,
+    /// The number of memo tables for each point in the body that is being compiled.
+    table_count: usize,
     instructions: Vec<(Instruction, usize)>,
 }
 
@@ -75,6 +82,7 @@ impl<'s> Compiler<'s> {
         let mut own = StatementCompiler {
             compiler: self,
             locals: Vec::new(),
+            table_count: 1,
             instructions: vec![(Instruction::End, 0)],
         };
         let end = Tail {
@@ -82,7 +90,10 @@ impl<'s> Compiler<'s> {
             live: BTreeSet::new(),
         };
         let mut bodies = Vec::new();
-        for sections in &processes.bodies {
+        for (at, sections) in processes.bodies.iter().enumerate() {
+            let instances = processes.instances.iter().filter(|(_, body)| *body == at);
+            own.table_count = instances.count().clamp(1, MAX_TABLES);
+
             let mut body = HashMap::default();
             for (index, (label, statements)) in sections.iter().enumerate() {
                 let code = own.list(statements, end.clone());
@@ -202,11 +213,12 @@ impl<'s> StatementCompiler<'_, 's> {
         if tail.live.len() > Site::MAX_LOCALS {
             return tail;
         }
-        let site = Site {
+        let site = |_| Site {
             table: self.compiler.machine.memo.add_table(),
             locals: tail.live.iter().copied().collect(),
         };
-        self.prepend(Instruction::Memoize(site), tail)
+        let sites = (0..self.table_count).map(site).collect();
+        self.prepend(Instruction::Memoize(sites), tail)
     }
 
     fn list(&mut self, statements: &'s [Statement], tail: Tail) -> Tail {
@@ -299,9 +311,17 @@ impl ProcessCode {
         Ok(self.bodies[body].get(&label).copied())
     }
 
-    /// Collects the solutions of the code from the instruction `start` on, and undoes its assignments.
+    /// Returns the label of each section of `process`.
+    pub(crate) fn labels(&self, process: usize) -> Vec<ValueId> {
+        let (_, body) = self.instances[process];
+        let mut sections: Vec<_> = self.bodies[body].iter().collect();
+        sections.sort_unstable_by_key(|(_, (index, _))| *index);
+        sections.into_iter().map(|(label, _)| *label).collect()
+    }
+
+    /// Collects the solutions of `process` from the instruction `start` on, and undoes its assignments.
     #[inline]
-    pub(crate) fn explore(&self, m: &mut Machine, start: usize) -> Eval<()> {
+    pub(crate) fn explore(&self, m: &mut Machine, process: usize, start: usize) -> Eval<()> {
         // The trail only undoes the first write to a slot, so the values of the written slots are saved here.
         let saved = m.stack.len();
         for slot in &m.state.trail {
@@ -309,7 +329,7 @@ impl ProcessCode {
         }
 
         let mark = m.state.mark();
-        let result = self.run(m, start);
+        let result = self.run(m, process, start);
         m.state.undo(mark);
         result?;
 
@@ -321,7 +341,7 @@ impl ProcessCode {
         Ok(())
     }
 
-    fn run(&self, m: &mut Machine, mut at: usize) -> Eval<()> {
+    fn run(&self, m: &mut Machine, process: usize, mut at: usize) -> Eval<()> {
         loop {
             let (instruction, next) = &self.instructions[at];
             at = *next;
@@ -348,26 +368,31 @@ impl ProcessCode {
                     m.any_reclaiming(set, |m, element| {
                         on_block = None;
                         m.locals[*local as usize] = element;
-                        self.explore(m, at).map(|()| false)
+                        self.explore(m, process, at).map(|()| false)
                     })?;
                     signal(on_block);
                     return Ok(());
                 }
                 Instruction::Either(arms) => {
-                    return arms.iter().try_for_each(|arm| self.explore(m, *arm))
+                    return arms
+                        .iter()
+                        .try_for_each(|arm| self.explore(m, process, *arm))
                 }
                 Instruction::Mark(event) => {
                     if !event.load(Ordering::Relaxed) {
                         let earlier = m.memo.pending.len();
-                        self.run(m, at)?;
+                        self.run(m, process, at)?;
                         signal((m.memo.pending.len() > earlier).then_some(event));
                         return Ok(());
                     }
                 }
-                Instruction::Memoize(site) => {
+                Instruction::Memoize(sites) => {
+                    let site = &sites[process % sites.len()];
                     // A key covers only the state from before the step.
                     if m.state.trail.is_empty() && !m.skips(site) {
-                        return solutions::collect_memoized(m, site, |m| self.explore(m, at));
+                        return solutions::collect_memoized(m, site, |m| {
+                            self.explore(m, process, at)
+                        });
                     }
                 }
                 Instruction::End => return COLLECT(m).map(drop),

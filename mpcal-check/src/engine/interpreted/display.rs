@@ -95,8 +95,12 @@ impl Engine {
             .shared
             .layout
             .positions(&self.shared.model.first[process]);
-        for (position, count) in positions.iter().zip(&self.taken[process]) {
-            *counts.entry(position.label()).or_default() += count;
+        for (section, position) in positions.iter().enumerate() {
+            let cached = self
+                .cache
+                .as_ref()
+                .map_or(0, |cache| cache.taken(process, section));
+            *counts.entry(position.label()).or_default() += self.taken[process][section] + cached;
         }
         if let Some((memo, runner)) = &self.generated {
             for (id, count) in memo.taken(process) {

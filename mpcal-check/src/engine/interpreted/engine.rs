@@ -12,11 +12,13 @@ use mpcal_eval::{ErrorKind, Evaluator};
 use mpcal_values::{EvalError, Value};
 use parking_lot::Mutex;
 
+use super::batches::{EvaluatorRunner, StepCache};
 use super::generated::{GeneratedCode, GeneratedRunner};
 use super::{describe_fault, ModelContext};
-use crate::engine::memo::MemoClient;
-use crate::engine::specification::{is_shortened, SpecificationContext};
+use crate::engine::memo::{MemoClient, MemoTable};
+use crate::engine::specification::SpecificationContext;
 use crate::model::expansion::{Expansion, ExpansionView};
+use crate::model::report::is_shortened;
 use crate::model::system::{self, fairness_of, Action, Failure, StateStatus, StateVector};
 
 /// The part of the engine that all threads share.
@@ -27,6 +29,7 @@ pub(crate) struct Archetypes {
     pub(super) generated: Option<Arc<GeneratedCode>>,
     /// The concatenated vectors of the initial states.
     pub(crate) initial: Vec<u32>,
+    pub(super) memo: Arc<MemoTable>,
     /// `true` to count how often each branch is taken.
     pub(super) counts_branches: AtomicBool,
     /// `true` to find the branches that are never taken.
@@ -41,6 +44,8 @@ pub(crate) struct Archetypes {
 pub(crate) struct Engine {
     pub(super) shared: Arc<Archetypes>,
     pub(super) generated: Option<(MemoClient, GeneratedRunner)>,
+    /// The cache for the steps that the evaluator computes.
+    pub(super) cache: Option<StepCache>,
     /// The action of each of the latest successors.
     pub(crate) actions: Vec<Action>,
     /// The number of steps that the evaluator has computed, by process and section.
@@ -61,6 +66,41 @@ impl Archetypes {
             .iter()
             .map(|process| self.model.name(process));
         fairness_of(names, self.model.program.is_fair())
+    }
+
+    fn decode(&self, evaluator: &mut Evaluator) -> State {
+        let mut read = |variable, key: Option<&Value>| {
+            evaluator
+                .displayed_entry(variable, key)
+                .expect("a state has every entry of its layout")
+        };
+        self.layout.decode(&self.model.program, &mut read)
+    }
+
+    /// Returns the failure for an error in the step of `process` from the evaluator's current state.
+    #[cold]
+    pub(super) fn step_failure(
+        &self,
+        context: &SpecificationContext,
+        evaluator: &mut Evaluator,
+        process: usize,
+        error: &mpcal_eval::Error,
+    ) -> Failure {
+        let model = &self.model;
+        let state = &self.decode(evaluator);
+        let process = &state.processes[process];
+
+        // The interpreter repeats the step, because it also knows which access has invoked a mapping macro.
+        let is_repeatable =
+            error.kind != ErrorKind::Stopped && model.shortened_components(state).is_empty();
+        let fault = is_repeatable
+            .then(|| model.program.run(&state.globals, process).fault)
+            .flatten();
+        let message = fault.map_or_else(
+            || context.message(error),
+            |fault| describe_fault(&model.sources, &fault),
+        );
+        Failure::Step(format!("{} at {}: {message}", model.name(process), process.label()).into())
     }
 
     /// Adjusts the status that the processes give the current state to the rest of the specification.
@@ -84,17 +124,26 @@ impl Archetypes {
 
 /// Each method that takes an evaluator and a state needs that state to be the evaluator's current one.
 impl Engine {
-    pub(crate) fn new(shared: &Arc<Archetypes>) -> Result<Self, EvalError> {
+    pub(crate) fn new(
+        shared: &Arc<Archetypes>,
+        evaluator: &mut Evaluator,
+    ) -> Result<Self, EvalError> {
         let counters = |process| vec![0; shared.layout.positions(process).len()];
         let records_branches = shared.finds_vacuity.load(Ordering::Relaxed);
         let generated = match &shared.generated {
             Some(code) => Some((
-                code.memo_client(),
+                code.memo_client(&shared.memo),
                 GeneratedRunner::new(code, records_branches)?,
             )),
             None => None,
         };
+        let cache = match generated {
+            Some(_) => None,
+            None => StepCache::new(&shared.memo, evaluator, shared.model.first.len()),
+        };
+
         Ok(Self {
+            cache,
             shared: shared.clone(),
             generated,
             actions: Vec::new(),
@@ -122,12 +171,12 @@ impl Engine {
                 evaluator.push_successor(next);
                 Ok(())
             })?,
-            None => self.run_processes(context, evaluator, state)?,
+            None => self.run_processes(context, evaluator)?,
         };
         self.shared.status(context, evaluator, status)
     }
 
-    pub(crate) fn counts_branches(&self) -> bool {
+    pub(super) fn counts_branches(&self) -> bool {
         self.shared.counts_branches.load(Ordering::Relaxed)
     }
 
@@ -135,20 +184,21 @@ impl Engine {
         &mut self,
         context: &SpecificationContext,
         evaluator: &mut Evaluator,
-        state: &StateVector,
     ) -> Result<StateStatus, Failure> {
         let mut status = StateStatus::MayEnd;
         for process in 0..self.taken.len() {
             let section = evaluator.run_process(process);
             let count = evaluator.successors().len() - self.actions.len();
-            let action = |way| Action {
-                process: process as u32,
-                way,
-            };
-            self.actions.extend((0..count as u32).map(action));
+            for way in 0..count as u32 {
+                self.actions.push(Action {
+                    process: process as u32,
+                    way,
+                });
+            }
 
             let section = section.map_err(|error| {
-                self.step_failure(context, &self.decode(evaluator, state), process, &error)
+                self.shared
+                    .step_failure(context, evaluator, process, &error)
             })?;
             if let Some(section) = section {
                 self.taken[process][section] += count as u64;
@@ -158,7 +208,17 @@ impl Engine {
         Ok(status)
     }
 
-    /// Expands a batch of states with the memo table of generated code. No check may need a successor.
+    /// Returns `true` if the next `state_count` states should go to [`expand_batch`](Self::expand_batch).
+    pub(crate) fn accepts_batch(&mut self, state_count: usize) -> bool {
+        let is_worthwhile = self.generated.is_some()
+            || self
+                .cache
+                .as_mut()
+                .is_some_and(|cache| cache.accepts(state_count));
+        is_worthwhile && !self.counts_branches()
+    }
+
+    /// Expands a batch of states with the memo table of whole steps. No check may need a successor.
     pub(crate) fn expand_batch<'e>(
         &'e mut self,
         context: &SpecificationContext,
@@ -166,17 +226,30 @@ impl Engine {
         states: &[&StateVector],
         scratch: &'e mut Expansion,
     ) -> ExpansionView<'e> {
-        let (memo, runner) = self
-            .generated
-            .as_mut()
-            .expect("only generated code is expanded in batches");
+        let (memo, mut generated, miss_count) = match (&mut self.generated, &mut self.cache) {
+            (Some((memo, runner)), _) => (memo, Some(runner), &mut 0),
+            (None, Some(cache)) => (&mut cache.memo, None, &mut cache.miss_count),
+            (None, None) => unreachable!("an engine without a memo table accepts no batch"),
+        };
+
         memo.prepare(states, scratch);
         for state in states {
             scratch.push(|from, steps| {
                 if !context.enter(evaluator, state)? {
                     return Ok(StateStatus::Excluded);
                 }
-                let status = memo.list(from, state, runner, steps)?;
+                let status = match generated.as_deref_mut() {
+                    Some(runner) => memo.list(from, state, runner, steps)?,
+                    None => {
+                        let mut runner = EvaluatorRunner {
+                            archetypes: &self.shared,
+                            context,
+                            evaluator,
+                            miss_count,
+                        };
+                        memo.list(from, state, &mut runner, steps)?
+                    }
+                };
                 self.shared.status(context, evaluator, status)
             });
             memo.list_actions(state, scratch);
@@ -187,44 +260,12 @@ impl Engine {
         }
     }
 
-    /// Returns the failure for an error in the step of `process` from `state`.
-    #[cold]
-    fn step_failure(
-        &self,
-        context: &SpecificationContext,
-        state: &State,
-        process: usize,
-        error: &mpcal_eval::Error,
-    ) -> Failure {
-        let model = &self.shared.model;
-        let process = &state.processes[process];
-
-        // The interpreter repeats the step, because it also knows which access has invoked a mapping macro.
-        let is_repeatable =
-            error.kind != ErrorKind::Stopped && model.shortened_components(state).is_empty();
-        let fault = is_repeatable
-            .then(|| model.program.run(&state.globals, process).fault)
-            .flatten();
-        let message = fault.map_or_else(
-            || context.message(error),
-            |fault| describe_fault(&model.sources, &fault),
-        );
-        Failure::Step(format!("{} at {}: {message}", model.name(process), process.label()).into())
-    }
-
     /// Converts `state` for the interpreter, with any value that is too large to display [shortened](is_shortened).
     pub(crate) fn decode(&self, evaluator: &mut Evaluator, state: &StateVector) -> State {
         if let Some((_, runner)) = &self.generated {
             return runner.states.decode(state).clone();
         }
-        let mut read = |variable, key: Option<&Value>| {
-            evaluator
-                .displayed_entry(variable, key)
-                .expect("a state has every entry of its layout")
-        };
-        self.shared
-            .layout
-            .decode(&self.shared.model.program, &mut read)
+        self.shared.decode(evaluator)
     }
 
     /// Appends the indices of the [fairness conditions](fairness_of) that cover the step `action` from `state`.

@@ -25,7 +25,6 @@ pub(super) struct GeneratedCode {
     cells: Vec<(usize, Part)>,
     /// The critical sections that TLC may evaluate differently, if the search collects warnings.
     suspects: Option<Suspects>,
-    memo: Arc<MemoTable>,
 }
 
 /// One thread's converter for the states of generated code.
@@ -64,7 +63,6 @@ impl GeneratedCode {
             model: model.clone(),
             cells,
             suspects,
-            memo: Arc::default(),
         })
     }
 
@@ -76,8 +74,8 @@ impl GeneratedCode {
         self.code.cell_count + self.model.first.len()
     }
 
-    pub(super) fn memo_client(&self) -> MemoClient {
-        MemoClient::new(self.code.cell_count..self.width(), &self.memo)
+    pub(super) fn memo_client(&self, table: &Arc<MemoTable>) -> MemoClient {
+        MemoClient::new(self.code.cell_count..self.width(), table)
     }
 
     /// Returns the encoding of states for the evaluator. Converting values is costly, so it gets only the `observed`

@@ -257,6 +257,7 @@ impl ModelContext {
             layout,
             generated,
             initial,
+            memo: Arc::default(),
             counts_branches: false.into(),
             finds_vacuity: false.into(),
             has_lost_flags: false.into(),

@@ -16,6 +16,7 @@
 //! seen with the local state.
 
 use super::local_buffer::{CacheEntry, LocalBuffer};
+use super::local_state;
 use super::outcomes::SuccessorsId;
 use crate::collections::table::{prefetch_index, Table, OCCUPIED, PAYLOAD_BITS};
 use crate::model::fingerprint::{bit, factor};
@@ -218,6 +219,16 @@ impl TransitionCache {
         direct + self.hashed.bytes() + self.sets.len() * SET_BYTES
     }
 
+    /// Returns an estimate of the largest number of keys that one lookup tries.
+    #[cfg(feature = "interpret")]
+    pub(super) fn probe_count(&self) -> usize {
+        let counts = self
+            .by_process
+            .iter()
+            .map(|own| own.sets.count_ones() as usize);
+        counts.max().unwrap_or(0) * self.sets.len().div_ceil(u32::BITS as usize)
+    }
+
     /// Returns one more than the largest local-state id for which this cache has an entry, or 0 if the cache is empty.
     pub(super) fn states(&self) -> usize {
         self.by_process.len()
@@ -226,14 +237,15 @@ impl TransitionCache {
     #[inline(always)]
     fn own(&self, state: &StateVector) -> AccessSummary {
         self.by_process
-            .get(state[self.component] as usize)
+            .get(local_state(state[self.component]) as usize)
             .copied()
             .unwrap_or_default()
     }
 
     #[inline(always)]
     fn find_direct(&self, state: &StateVector) -> SuccessorsId {
-        let direct = &self.direct[(state[self.component] as usize).min(self.direct.len() - 1)];
+        let direct =
+            &self.direct[(local_state(state[self.component]) as usize).min(self.direct.len() - 1)];
         direct.get(state[usize::from(direct.variable)])
     }
 
@@ -256,7 +268,7 @@ impl TransitionCache {
             let mut set = left.trailing_zeros() as usize;
             while let Some(touched) = self.sets.get(set) {
                 visit(touched.key(
-                    state[self.component],
+                    local_state(state[self.component]),
                     touched.variables.iter().map(|at| state[usize::from(*at)]),
                 ));
                 set += u32::BITS as usize;

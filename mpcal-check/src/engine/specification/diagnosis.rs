@@ -7,11 +7,11 @@ use mpcal_eval::spec::{NamedTerm, Spec, Term};
 use mpcal_eval::Evaluator;
 use mpcal_values::Value;
 
-use super::{is_shortened, Specification};
+use super::Specification;
 use crate::engine::excerpt::Excerpt;
 use crate::engine::explanation::Explanation;
 use crate::engine::vacuity::{Vacuity, VacuityFinding, VacuityKind};
-use crate::model::report::{Report, State};
+use crate::model::report::{is_shortened, Report, State};
 use crate::model::system::{StateVector, System};
 use crate::search::liveness::CutOff;
 

@@ -323,9 +323,15 @@ impl SpecificationWorker {
             .collect();
         let has_batch = context.uses_stack || !context.coverage.is_empty();
         let taken = vec![0; context.program.labels().len()];
+        let mut evaluator = Evaluator::new(context.program.clone());
+        let engine = context
+            .archetypes
+            .as_ref()
+            .map(|shared| Engine::new(shared, &mut evaluator));
+
         Ok(Self {
-            engine: context.archetypes.as_ref().map(Engine::new).transpose()?,
-            evaluator: Evaluator::new(context.program.clone()),
+            engine: engine.transpose()?,
+            evaluator,
             display: RefCell::new(None),
             fingerprint: Fingerprint::of(&vec![0; parts.len()]),
             parts,
@@ -656,11 +662,11 @@ impl Worker for SpecificationWorker {
         states: &[&StateVector],
         scratch: &'e mut Expansion,
     ) -> ExpansionView<'e> {
+        let needs_digests = self.context.program.needs_digests();
+        let accepts_batch = |engine: &mut Engine| engine.accepts_batch(states.len());
         if self.context.is_batched
-            && self
-                .engine
-                .as_ref()
-                .is_some_and(|engine| !engine.counts_branches())
+            && !needs_digests
+            && self.engine.as_mut().is_some_and(accepts_batch)
         {
             let engine = self
                 .engine
@@ -671,7 +677,7 @@ impl Worker for SpecificationWorker {
 
         let wants_actions = scratch.wants_actions;
         let mut actions = Vec::new();
-        let needs_digests = self.context.program.needs_digests();
+
         let mut changes = Vec::new();
         let history = self.context.history.clone();
         self.batch.iter_mut().for_each(|batch| batch.steps.clear());

@@ -4,6 +4,7 @@ use mpcal_values::Value;
 
 use super::{export, Evaluator};
 use crate::machine::{Error, Machine, ReadSet, NEXT};
+use crate::value::Kind;
 
 const HAS_PROCESSES: &str = "the program was compiled from processes";
 
@@ -40,7 +41,7 @@ impl Evaluator {
             let Some((section, start)) = code.schedule(m, process)? else {
                 return Ok(None);
             };
-            code.explore(m, start)?;
+            code.explore(m, process, start)?;
             Ok(Some(section))
         });
         m.is_strict = false;
@@ -68,6 +69,29 @@ impl Evaluator {
         let code = self.program.processes.as_ref().expect(HAS_PROCESSES);
         let (section, _) = self.machine.enter(|m| code.schedule(m, process)).ok()??;
         Some(section)
+    }
+
+    /// Returns the component that holds the label of `process`, and its id in each section. Returns `None` if the label
+    /// shares a component with others.
+    pub fn counter(&mut self, process: usize) -> Option<(usize, Vec<u32>)> {
+        self.machine.state.reads = ReadSet::EMPTY;
+        self.section(process);
+        let [component] = self.accessed_components()[..] else {
+            return None;
+        };
+
+        let m = &mut self.machine;
+        let slot = m.state.layout.slots[usize::from(component)] as usize;
+        if m.state.values[2 * slot].kind() != Kind::String {
+            return None;
+        }
+
+        let code = self.program.processes.as_ref().expect(HAS_PROCESSES);
+        let ids = code
+            .labels(process)
+            .into_iter()
+            .map(|label| export(m, label).ok());
+        Some((component.into(), ids.collect::<Option<_>>()?))
     }
 
     /// Evaluates [`Processes::idle`](crate::processes::Processes::idle) in the current state.
