@@ -110,12 +110,12 @@ fn an_entry_without_effect_gets_a_warning() {
 fn verify_rejects_the_overrides_that_tlc_rejects() {
     for (expression, entries, message) in [
         ("F(3)", "", "CASE"),
-        ("Size", "Size <- [Nowhere]Five", "no module of that name"),
-        ("Size", "Five <- [Lib]Six", "defines no such operator"),
-        ("N", "N <- [M]Five", "this is a constant"),
+        ("Size", "Size <- [Nowhere]Five", "uses no module `Nowhere`"),
+        ("Size", "Five <- [Lib]Six", "has no definition `Five`"),
+        ("N", "N <- [M]Five", "has no definition `N`"),
         ("Size", "Size <- Five Five <- Six", "itself replaced"),
         ("1", "Size <- Missing", "the replacement is not defined"),
-        ("1", "Twice <- [Lib]Five", "as many parameters"),
+        ("1", "Twice <- [Lib]Five", "it takes 0 arguments, not 1"),
         ("1", "F(1, 2) = 3", "`F` is given 2 arguments"),
         (
             "1",

@@ -2,8 +2,9 @@
 //!
 //! [`root`] finds the model behind the input file, [`load`] loads the modules that it needs, and [`configuration`]
 //! parses TLC's `.cfg`. Then [`seam`] and the macro expansion of `syntax` desugar the block, [`durable`] reads
-//! its annotations, [`resolve`] replaces names by ids and imports from [`standard`], and [`check`] enforces the static
-//! rules. `compilation.rs` runs these passes in order.
+//! its annotations, [`modules`] resolves all TLA+ to core terms, [`resolve`] builds the model from them, from the
+//! block's statements and from [`standard`], and [`check`] enforces the static rules. `compilation.rs` runs these
+//! passes in order. For the model checker, `spec` builds the evaluator's input from the same core terms.
 
 pub(crate) mod check;
 pub(crate) mod community;
@@ -11,6 +12,7 @@ pub(crate) mod configuration;
 pub(crate) mod crashes;
 pub(crate) mod durable;
 pub(crate) mod load;
+pub(crate) mod modules;
 pub(crate) mod resolve;
 pub(crate) mod root;
 pub(crate) mod seam;

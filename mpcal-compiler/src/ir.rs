@@ -12,6 +12,7 @@
 //! * `layout`: the encodings of those types, for comparing two versions of a model.
 //! * `opaque`: the sets whose elements are bound to Rust types.
 //! * `translated` and `origins`: maps between the model's names and those of its PlusCal translation.
+//! * `terms`: the translation of expressions and operators to those of `mpcal-eval`.
 //! * `alpha_rename`: capture-avoiding copies of expressions.
 //!
 //! Names are interned and nodes refer to each other by index, so every tree can be sent to another thread.
@@ -28,6 +29,8 @@ pub(crate) mod requests;
 pub(crate) mod resolved;
 pub(crate) mod scenario;
 pub(crate) mod storage;
+#[cfg(feature = "interpret")]
+pub(crate) mod terms;
 pub(crate) mod translated;
 pub(crate) mod trees;
 pub(crate) mod types;

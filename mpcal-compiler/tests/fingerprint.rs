@@ -91,6 +91,32 @@ fn the_hash_is_pinned() {
     assert_eq!(hash(MODEL), "0x2a25_3f11_441b_3680");
 }
 
+/// The hash depends on which definitions and bound names the copies of an instance share.
+#[test]
+fn the_hashes_of_instances_are_pinned() {
+    let model = "---- MODULE m ----
+EXTENDS Naturals
+I == INSTANCE Top WITH a <- 1, b <- 2
+(* --mpcal M { archetype A(ref out) { l: out := VALUE; } } *)
+====";
+    let modules = [
+        ("Base", "---- MODULE Base ---- One == 1 ===="),
+        ("Side", "---- MODULE Side ---- EXTENDS Base Same == One ===="),
+        ("Top", "---- MODULE Top ---- EXTENDS Side, Base CONSTANTS a, b All == <<a, b, Same, One>> ===="),
+    ];
+
+    for (value, expected) in [
+        ("I!All", "0x8f50_ab3b_d717_5ef6"),
+        (
+            r"LET J(a) == INSTANCE Top WITH b <- a IN J({x : x \in {1}})!All",
+            "0x6dbf_4b38_9c74_e18e",
+        ),
+    ] {
+        let rust = compile(&edited(model, "VALUE", value), &modules);
+        assert_eq!(between(&rust, "rt::model_hash(", ')'), expected, "{value}");
+    }
+}
+
 #[test]
 fn a_configured_definition_counts_if_archetypes_use_it() {
     let with =

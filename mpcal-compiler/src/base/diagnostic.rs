@@ -213,6 +213,13 @@ impl Diagnostics {
             .retain(|d| !general.contains(&d.code) || !starts.contains(&d.primary.span.start));
     }
 
+    /// Adds the diagnostics of `other`.
+    pub(crate) fn append(&mut self, other: &Self) {
+        for diagnostic in other.iter() {
+            self.push(diagnostic.clone());
+        }
+    }
+
     /// Returns the number of diagnostics.
     #[must_use]
     pub(crate) fn len(&self) -> usize {

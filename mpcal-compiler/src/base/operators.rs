@@ -1102,6 +1102,24 @@ pub(crate) static PUNCTUATION: &[(&str, &[&str])] = &[
 ];
 
 impl Operator {
+    /// Returns the name of the operator in symbol tables, where negation is `-.`.
+    pub(crate) fn key(&self) -> &'static str {
+        if self.id == Op::Negate {
+            "-."
+        } else {
+            self.name
+        }
+    }
+
+    /// Returns the number of operands.
+    pub(crate) fn arity(&self) -> usize {
+        match self.fixity {
+            Prefix(..) | Postfix(_) => 1,
+            Infix(..) => 2,
+            Call(arity) => arity,
+        }
+    }
+
     /// Returns the canonical spelling, followed by the aliases.
     pub fn spellings(&self) -> impl Iterator<Item = &'static str> {
         std::iter::once(self.name).chain(self.aliases.iter().copied())
@@ -1188,4 +1206,14 @@ pub(crate) fn postfix(spelling: &str) -> Option<&'static Operator> {
 #[must_use]
 pub(crate) fn call(name: &str) -> Option<&'static Operator> {
     rows(name).call
+}
+
+/// Returns the operator of any fixity with this spelling. Subtraction is `-`, and negation is `-.`.
+pub(crate) fn named(spelling: &str) -> Option<&'static Operator> {
+    if spelling == "-." {
+        return prefix("-");
+    }
+
+    let rows = rows(spelling);
+    rows.infix.or(rows.prefix).or(rows.postfix).or(rows.call)
 }

@@ -2,7 +2,7 @@
 
 use super::fault::{span, Fault};
 use super::inputs::Transitive;
-use super::lower::property_operator;
+use super::lower::is_property_operator;
 use super::program::Program;
 use crate::base::operators::{Op, Runtime};
 use crate::ir::resolved::{Expr, ExprKind, Formula, Role};
@@ -15,7 +15,7 @@ fn unsupported(e: &Expr) -> Option<(mpcal_eval::spec::Location, &'static str, &'
     let (name, why) = match &e.kind {
         ExprKind::Opaque(_, why) => ("", *why),
         ExprKind::Builtin(op, _) | ExprKind::BuiltinRef(op) => match op.runtime {
-            Runtime::None(why) if op.id != Op::User && property_operator(op.id).is_none() => {
+            Runtime::None(why) if op.id != Op::User && !is_property_operator(op.id) => {
                 (op.name, why)
             }
             Runtime::None(_) | Runtime::Function(_) | Runtime::Form => return None,

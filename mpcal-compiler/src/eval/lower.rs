@@ -5,25 +5,23 @@
 //! translated expression uses are translated.
 
 use std::collections::HashMap;
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 
 use mpcal_eval::spec::{
-    Binder, Builtin, ChoiceOrder, Definition, DefinitionId, LocalId, Parameter, Spec, Term,
-    TermKind, Update,
+    Builtin, ChoiceOrder, Definition, DefinitionId, LocalId, Parameter, Spec, Term, TermKind,
 };
-use mpcal_eval::{library, Difference};
+use mpcal_eval::Difference;
 use mpcal_values::Value;
 
 use super::fault::location;
 use super::inputs::{Input, Inputs};
 use super::program::{Program, VariableLocation};
 use super::warnings::OperatorOrigin;
-use crate::base::operators::{Fixity, Op, Operator, Runtime};
+use crate::base::operators::{Op, Operator, Runtime};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::ir::resolved::{
-    Binding, BoundId, Expr, ExprKind, LetDefinition, Model, OperatorId, PathStep, VariableId,
-};
+use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind, Model, OperatorId, VariableId};
+use crate::ir::terms::{builtin_of, term, Lower};
 use crate::syntax::ast::Quantifier;
 
 /// The place where the translated expressions are evaluated.
@@ -60,68 +58,20 @@ pub(super) fn parameter(model: &Model, input: Input) -> LocalId {
     LocalId(model.bounds.len() as u32 + input.index())
 }
 
-pub(super) fn term(kind: TermKind, span: Span) -> Term {
-    Term {
-        kind,
-        location: location(span),
-    }
-}
-
 fn name(id: LocalId, span: Span) -> Term {
     term(TermKind::Local(id, Vec::new()), span)
-}
-
-fn locals(ids: &[BoundId]) -> Vec<LocalId> {
-    ids.iter().map(|id| LocalId(id.0)).collect()
 }
 
 fn unsupported(message: &str) -> TermKind {
     TermKind::Unsupported(message.into())
 }
 
-/// Returns the evaluator's version of a built-in operator, or `None` if a model cannot evaluate it.
-fn builtin_of(op: &Operator) -> Option<Builtin> {
-    static LIBRARY: LazyLock<HashMap<(&str, &str), Builtin>> = LazyLock::new(|| {
-        library::operators()
-            .map(|op| ((op.module, op.name), op.builtin))
-            .collect()
-    });
-    Some(match op.id {
-        Op::Implies => Builtin::Implies,
-        Op::Equivalent => Builtin::Equivalent,
-        Op::And => Builtin::And,
-        Op::Or => Builtin::Or,
-        Op::Not => Builtin::Not,
-        Op::Equal => Builtin::Equal,
-        Op::NotEqual => Builtin::NotEqual,
-        Op::In => Builtin::In,
-        Op::NotIn => Builtin::NotIn,
-        Op::SubsetEq => Builtin::SubsetOrEqual,
-        Op::Difference => Builtin::Difference,
-        Op::Intersection => Builtin::Intersection,
-        Op::Union => Builtin::Union,
-        Op::PowerSet => Builtin::PowerSet,
-        Op::BigUnion => Builtin::BigUnion,
-        Op::Domain => Builtin::Domain,
-        Op::Product => Builtin::Product,
-        Op::Boolean => Builtin::Booleans,
-        Op::String => Builtin::Strings,
-        Op::Negate => Builtin::Negate,
-        _ if matches!(op.runtime, Runtime::None(_)) => return None,
-        _ => *LIBRARY.get(&(op.module, op.name))?,
-    })
-}
-
-/// Returns the evaluator's version of an action operator or a temporal operator that a property may use.
-pub(super) fn property_operator(op: Op) -> Option<Builtin> {
-    match op {
-        Op::Prime => Some(Builtin::Prime),
-        Op::Unchanged => Some(Builtin::Unchanged),
-        Op::Always => Some(Builtin::Always),
-        Op::Eventually => Some(Builtin::Eventually),
-        Op::LeadsTo => Some(Builtin::LeadsTo),
-        _ => None,
-    }
+/// Returns `true` for an action operator or a temporal operator that a property may use.
+pub(super) fn is_property_operator(op: Op) -> bool {
+    matches!(
+        op,
+        Op::Prime | Op::Unchanged | Op::Always | Op::Eventually | Op::LeadsTo
+    )
 }
 
 /// Returns `true` if the type coverage counts the evaluations of `e`. It skips operators and Boolean connectives.
@@ -133,6 +83,21 @@ fn is_counted(e: &Expr, kind: &TermKind) -> bool {
         ExprKind::And(_) | ExprKind::Or(_) | ExprKind::Quantified(..)
     );
     !is_connective && !is_formula && !matches!(kind, TermKind::Lambda(..))
+}
+
+impl Lower for Lowering<'_> {
+    fn lower(&mut self, e: &Expr) -> Term {
+        self.expr(e)
+    }
+
+    fn bound(&self, id: BoundId) -> (Symbol, usize) {
+        let bound = self.program.model.bound(id);
+        (bound.name, bound.arity)
+    }
+
+    fn mention(&mut self, name: Symbol) {
+        self.spec.names.push((*name).into());
+    }
 }
 
 impl<'p> Lowering<'p> {
@@ -205,24 +170,6 @@ impl<'p> Lowering<'p> {
             .collect()
     }
 
-    pub(super) fn definition(
-        &mut self,
-        name: Symbol,
-        parameters: &[BoundId],
-        body: &Expr,
-    ) -> Definition {
-        let parameter = |id: &BoundId| Parameter {
-            id: LocalId(id.0),
-            arity: self.program.model.bound(*id).arity,
-        };
-        let parameters = parameters.iter().map(parameter).collect();
-        Definition {
-            name: (*name).into(),
-            parameters,
-            body: self.expr(body),
-        }
-    }
-
     pub(super) fn literal(&mut self, value: Value) -> TermKind {
         fn add_names(value: &Value, names: &mut Vec<Arc<str>>) {
             match value {
@@ -233,14 +180,6 @@ impl<'p> Lowering<'p> {
         }
         add_names(&value, &mut self.spec.names);
         TermKind::Literal(value)
-    }
-
-    fn all(&mut self, list: &[Expr]) -> Vec<Term> {
-        list.iter().map(|e| self.expr(e)).collect()
-    }
-
-    fn boxed(&mut self, e: &Expr) -> Box<Term> {
-        Box::new(self.expr(e))
     }
 
     pub(super) fn expr(&mut self, e: &Expr) -> Term {
@@ -255,9 +194,6 @@ impl<'p> Lowering<'p> {
         let model = &self.program.model;
         let span = e.span;
         match &e.kind {
-            ExprKind::Bool(value) => TermKind::Literal(Value::Bool(*value)),
-            ExprKind::Int(number) => TermKind::Literal(Value::Int(*number)),
-            ExprKind::Str(text) => self.literal(text.value()),
             ExprKind::ModelValue(name) => self.literal(Value::Model((&**name).into())),
             ExprKind::DefaultInit => self.literal(Value::DEFAULT_INIT),
             ExprKind::SelfId => self.input(Input::SelfId),
@@ -292,43 +228,9 @@ impl<'p> Lowering<'p> {
                 let arity = model.operators[id.index()].parameters.len();
                 self.lambda(arity, span, |own, arguments| own.call(*id, arguments, span))
             }
-            ExprKind::BuiltinRef(op) => {
-                let arity = match op.fixity {
-                    Fixity::Prefix(..) | Fixity::Postfix(_) => 1,
-                    Fixity::Infix(..) => 2,
-                    Fixity::Call(arity) => arity,
-                };
-                self.lambda(arity, span, |own, arguments| own.builtin(op, arguments))
-            }
-            ExprKind::Lambda(names, body) => TermKind::Lambda(locals(names), self.boxed(body)),
-            ExprKind::And(list) => TermKind::Builtin(Builtin::And, self.all(list)),
-            ExprKind::Or(list) => TermKind::Builtin(Builtin::Or, self.all(list)),
-            ExprKind::Tuple(list) => TermKind::Builtin(Builtin::Tuple, self.all(list)),
-            ExprKind::Set(list) => TermKind::Builtin(Builtin::Set, self.all(list)),
-            ExprKind::Index(f, key) => {
-                TermKind::Builtin(Builtin::Apply, vec![self.expr(f), self.expr(key)])
-            }
-            ExprKind::Field(record, field) => TermKind::Builtin(
-                Builtin::Apply,
-                vec![self.expr(record), term(self.literal(field.value()), span)],
-            ),
-            ExprKind::FunctionSet(from, to) => {
-                TermKind::Builtin(Builtin::FunctionSet, vec![self.expr(from), self.expr(to)])
-            }
-            ExprKind::If(c, a, b) => {
-                TermKind::Builtin(Builtin::If, [c, a, b].map(|e| self.expr(e)).into())
-            }
-            ExprKind::Case(arms, other) => TermKind::Case(
-                arms.iter()
-                    .map(|(guard, value)| (self.expr(guard), self.expr(value)))
-                    .collect(),
-                other.as_deref().map(|other| self.boxed(other)),
-            ),
-            ExprKind::Record(fields) => TermKind::Record(self.fields(fields)),
-            ExprKind::RecordSet(fields) => TermKind::RecordSet(self.fields(fields)),
-            ExprKind::Filter(binding, body) => {
-                TermKind::Filter(self.binder(binding), self.boxed(body))
-            }
+            ExprKind::BuiltinRef(op) => self.lambda(op.arity(), span, |own, arguments| {
+                own.builtin(op, arguments)
+            }),
             ExprKind::Choose(binding, body) => {
                 let order = self
                     .program
@@ -337,33 +239,15 @@ impl<'p> Lowering<'p> {
                     .map_or(ChoiceOrder::Sorted, |watch| watch.order_of(e));
                 TermKind::Choose(self.binder(binding), self.boxed(body), order)
             }
-            ExprKind::Map(body, bindings) => {
-                TermKind::Map(self.binders(bindings), self.boxed(body))
-            }
-            ExprKind::Function(bindings, body) => {
-                TermKind::Function(self.binders(bindings), self.boxed(body))
-            }
             ExprKind::Quantified(quantifier, bindings, body) => {
                 let body = self.expr(body);
                 self.quantified(*quantifier, bindings, body, span).kind
-            }
-            ExprKind::Except(base, updates) => TermKind::Except(
-                self.boxed(base),
-                updates.iter().map(|update| self.update(update)).collect(),
-            ),
-            ExprKind::Let(definitions, body) => {
-                let define = |d: &LetDefinition| {
-                    (
-                        LocalId(d.bound.0),
-                        self.definition(model.bound(d.bound).name, &d.parameters, &d.body),
-                    )
-                };
-                TermKind::Let(definitions.iter().map(define).collect(), self.boxed(body))
             }
             ExprKind::Opaque(_, why) => {
                 unsupported(&format!("this expression is not supported here: {why}"))
             }
             ExprKind::Read(..) => unsupported("a `ref` parameter cannot be read here"),
+            _ => self.structure(e),
         }
     }
 
@@ -452,18 +336,14 @@ impl<'p> Lowering<'p> {
             Op::False => TermKind::Literal(Value::Bool(false)),
             Op::Unchanged if is_stuttering => TermKind::Literal(Value::Bool(true)),
             Op::Prime if is_stuttering => arguments.swap_remove(0).kind,
-            _ => match (
-                property_operator(op.id)
-                    .filter(|_| is_property)
-                    .or_else(|| builtin_of(op)),
-                op.runtime,
-            ) {
-                (Some(builtin), _) => TermKind::Builtin(builtin, arguments),
-                (None, Runtime::None(why)) => {
+            _ => match op.runtime {
+                Runtime::None(why) if !(is_property && is_property_operator(op.id)) => {
                     unsupported(&format!("`{}` cannot be evaluated: {why}", op.name))
                 }
-                (None, _) => {
-                    unreachable!("the evaluator has every operator that generated code has")
+                Runtime::None(_) | Runtime::Form | Runtime::Function(_) => {
+                    let builtin = builtin_of(op)
+                        .expect("the evaluator has every operator that generated code has");
+                    TermKind::Builtin(builtin, arguments)
                 }
             },
         }
@@ -541,55 +421,6 @@ impl<'p> Lowering<'p> {
         }
         let body = TermKind::Builtin(Builtin::LibraryCall, [vec![whole], names].concat());
         TermKind::Let(definitions, Box::new(term(body, span)))
-    }
-
-    fn fields(&mut self, fields: &[(Symbol, Expr)]) -> Vec<(Arc<str>, Term)> {
-        let fields: Vec<(Arc<str>, _)> = fields
-            .iter()
-            .map(|(name, e)| ((**name).into(), self.expr(e)))
-            .collect();
-        self.spec
-            .names
-            .extend(fields.iter().map(|(name, _)| name.clone()));
-        fields
-    }
-
-    fn update(&mut self, update: &crate::ir::resolved::Update) -> Update {
-        let key = |step: &PathStep| match step {
-            PathStep::Index(e) => self.expr(e),
-            PathStep::Field(field) => term(self.literal(field.value()), update.value.span),
-        };
-        Update {
-            path: update.path.iter().map(key).collect(),
-            old: LocalId(update.at.0),
-            value: self.expr(&update.value),
-        }
-    }
-
-    fn binder(&mut self, binding: &Binding) -> Box<Binder> {
-        Box::new(Binder {
-            names: locals(&binding.names),
-            is_tuple: binding.tuple,
-            set: self.expr(&binding.set),
-        })
-    }
-
-    fn binders(&mut self, bindings: &[Binding]) -> Vec<Binder> {
-        let mut all = Vec::new();
-        for binding in bindings {
-            let Binder {
-                names,
-                is_tuple,
-                set,
-            } = *self.binder(binding);
-            let groups = names.chunks(if is_tuple { names.len().max(1) } else { 1 });
-            all.extend(groups.map(|names| Binder {
-                names: names.to_vec(),
-                is_tuple,
-                set: set.clone(),
-            }));
-        }
-        all
     }
 
     /// Returns one quantifier for each bound, so that the last name changes fastest, as in the generated Rust.

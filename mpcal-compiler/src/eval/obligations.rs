@@ -10,7 +10,7 @@ use mpcal_eval::spec::{Builtin, LocalId, Term, TermKind};
 use mpcal_values::Value;
 
 use super::fault::{Eval, Fault};
-use super::lower::{term, Lowering};
+use super::lower::Lowering;
 use super::predicate::Predicate;
 use super::program::{Process, Program};
 use super::property_code::{mentioned_variables, Variables};
@@ -18,6 +18,7 @@ use crate::base::source::Span;
 use crate::base::stack::with_stack;
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::{Clause, ClauseBinding, Formula, Role};
+use crate::ir::terms::{term, Lower};
 use crate::syntax::ast::Quantifier;
 
 /// One formula that a TLC configuration asks the checker to evaluate. Each operator that the configuration lists, such

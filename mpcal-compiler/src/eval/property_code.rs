@@ -12,11 +12,12 @@ use mpcal_values::Value;
 
 use super::fault::{Eval, Fault};
 use super::inputs::{Input, Inputs};
-use super::lower::{term, Lowering, Target};
+use super::lower::{Lowering, Target};
 use super::predicate::{Evaluation, Part, StateView};
 use super::program::{Process, Program, VariableLocation};
 use crate::base::source::Span;
 use crate::ir::resolved::{ConstantId, Expr, Observation, VariableId};
+use crate::ir::terms::term;
 
 /// Compiled formulas over the states of a model with a fixed list of processes.
 #[derive(Debug)]

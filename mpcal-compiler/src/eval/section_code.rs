@@ -7,12 +7,13 @@ use mpcal_eval::embedded::{Builder, Expressions, Settings};
 
 use super::direct::ConstantOperators;
 use super::inputs::{Input, Inputs};
-use super::lower::{term, Lowering, Target};
+use super::lower::{Lowering, Target};
 use super::program::Program;
 use super::pruning::ArmAccesses;
 use crate::base::source::Span;
 use crate::ir::normal::Step;
 use crate::ir::resolved::{Argument, Expr, Initial};
+use crate::ir::terms::term;
 
 /// The compiled form of every expression that a process evaluates.
 #[derive(Debug)]

@@ -8,7 +8,7 @@
 mod checker;
 
 #[cfg(feature = "interpret")]
-pub(crate) use self::checker::{is_replaceable, library_module, library_names};
+pub(crate) use self::checker::{library_module, library_names};
 
 /// The name and source text of each built-in module.
 const MODULES: &[(&str, &str)] = &[
@@ -57,5 +57,16 @@ pub(crate) fn is_overridden(module: &str, operator: &str) -> bool {
                 "SequencesExt",
                 "FoldSeq" | "SelectInSubSeq" | "SelectLastInSubSeq"
             )
+    )
+}
+
+/// Returns `true` if a user may define the names of this built-in module again.
+///
+/// Each release of the CommunityModules exports more names, among them those of `Bags`. A specification that was
+/// written for an earlier release may have its own definitions of them.
+pub(crate) fn is_replaceable(name: &str) -> bool {
+    !matches!(
+        name,
+        "Naturals" | "Integers" | "Reals" | "Sequences" | "FiniteSets" | "TLC"
     )
 }

@@ -192,6 +192,18 @@ fn literal_of(value: &Value) -> Option<Literal> {
 }
 
 impl Override {
+    /// Returns the error that this entry cannot be applied, without the reason.
+    pub(crate) fn refusal(&self) -> Diagnostic {
+        let name = self.name;
+        let message = match &self.by {
+            ConfiguredValue::Operator(by) => format!("cannot replace `{name}` by `{by}`"),
+            ConfiguredValue::Value(_) | ConfiguredValue::Table(_) => {
+                format!("cannot give `{name}` a value")
+            }
+        };
+        Diagnostic::error("configuration", self.span, message)
+    }
+
     /// Returns the value if this configuration entry has the form `name = value`. Returns `None` for any other form,
     /// and for an entry with a module or instance qualifier.
     fn value(&self) -> Option<&Literal> {
@@ -367,12 +379,7 @@ impl Configuration {
     }
 
     fn check_override(&self, one: &Override, out: &mut Diagnostics) {
-        let Override {
-            name,
-            module,
-            by,
-            span,
-        } = one;
+        let Override { name, by, span, .. } = one;
         if one.is_qualified() {
             let message = format!("overriding `{name}` is not supported");
             out.push(Diagnostic::error("configuration", *span, message).help(QUALIFIED_HELP));
@@ -383,26 +390,28 @@ impl Configuration {
                     .help("write `defaultInitValue = defaultInitValue`, and give the variables initial values"),
             );
         }
-        let ConfiguredValue::Operator(by) = by else {
-            return;
-        };
+        if let Err(error) = self.refuse_chain(one) {
+            out.push(*error);
+        }
+    }
+
+    /// Returns an error if the replacement in the entry `one` is itself replaced.
+    pub(crate) fn refuse_chain(&self, one: &Override) -> Result<(), Box<Diagnostic>> {
         let is_chained = |next: &&Override| {
-            next.name == *by
-                && next.module == *module
+            one.by == ConfiguredValue::Operator(next.name)
+                && next.module == one.module
                 && matches!(next.by, ConfiguredValue::Operator(_))
         };
-        if let Some(next) = self.overrides.iter().find(is_chained) {
-            out.push(
-                Diagnostic::error(
-                    "configuration",
-                    *span,
-                    format!("cannot replace `{name}` by `{by}`"),
-                )
-                .because("TLC refuses a replacement that is itself replaced")
-                .and(next.span, "it is replaced here")
-                .help("name the final replacement in both entries"),
-            );
-        }
+        let Some(next) = self.overrides.iter().find(is_chained) else {
+            return Ok(());
+        };
+
+        let error = one
+            .refusal()
+            .because("TLC refuses a replacement that is itself replaced")
+            .and(next.span, "it is replaced here")
+            .help("name the final replacement in both entries");
+        Err(Box::new(error))
     }
 }
 

@@ -1,15 +1,15 @@
-//! Module loading: finds and parses every module that a model extends or instantiates, transitively.
+//! Module loading: finds and parses every module that a root module extends or instantiates, transitively.
 //!
-//! Standard modules are built in and are not loaded. A missing module causes a warning, and a dependency cycle an
-//! error.
+//! Under the lenient rules, the standard modules are not loaded, and a missing module causes only a warning.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet, VecDeque};
 
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::operators::STANDARD_MODULES;
 use crate::base::source::{Source, Sources, MAX_BYTES};
 use crate::base::symbol::Symbol;
 use crate::front::community;
+use crate::front::modules::Rules;
 use crate::syntax;
 use crate::syntax::ast::{Module, Name, Unit};
 use crate::syntax::region::{find_region, TLA};
@@ -23,151 +23,213 @@ pub type Loader<'l> = dyn Fn(&str) -> Option<(String, String)> + Sync + 'l;
 /// the file cannot be read, it returns `Err` with a message that gives the path and the cause.
 pub type ModuleReader<'l> = dyn Fn(&str) -> Result<Option<Source>, String> + Sync + 'l;
 
-/// Loads and returns the modules that the model depends on, directly or indirectly, and adds their files to `sources`.
-/// The parameter `own` is the model's own module.
+/// A callback that adds a file to the sources and parses it. Its flag is `true` for a built-in module.
+/// It returns `None` if the sources are full.
+pub(super) type FileParser<'p> = dyn FnMut(Source, bool, &mut Diagnostics) -> Option<Module> + 'p;
+
+/// The maximum length of a chain of module dependencies.
+pub(crate) const MAX_CHAIN: usize = 100;
+
+/// Returns the modules that a model's module `own` depends on, and adds their files to `sources`.
 pub(crate) fn load(
     own: &Module,
     loader: &ModuleReader<'_>,
     sources: &mut Sources,
     out: &mut Diagnostics,
 ) -> Vec<Module> {
-    let mut cx = ModuleLoader {
-        loader,
-        sources,
-        modules: Vec::new(),
-        state: HashMap::new(),
-        out,
+    let mut parse = |source, _, out: &mut Diagnostics| {
+        let source = sources.add(source)?;
+        let mut module = syntax::parse_module(source, out);
+        if let Some(region) = find_region(source, TLA) {
+            syntax::parse_translation(source, region, &mut module);
+        }
+        Some(module)
     };
-    if let Some(name) = &own.name {
-        cx.state.insert(name.text, LoadState::Open);
-    }
-    cx.load_dependencies_of(own, 0);
-    cx.modules
+
+    dependencies(own, Rules::Lenient, loader, &mut parse, out)
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum LoadState {
-    /// The module is being loaded, so another request for it is a dependency cycle.
-    Open,
-    Done,
-}
-
-struct ModuleLoader<'l, 'd> {
-    loader: &'l ModuleReader<'l>,
-    sources: &'d mut Sources,
-    modules: Vec<Module>,
-    state: HashMap<Symbol, LoadState>,
-    out: &'d mut Diagnostics,
-}
-
-/// The maximum length of a chain of module dependencies.
-pub(crate) const MAX_CHAIN: usize = 100;
-
-impl ModuleLoader<'_, '_> {
-    /// Loads the modules that `module` extends or instantiates.
-    fn load_dependencies_of(&mut self, module: &Module, depth: usize) {
-        let mut inner = Vec::new();
-        let mut needed = Vec::new();
-        collect(module, &mut inner, &mut needed);
-        needed.extend(module.instantiates.iter().cloned());
-        for name in needed {
-            if !inner.contains(&name.text) && !STANDARD_MODULES.contains(&&*name.text) {
-                self.load(&name, depth);
-            }
-        }
+/// Returns the modules that `root` depends on, directly or indirectly, each after those that it needs.
+pub(super) fn dependencies(
+    root: &Module,
+    rules: Rules,
+    reader: &ModuleReader<'_>,
+    parse: &mut FileParser<'_>,
+    out: &mut Diagnostics,
+) -> Vec<Module> {
+    let mut chain: Vec<_> = root.name.iter().map(|name| name.text).collect();
+    let mut requested: HashSet<_> = chain.iter().copied().collect();
+    if rules == Rules::Lenient {
+        requested.extend(STANDARD_MODULES.iter().copied().map(Symbol::from));
     }
 
-    fn load(&mut self, name: &Name, depth: usize) {
-        match self.state.get(&name.text) {
-            Some(LoadState::Done) => return,
-            Some(LoadState::Open) => {
-                self.out.push(
-                    Diagnostic::error(
-                        "module-cycle",
-                        name.span,
-                        format!("module `{}` depends on itself", name.text),
-                    )
-                    .because("it is already part of this chain of `EXTENDS` and `INSTANCE`"),
-                );
-                return;
-            }
-            None if depth > MAX_CHAIN => {
-                let message = format!("a chain of more than {MAX_CHAIN} modules");
-                self.out
-                    .push(Diagnostic::error("nesting-too-deep", name.span, message));
-                return;
-            }
-            None => {}
+    let mut loaded = HashMap::new();
+    let mut pending: VecDeque<_> = needed(root).map(|name| (name, 0)).collect();
+    while let Some((name, depth)) = pending.pop_front() {
+        // `sort` reports a longer chain.
+        if depth > MAX_CHAIN + 1 || !requested.insert(name.text) {
+            continue;
         }
-        self.state.insert(name.text, LoadState::Done);
-        let built_in = || community::module(&name.text).map(|(path, text)| Source::new(path, text));
-        let source = match (self.loader)(&name.text).map(|found| found.or_else(built_in)) {
-            Ok(Some(source)) => source,
-            Ok(None) => return self.not_found(name),
-            Err(cause) => {
-                let message = format!("cannot read module `{}`: {cause}", name.text);
-                return self
-                    .out
-                    .push(Diagnostic::error("module-not-found", name.span, message));
-            }
+        let Some(module) = open(&name, reader, rules, parse, out) else {
+            continue;
         };
-        let Some(source) = self.sources.add(source).cloned() else {
-            let message = format!(
-                "the modules are larger than {} MiB together",
-                MAX_BYTES >> 20
-            );
-            self.out
-                .push(Diagnostic::error("module-not-found", name.span, message));
-            return;
-        };
-        let mut module = syntax::parse_module(&source, self.out);
-        if let Some(region) = find_region(&source, TLA) {
-            syntax::parse_translation(&source, region, &mut module);
+
+        // The order of the files determines all spans, and the order of diagnostics. It is breadth-first for a
+        // specification, and depth-first for a model.
+        let next = needed(&module).map(|name| (name, depth + 1));
+        match rules {
+            Rules::Strict => pending.extend(next),
+            Rules::Lenient => next.rev().for_each(|one| pending.push_front(one)),
         }
-        match &module.name {
-            Some(found) if found.text != name.text => {
-                let message = format!(
-                    "the file of module `{}` holds module `{}`",
-                    name.text, found.text
-                );
-                self.out.push(
-                    Diagnostic::error("module-not-found", found.span, message)
-                        .and(name.span, "it is needed here")
-                        .help("give the file and the module the same name"),
-                );
-            }
-            Some(_) | None => {}
-        }
-        self.state.insert(name.text, LoadState::Open);
-        self.load_dependencies_of(&module, depth + 1);
-        self.state.insert(name.text, LoadState::Done);
-        self.modules.push(module);
+        loaded.insert(name.text, module);
     }
 
-    /// Warns about a missing module.
-    ///
-    /// This is not an error, because the block may use nothing from the module: half of the published algorithms extend
-    /// the modules of a theorem prover.
-    fn not_found(&mut self, name: &Name) {
-        let why = format!(
-            "it is not a standard module, and there is no file `{}.tla` beside this one",
-            name.text
+    let mut sorted = Vec::new();
+    sort(root, &mut loaded, &mut chain, &mut sorted, out);
+    sorted
+}
+
+/// Reads and parses the module `name`, or reports why that is impossible.
+fn open(
+    name: &Name,
+    reader: &ModuleReader<'_>,
+    rules: Rules,
+    parse: &mut FileParser<'_>,
+    out: &mut Diagnostics,
+) -> Option<Module> {
+    let too_large = || {
+        format!(
+            "the modules are larger than {} MiB together",
+            MAX_BYTES >> 20
+        )
+    };
+    let built_in = |name| {
+        #[cfg(feature = "interpret")]
+        if rules == Rules::Strict {
+            return community::library_module(name);
+        }
+        community::module(name)
+    };
+
+    let parsed = match reader(&name.text) {
+        Ok(Some(source)) => parse(source, false, out).ok_or_else(too_large),
+        Ok(None) if let Some((path, text)) = built_in(&name.text) => {
+            parse(Source::new(path, text), true, out).ok_or_else(too_large)
+        }
+        Err(cause) => Err(format!("cannot read module `{}`: {cause}", name.text)),
+        // The resolver reports this, because an extended module may have the module as a nested one.
+        Ok(None) if rules == Rules::Strict => return None,
+        Ok(None) => {
+            out.push(not_found(name, rules));
+            return None;
+        }
+    };
+    let error = |span, message| Diagnostic::error("module-not-found", span, message);
+    let module = parsed
+        .map_err(|message| out.push(error(name.span, message)))
+        .ok()?;
+
+    if let Some(found) = module.name.as_ref().filter(|found| found.text != name.text) {
+        let message = format!(
+            "the file of module `{}` holds module `{}`",
+            name.text, found.text
         );
-        let help = "if the file is in another directory, add that with `--include DIR` or `Config::include`";
-        self.out.push(
-            Diagnostic::warning(
-                "module-not-found",
-                name.span,
-                format!("there is no module `{}`", name.text),
-            )
-            .because(why)
-            .help(help)
-            .suggest(
-                &name.text,
-                STANDARD_MODULES.iter().copied().chain(community::names()),
-            ),
+        out.push(
+            error(found.span, message)
+                .and(name.span, "it is needed here")
+                .help("give the file and the module the same name"),
         );
     }
+    Some(module)
+}
+
+/// Moves the dependencies of `module` from `loaded` to `sorted`, in topological order. `chain` leads to `module`.
+fn sort(
+    module: &Module,
+    loaded: &mut HashMap<Symbol, Module>,
+    chain: &mut Vec<Symbol>,
+    sorted: &mut Vec<Module>,
+    out: &mut Diagnostics,
+) {
+    for name in needed(module) {
+        if chain.contains(&name.text) {
+            let why = "it is already part of this chain of `EXTENDS` and `INSTANCE`";
+            out.push(cycle(&name).because(why));
+        }
+        let Some(next) = loaded.remove(&name.text) else {
+            continue;
+        };
+        if chain.len() > MAX_CHAIN + 1 {
+            let message = format!("a chain of more than {MAX_CHAIN} modules");
+            out.push(Diagnostic::error("nesting-too-deep", name.span, message));
+            continue;
+        }
+
+        chain.push(name.text);
+        sort(&next, loaded, chain, sorted, out);
+        chain.pop();
+        sorted.push(next);
+    }
+}
+
+/// Returns the error for a module that needs itself.
+pub(super) fn cycle(name: &Name) -> Diagnostic {
+    let message = format!("module `{}` depends on itself", name.text);
+    Diagnostic::error("module-cycle", name.span, message)
+}
+
+/// Returns the diagnostic for a module that does not exist.
+///
+/// For a model it is a warning, because the block may use nothing from the module: half of the published algorithms
+/// extend the modules of a theorem prover.
+pub(super) fn not_found(name: &Name, rules: Rules) -> Diagnostic {
+    let Name { text, span } = *name;
+    let message = format!("there is no module `{text}`");
+    let why =
+        format!("it is not a standard module, and there is no file `{text}.tla` beside this one");
+    let help = "if the file is in another directory, add that with `--include DIR`";
+
+    let known = STANDARD_MODULES.iter().copied().chain(community::names());
+    #[cfg(feature = "interpret")]
+    let known = known.chain(community::library_names().filter(|_| rules == Rules::Strict));
+
+    let diagnostic = match rules {
+        Rules::Strict => Diagnostic::error("module-not-found", span, message).help(help),
+        Rules::Lenient => Diagnostic::warning("module-not-found", span, message)
+            .help(format!("{help} or `Config::include`")),
+    };
+    diagnostic.because(why).suggest(&text, known)
+}
+
+/// Returns the names of the modules that `root` extends, directly or through `dependencies`, which are sorted.
+pub(super) fn extended(root: &Module, dependencies: &[Module]) -> HashSet<Symbol> {
+    let mut names: HashSet<_> = root.extends.iter().map(|name| name.text).collect();
+    for module in dependencies.iter().rev() {
+        if module
+            .name
+            .as_ref()
+            .is_some_and(|name| names.contains(&name.text))
+        {
+            names.extend(module.extends.iter().map(|name| name.text));
+        }
+    }
+    names
+}
+
+/// Returns the modules in other files that `module` or a nested module extends, and those that they instantiate.
+pub(super) fn imports(module: &Module) -> [Vec<Name>; 2] {
+    let mut inner = Vec::new();
+    let mut extends = Vec::new();
+    collect(module, &mut inner, &mut extends);
+
+    [extends, module.instantiates.clone()].map(|mut names| {
+        names.retain(|name| !inner.contains(&name.text));
+        names
+    })
+}
+
+fn needed(module: &Module) -> impl DoubleEndedIterator<Item = Name> {
+    imports(module).into_iter().flatten()
 }
 
 /// Collects the module names that `module` mentions in `EXTENDS` or declares as submodules, at any depth of nesting.

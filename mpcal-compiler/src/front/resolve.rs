@@ -1,16 +1,15 @@
-//! Name resolution: from the syntax trees of the modules and the macro-expanded block to a [`Model`].
+//! The construction of a [`Model`] from the macro-expanded block, and from the core terms of [`modules`].
 //!
 //! In the result, every name is an id, and each plain process is an archetype that takes the global variables it uses
 //! as `ref` parameters. Unless an error is reported, every name is defined and every operator, procedure and archetype
-//! receives the right number of arguments. A module's definitions are resolved lazily, on first use.
+//! receives the right number of arguments. A module's definition is copied into the model on its first use.
 
 mod accepted;
+mod definitions;
 mod expr;
 mod globals;
-mod let_instance;
 mod mapping;
 mod markers;
-mod modules;
 mod names;
 mod observed;
 mod overrides;
@@ -28,9 +27,12 @@ use crate::base::operators;
 use crate::base::source::{Sources, Span};
 use crate::base::symbol::Symbol;
 use crate::front::configuration::Configuration;
+use crate::front::modules::contexts::{ContextId, Contexts, ROOT};
+use crate::front::modules::program::{EntityId, EntityKind, ModuleId, Program};
+use crate::front::modules::{self, Input, Native, Rules};
 use crate::ir::resolved::{
-    Archetype, ArchetypeId, Argument, BoundId, Expr, ExprKind, Initial, Model, Procedure,
-    ProcedureId, Process, Variable, VariableId, VariableKind,
+    Archetype, ArchetypeId, Argument, BoundId, Constant, ConstantId, Expr, ExprKind, Initial,
+    Model, OperatorId, Procedure, ProcedureId, Process, Variable, VariableId, VariableKind,
 };
 use crate::syntax::ast::{self, Block, Module, Name, ProcessKind};
 use crate::syntax::options::AlgorithmOptions;
@@ -39,9 +41,7 @@ pub(crate) use properties::PropertyScope;
 pub(crate) use stmt::each_expr;
 
 use globals::CapturedVariable;
-use let_instance::LetInstance;
 use mapping::Macros;
-use modules::{Env, EnvId};
 use overrides::Overrides;
 
 /// The entity that a local name refers to during name resolution, such as a variable, a bound name or `self`.
@@ -51,49 +51,38 @@ enum ScopeEntry {
     Bound(crate::ir::resolved::BoundId),
     /// The identifier of the current process: `self`.
     SelfId,
-    /// A module instance defined in a `LET`, as an index into [`Resolver::let_instances`].
-    LetInstance(usize),
     /// The symbol `@` in an assignment such as `x[i] := @ + 1`, where it stands for the old value of `x[i]`. The number
-    /// is the index of that value in [`Resolver::old_values`].
+    /// is the index of that value in [`ModelBuilder::old_values`].
     Old(usize),
     /// A global variable that a mapping macro reaches through an argument. It is `None` for a `ref` parameter while the
     /// macro's declaration is resolved.
     Shared(Option<VariableId>),
 }
 
-/// The state of name resolution, including the model under construction.
-struct Resolver<'a, 'd> {
+/// A model under construction, with the names that are in scope in the block.
+struct ModelBuilder<'a, 'd> {
     source: &'a Sources,
     model: Model,
-    /// The module that contains the MPCal block.
-    own: &'a Module,
-    /// The other modules that were loaded.
-    modules: &'a [Module],
-    envs: Vec<Env<'a>>,
-    /// The stack of modules whose environments are being built, for cycle detection.
-    open: Vec<&'a Module>,
-    /// A cache of symbol tables, so that a module that is extended several times is processed only once. Modules that
-    /// are reached through an `INSTANCE` are not cached.
-    extended: Vec<(&'a Module, EnvId)>,
-    /// `true` if the MPCal block is not inside a module, or if its module has no `EXTENDS`. All standard modules are
-    /// then visible.
-    bare: bool,
+    modules: modules::Resolver<'a>,
+    contexts: Contexts,
+    constants: HashMap<EntityId, ConstantId>,
+    /// The copy of each definition that has been used, by the context of the use.
+    operators: HashMap<(ContextId, EntityId), OperatorId>,
+    /// The model's name for each local of the core terms that is in scope, innermost last.
+    locals: Vec<(BoundId, BoundId)>,
     /// The span of the last name in the model's `EXTENDS`, after which a suggested fix can add a module.
     last_extended: Option<Span>,
     /// `true` if the block has processes, and therefore has a PlusCal translation.
     has_processes: bool,
-    /// The environment of the module in which names are currently resolved.
-    env: EnvId,
+    /// The module whose text is being resolved or copied.
+    module: ModuleId,
+    /// The instances through which `module` is reached.
+    context: ContextId,
     /// The parameters of the module instances that contain the definition being resolved, such as `a` in
     /// `I(a) == INSTANCE M`. Each definition of `M` takes them before its own parameters.
     instance_parameters: Vec<BoundId>,
-    let_instances: Vec<LetInstance<'a>>,
     /// The meaning of `@` in each assignment that is being resolved. For `x[i] := @ + 1`, the entry is `x[i]`.
     old_values: Vec<Expr>,
-    /// The names already given to module instances that are defined in a `LET`. Each new instance gets a name that is
-    /// not in this set.
-    let_names: HashSet<Symbol>,
-    assumes: Vec<(EnvId, &'a ast::Expr)>,
     procedures: HashMap<Symbol, ProcedureId>,
     globals: HashMap<Symbol, VariableId>,
     /// The variables that a procedure may use without declaring them: the global variables, and the local variables of
@@ -120,9 +109,10 @@ struct Resolver<'a, 'd> {
     out: &'d mut Diagnostics,
 }
 
-/// The resolver's scope, saved while names are resolved in another module.
+/// The block's scope, saved while a module's definition is copied.
 struct SavedScope {
-    env: EnvId,
+    module: ModuleId,
+    context: ContextId,
     scope: Vec<(Symbol, ScopeEntry)>,
     in_mapping: Option<MappingSide>,
     in_definition: bool,
@@ -149,7 +139,24 @@ pub(crate) fn resolve(
     out: &mut Diagnostics,
 ) -> Model {
     let end_is_deadlock = AlgorithmOptions::of(source.model()).no_done_disjunct;
-    let mut cx = Resolver {
+    let natives = operators::OPERATORS.iter().map(|op| Native {
+        module: op.module,
+        name: op.key(),
+        parameters: vec![0; op.arity()],
+        is_override: false,
+    });
+    let input = Input {
+        rules: Rules::Lenient,
+        sources: source,
+        root: own,
+        block: Some(block),
+        dependencies: modules,
+        built_in: HashSet::new(),
+        natives: natives.collect(),
+    };
+    let modules = modules::Resolver::new(input, out);
+
+    let mut cx = ModelBuilder {
         source,
         model: Model {
             name: block.name.text,
@@ -157,20 +164,17 @@ pub(crate) fn resolve(
             end_is_deadlock,
             ..Model::default()
         },
-        own,
+        module: modules.program.root,
+        context: ROOT,
         modules,
-        envs: Vec::new(),
-        open: Vec::new(),
-        extended: Vec::new(),
+        contexts: Contexts::new(),
+        constants: HashMap::new(),
+        operators: HashMap::new(),
+        locals: Vec::new(),
         has_processes: !block.processes.is_empty(),
-        bare: own.name.is_none() || own.extends.is_empty(),
         last_extended: own.extends.last().map(|name| name.span),
-        env: EnvId::OWN,
         instance_parameters: Vec::new(),
-        let_instances: Vec::new(),
         old_values: Vec::new(),
-        let_names: HashSet::new(),
-        assumes: Vec::new(),
         procedures: HashMap::new(),
         globals: HashMap::new(),
         capturable: Vec::new(),
@@ -186,33 +190,12 @@ pub(crate) fn resolve(
         overrides: Overrides::default(),
         out,
     };
-    cx.env = cx.enter(own, &block.definitions);
+
+    cx.declare_constants();
     cx.find_overrides(properties.is_some());
     cx.block(block);
-    let own = cx.env;
-    for (env, assume) in std::mem::take(&mut cx.assumes) {
-        let before = cx.out.len();
-        cx.env = env;
-        let e = cx.expr(assume);
-        cx.env = own;
-        let is_own = env == own;
-        if cx.out.len() == before {
-            if is_own {
-                &mut cx.model.assumes
-            } else {
-                &mut cx.model.extended_assumes
-            }
-            .push(e);
-        } else if !is_own || cx.missing_module_here().is_some() {
-            // The block does not depend on this assumption, so its errors are discarded.
-            cx.out.truncate(before);
-            let unknown = cx.model.expr(
-                ExprKind::Opaque("ASSUME".into(), "it uses a name that cannot be resolved"),
-                assume.span,
-            );
-            cx.model.extended_assumes.push(unknown);
-        }
-    }
+    cx.assumptions();
+
     let before = cx.out.len();
     cx.replace_used();
     match properties {
@@ -231,19 +214,69 @@ pub(crate) fn resolve(
             cx.warn_unknown_properties();
         }
     }
+
+    if let Some(error) = cx.contexts.overflow {
+        cx.out.push(error);
+    }
     cx.model
 }
 
-impl<'a> Resolver<'a, '_> {
+impl<'a> ModelBuilder<'a, '_> {
+    fn program(&self) -> &Program<'a> {
+        &self.modules.program
+    }
+
     fn duplicate(&mut self, name: &Name, first: Span) {
-        self.out.push(
-            Diagnostic::error(
-                "duplicate-name",
-                name.span,
-                format!("`{}` is defined twice", name.text),
-            )
-            .and(first, "first defined here"),
-        );
+        self.out
+            .push(modules::defined_twice(name.text, name.span, first));
+    }
+
+    /// Adds the constants that the model's module declares or inherits.
+    fn declare_constants(&mut self) {
+        let program = &self.modules.program;
+        for declaration in &program.modules[program.root].declarations {
+            let entity = program.entity(*declaration);
+            if matches!(entity.kind, EntityKind::Constant) {
+                let id = ConstantId(self.model.constants.len() as u32);
+                self.constants.insert(*declaration, id);
+                self.model.constants.push(Constant {
+                    name: entity.name,
+                    arity: entity.parameters.len(),
+                    span: entity.span,
+                    given: None,
+                    replaced: None,
+                });
+            }
+        }
+    }
+
+    /// Adds the assumptions of the extended modules, and then those of the model's module.
+    fn assumptions(&mut self) {
+        let root = self.module;
+        let extended = self.program().modules[root].extended.clone();
+        for module in extended.into_iter().chain([root]) {
+            self.module = module;
+            for assumption in self.program().modules[module]
+                .unresolved_assumptions
+                .clone()
+            {
+                let before = self.out.len();
+                let mut e = self.expr(assumption);
+                let is_valid = self.out.len() == before;
+
+                if is_valid && module == root {
+                    self.model.assumes.push(e);
+                } else if is_valid {
+                    self.model.extended_assumes.push(e);
+                } else if module != root || self.missing_module_here().is_some() {
+                    // The block does not depend on this assumption, so its errors are discarded.
+                    self.out.truncate(before);
+                    let why = "it uses a name that cannot be resolved";
+                    e.kind = ExprKind::Opaque("ASSUME".into(), why);
+                    self.model.extended_assumes.push(e);
+                }
+            }
+        }
     }
 
     fn block(&mut self, block: &'a Block) {
@@ -588,7 +621,7 @@ impl<'a> Resolver<'a, '_> {
     /// Returns the names that an expression may use here, innermost scope first, as candidates for a spelling
     /// suggestion.
     fn known_names(&self) -> Vec<Symbol> {
-        let mut items: Vec<Symbol> = self.item_names().collect();
+        let mut items: Vec<Symbol> = self.item_names();
         items.sort();
         let scope = self.scope.iter().rev().map(|(n, _)| *n);
         let operators = operators::OPERATORS.iter().map(|o| Symbol::from(o.name));
@@ -619,14 +652,4 @@ fn passed(argument: &ast::Argument) -> Option<Symbol> {
         }) => Some(*name),
         ast::Argument::Value(_) => None,
     }
-}
-
-/// Returns the key under which a definition is stored.
-///
-/// A symbol can be defined both as a prefix and as an infix operator, so the prefix definition has a distinct key.
-fn definition_key(name: &str, arity: usize) -> Symbol {
-    if arity == 1 && operators::infix(name).is_some() && operators::prefix(name).is_some() {
-        return Symbol::from(format!("prefix {name}"));
-    }
-    Symbol::from(name)
 }

@@ -2,32 +2,26 @@
 //!
 //! 1. [`load`] parses the root module and the modules that it needs, which [`bundle`] may find in the same file.
 //!    It adds the definitions of [`invariants`] to the root module.
-//! 2. [`modules`] resolves each module once, as SANY does, into a [`program::Program`]. It uses [`expr`],
-//!    [`mod@reference`] and [`selection`] for expressions, and [`level`] to check their levels.
-//! 3. [`overrides`] matches the configuration's `CONSTANTS` with the program's constants and definitions.
+//! 2. The [`Resolver`] resolves each module once, by SANY's rules.
+//! 3. [`overrides`] binds the configuration's `CONSTANTS`.
 //! 4. [`sections`] looks up the formulas that the configuration names, and [`instantiate`] copies the definitions that
 //!    they reach, once for each instance.
 //! 5. [`name_order`] computes TLC's order of strings.
 
 pub(crate) mod bundle;
-mod expr;
 mod instantiate;
 pub(crate) mod invariants;
-mod level;
 pub(crate) mod load;
-mod modules;
 mod name_order;
 mod overrides;
-mod program;
-mod reference;
 mod sections;
-mod selection;
 
 use mpcal_eval::spec::{Dialect, Spec};
 
 use crate::base::diagnostic::Diagnostics;
 use crate::base::source::{Sources, Span};
 use crate::front::configuration::Configuration;
+use crate::front::modules::{Input, Native, Resolver, Rules};
 
 /// Resolves the loaded `files`, and applies the configuration, which comes with the span of its start.
 ///
@@ -39,7 +33,25 @@ pub(crate) fn resolve(
     follow_tlc: bool,
     out: &mut Diagnostics,
 ) -> Option<Spec> {
-    let (mut program, root) = modules::resolve(files, sources, out)?;
+    files.root.name.as_ref()?;
+    let natives = mpcal_eval::library::operators().map(|native| Native {
+        module: native.module,
+        name: native.name,
+        parameters: native.parameters.to_vec(),
+        is_override: native.is_override,
+    });
+    let built_in = files.by_name.iter().filter(|(_, file)| file.is_built_in);
+    let input = Input {
+        rules: Rules::Strict,
+        sources,
+        root: &files.root,
+        block: None,
+        dependencies: &files.dependencies,
+        built_in: built_in.map(|(name, _)| *name).collect(),
+        natives: natives.collect(),
+    };
+    let mut program = Resolver::new(input, out).program;
+
     let (configuration, start) = configuration.filter(|_| !out.has_errors())?;
     let is_compilable = !follow_tlc && files.extends_algorithm();
     let mut configuration = configuration.clone();
@@ -47,11 +59,11 @@ pub(crate) fn resolve(
         configuration.add_algorithm_defaults(start);
     }
     let configuration = &configuration;
-    let overrides = overrides::find(&mut program, root, configuration, out);
+    let overrides = overrides::Overrides::new(&mut program, configuration, out);
     if out.has_errors() {
         return None;
     }
-    let mut spec = sections::build(&program, root, &overrides, configuration, out);
+    let mut spec = sections::build(&program, &overrides, configuration, out);
     sections::check_behaviour(&spec, configuration, start, follow_tlc, out);
     spec.names = name_order::names(files, configuration);
     spec.dialect = if is_compilable {

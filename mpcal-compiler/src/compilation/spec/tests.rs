@@ -178,9 +178,9 @@ fn an_instance_in_a_let_captures_locals() {
         &modules,
         "",
         &expect![[r#"
-        ASSUME Exists a : (Set(1), LET b : (Tuple(c), I!Get(LAMBDA d : (b(d)), a)))
-        I!Get(a, b) == I!N(LAMBDA c : (a(c)), b)
-        I!N(a, b) == a(b)
+        ASSUME Exists a : (Set(1), LET b : (Tuple(c), b(a), I!Get(d)))
+        I!Get(a) == I!N(a)
+        I!N(a) == a
     "#]],
     );
 }
@@ -297,11 +297,11 @@ fn invalid_names_are_reported() {
         Error[duplicate-name]: `Late` is already defined
         Error[duplicate-name]: `F` is already defined
         Error[unknown-name]: `Op` is not defined here
-        Error[arity]: `Late` takes 0 arguments, but is given 1
+        Error[arity]: operator `Late` expects 0 arguments, found 1
         Error[arity]: expected an operator with 1 ordinary parameter
         Error[unknown-name]: `Never` is declared `RECURSIVE` but never defined
         Error[unknown-name]: there is no substitution for `K`
-        Error[unknown-name]: module `B` has no constant or variable `Q`
+        Error[unknown-name]: module `B` declares no `Q`
     "#]],
     );
     check(

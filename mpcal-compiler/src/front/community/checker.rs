@@ -104,14 +104,3 @@ pub(crate) fn library_module(name: &str) -> Option<(String, String)> {
 pub(crate) fn library_names() -> impl Iterator<Item = &'static str> {
     TEXTS.iter().chain(EXTENDS).map(|(name, _)| *name)
 }
-
-/// Returns `true` if a user may define the names of this built-in module again.
-///
-/// Each release of the CommunityModules exports more names, among them those of `Bags`. A specification that was
-/// written for an earlier release may have its own definitions of them.
-pub(crate) fn is_replaceable(name: &str) -> bool {
-    !matches!(
-        name,
-        "Naturals" | "Integers" | "Reals" | "Sequences" | "FiniteSets" | "TLC"
-    )
-}

@@ -3,7 +3,7 @@
 //! It becomes `assert request \in Accepted` in the macro's `read` block. The checker thereby tests each choice, and the
 //! generated wiring applies the same test to real requests.
 
-use super::Resolver;
+use super::ModelBuilder;
 use crate::base::operators::Op;
 use crate::ir::resolved::{Expr, ExprKind, Standard, Stmt, StmtKind};
 use crate::syntax::ast;
@@ -16,7 +16,7 @@ pub(super) fn argument(standard: Option<Standard>, mapping: &ast::Mapping) -> Op
     (standard == Some(Standard::Requests)).then_some(accepted)
 }
 
-impl Resolver<'_, '_> {
+impl ModelBuilder<'_, '_> {
     /// Asserts that the request which `read` chooses is in `accepted`.
     pub(super) fn assert_accepted(&mut self, read: &mut [Stmt], accepted: Expr) {
         let Some(Stmt {

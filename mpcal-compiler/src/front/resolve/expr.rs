@@ -1,16 +1,21 @@
-//! Name resolution for expressions: binders, `LET`, `EXCEPT`, and reads of `ref` parameters.
+//! The expressions of a model. The resolver returns a core term, which the model *adopts*: the term gets ids, and its
+//! locals, entities and free names become the model's bound names, operators, constants and variables.
 
-use super::{definition_key, MappingSide, Resolver, ScopeEntry};
-use crate::base::diagnostic::{count_of, Diagnostic};
-use crate::base::operators::Op;
+use std::collections::HashMap;
+use std::slice;
+
+use super::{ModelBuilder, ScopeEntry};
+use crate::base::fresh_name::fresh_name;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
+use crate::front::modules::program::{EntityId, InstanceId, BLOCK_NAME};
+use crate::front::modules::Site;
 use crate::ir::resolved::{
-    Binding, BoundId, Expr, ExprKind, LetDefinition, PathStep, Update, VariableId, VariableKind,
+    Binding, BoundId, Expr, ExprKind, LetDefinition, PathStep, VariableId, VariableKind,
 };
-use crate::syntax::ast::{self, ExprKind as A, Name, Unit};
+use crate::syntax::ast::{self, Name};
 
-impl Resolver<'_, '_> {
+impl ModelBuilder<'_, '_> {
     pub(super) fn node(&mut self, kind: ExprKind, span: Span) -> Expr {
         self.model.expr(kind, span)
     }
@@ -19,8 +24,17 @@ impl Resolver<'_, '_> {
         list.iter().map(|e| self.expr(e)).collect()
     }
 
-    pub(super) fn boxed(&mut self, e: &ast::Expr) -> Box<Expr> {
-        Box::new(self.expr(e))
+    /// Resolves `e` in the current scope.
+    pub(super) fn expr(&mut self, e: &ast::Expr) -> Expr {
+        let site = Site {
+            module: self.module,
+            block_names: self.scope.iter().map(|(name, _)| *name).collect(),
+            is_definition: self.in_definition,
+            hides_module: self.macros.in_standard.is_some(),
+        };
+        let mut term = self.modules.expression(e, site, self.out);
+        self.adopt(&mut term);
+        term
     }
 
     /// Resolves an index list. Several indices, as in `f[a, b]`, become the tuple `<<a, b>>`.
@@ -32,246 +46,6 @@ impl Resolver<'_, '_> {
                 self.node(ExprKind::Tuple(items), span)
             }
         }
-    }
-
-    pub(super) fn expr(&mut self, e: &ast::Expr) -> Expr {
-        let span = e.span;
-        let kind = match &e.kind {
-            A::Number(n) => ExprKind::Int(*n),
-            A::String(s) => ExprKind::Str(*s),
-            A::Name(name) => self.name(name, span),
-            A::Apply(name, args) => self.apply(name, args, span),
-            A::Prefix(op, a) => self.operator(op, &[a], span),
-            A::Infix(op, a, b) => self.operator(op, &[a, b], span),
-            A::Product(items) => {
-                let args = self.exprs(items);
-                ExprKind::Builtin(Op::Product.row(), args)
-            }
-            A::Postfix(op, a) => self.operator(op, &[a], span),
-            A::Junction(true, items) => ExprKind::And(self.exprs(items)),
-            A::Junction(false, items) => ExprKind::Or(self.exprs(items)),
-            A::Index(..) => self.indexed(e),
-            A::Field(base, field) => ExprKind::Field(self.boxed(base), field.text),
-            A::Tuple(items) => ExprKind::Tuple(self.exprs(items)),
-            A::Set(items) => ExprKind::Set(self.exprs(items)),
-            A::Record(fields) => ExprKind::Record(self.fields(fields)),
-            A::RecordSet(fields) => ExprKind::RecordSet(self.fields(fields)),
-            A::FunctionSet(a, b) => ExprKind::FunctionSet(self.boxed(a), self.boxed(b)),
-            A::If(a, b, c) => ExprKind::If(self.boxed(a), self.boxed(b), self.boxed(c)),
-            A::Case(arms, other) => {
-                let arms = arms
-                    .iter()
-                    .map(|(g, v)| (self.expr(g), self.expr(v)))
-                    .collect();
-                ExprKind::Case(arms, other.as_ref().map(|e| self.boxed(e)))
-            }
-            A::At => match self.lookup("@") {
-                Some(ScopeEntry::Bound(id)) => ExprKind::Bound(id),
-                Some(ScopeEntry::Old(n)) => {
-                    let old = self.old_values[n].clone();
-                    crate::ir::alpha_rename::AlphaRenamer::new(&mut self.model)
-                        .copy(&old)
-                        .kind
-                }
-                _ => {
-                    self.out.push(
-                        Diagnostic::error(
-                            "unknown-name",
-                            span,
-                            "`@` stands for the old value in `EXCEPT` and `:=`",
-                        )
-                        .because("this is neither inside an `EXCEPT` nor on the right of `:=`"),
-                    );
-                    ExprKind::DefaultInit
-                }
-            },
-            A::Except(base, updates) => {
-                let base = self.boxed(base);
-                let updates = updates
-                    .iter()
-                    .map(|(path, value)| self.update(path, value))
-                    .collect();
-                ExprKind::Except(base, updates)
-            }
-            A::Filter(b, body) => self
-                .scoped(|cx| {
-                    let b = cx.binding(b)?;
-                    Some(ExprKind::Filter(b, cx.boxed(body)))
-                })
-                .unwrap_or(ExprKind::DefaultInit),
-            A::Choose(b, body) if b.set.is_some() => self
-                .scoped(|cx| {
-                    let b = cx.binding(b)?;
-                    Some(ExprKind::Choose(b, cx.boxed(body)))
-                })
-                .unwrap_or(ExprKind::DefaultInit),
-            A::Quantified(q, bindings, body) if bindings.iter().all(|b| b.set.is_some()) => self
-                .scoped(|cx| {
-                    let bindings = cx.bindings(bindings);
-                    ExprKind::Quantified(*q, bindings, cx.boxed(body))
-                }),
-            A::Quantified(..) | A::Choose(..) => {
-                self.opaque(span, "it is an unbounded quantifier or `CHOOSE`")
-            }
-            A::Map(body, bindings) => self.scoped(|cx| {
-                let bindings = cx.bindings(bindings);
-                ExprKind::Map(cx.boxed(body), bindings)
-            }),
-            A::Function(bindings, body) => self.scoped(|cx| {
-                let bindings = cx.bindings(bindings);
-                ExprKind::Function(bindings, cx.boxed(body))
-            }),
-            A::Let(units, body) => self.scoped(|cx| cx.let_in(units, body)),
-            A::Lambda(names, body) => self.scoped(|cx| {
-                let names = names.iter().map(|n| cx.bind(n, 0)).collect();
-                ExprKind::Lambda(names, cx.boxed(body))
-            }),
-            A::Qualified(parts) => {
-                let kind = self.qualified(parts, span);
-                let e = self.node(kind, span);
-                if let (ExprKind::Builtin(..), Some(through)) = (&e.kind, self.qualifier(parts)) {
-                    self.model.qualifiers.insert(e.id, through);
-                }
-                return e;
-            }
-            A::TooLarge => {
-                let message = "this number does not fit in 64 bits";
-                self.out
-                    .push(Diagnostic::error("number-too-large", span, message));
-                ExprKind::Int(0)
-            }
-            A::Decimal => self.opaque(span, "there are no real numbers at run time"),
-            A::Subexpression(_) | A::Labelled(..) => {
-                self.opaque(span, "it names a part of a formula, as proofs do")
-            }
-            A::Action(..) | A::Fair(..) | A::Temporal(..) => self.opaque(
-                span,
-                "it is an action or temporal formula, not a state expression",
-            ),
-        };
-        self.node(kind, span)
-    }
-
-    fn fields(&mut self, fields: &[(Name, ast::Expr)]) -> Vec<(Symbol, Expr)> {
-        fields.iter().map(|(n, e)| (n.text, self.expr(e))).collect()
-    }
-
-    /// Returns a placeholder for the expression at `span`, which the compiler cannot evaluate. The placeholder holds
-    /// the expression's source text and the explanation `why`.
-    pub(super) fn opaque(&self, span: Span, why: &'static str) -> ExprKind {
-        ExprKind::Opaque(Symbol::from(self.source.file(span).aligned(span)), why)
-    }
-
-    pub(super) fn scoped<T>(&mut self, f: impl FnOnce(&mut Self) -> T) -> T {
-        let length = self.scope.len();
-        let value = f(self);
-        self.scope.truncate(length);
-        value
-    }
-
-    pub(super) fn bind(&mut self, name: &Name, arity: usize) -> BoundId {
-        let text = if self.in_definition {
-            self.name_in_definition(name)
-        } else {
-            name.text
-        };
-        let id = self.model.new_bound(text, name.span, arity);
-        self.scope
-            .push((definition_key(&name.text, arity), ScopeEntry::Bound(id)));
-        id
-    }
-
-    /// Checks a name that is being bound inside an operator definition, such as `x` in `\A x \in S`. Reports an error
-    /// if it shadows another bound name. Returns the spelling to use, which changes only to avoid a clash with a
-    /// parameter of an enclosing module instance.
-    ///
-    /// TLA+ forbids shadowing, and operator definitions are copied verbatim into the TLA+ translation. Statements of
-    /// the MPCal block may shadow, because their bound names are renamed in the translation.
-    fn name_in_definition(&mut self, name: &Name) -> Symbol {
-        let found = self.lookup(&name.text).filter(|_| &*name.text != "@");
-        let Some(ScopeEntry::Bound(first)) = found else {
-            return self.distinct_from_instance_parameters(name.text);
-        };
-        let first = self.model.bound(first).span;
-        self.out.push(
-            Diagnostic::error(
-                "duplicate-name",
-                name.span,
-                format!("`{}` shadows an outer binding", name.text),
-            )
-            .because("TLA+ has no shadowing")
-            .and(first, "first bound here")
-            .help("give one of them another name"),
-        );
-        name.text
-    }
-
-    /// Returns `name`, with a suffix if a parameter of an enclosing instance has that name. Such a parameter is in
-    /// scope in the generated Rust, although it is not in TLA+.
-    pub(super) fn distinct_from_instance_parameters(&self, mut name: Symbol) -> Symbol {
-        let parameters = &self.instance_parameters;
-        while parameters
-            .iter()
-            .any(|id| self.model.bound(*id).name == name)
-        {
-            name = Symbol::from(format!("{name}Inside"));
-        }
-        name
-    }
-
-    fn binding(&mut self, b: &ast::Binding) -> Option<Binding> {
-        let set = self.boxed(b.set.as_deref()?);
-        let names = b.names.iter().map(|n| self.bind(n, 0)).collect();
-        Some(Binding {
-            names,
-            tuple: b.tuple,
-            set,
-        })
-    }
-
-    /// Resolves the bindings `x \in S` of a quantifier or a similar construct. The bound names are not in scope in any
-    /// of the sets.
-    pub(super) fn bindings(&mut self, list: &[ast::Binding]) -> Vec<Binding> {
-        let sets: Vec<_> = list
-            .iter()
-            .filter_map(|b| b.set.as_deref())
-            .map(|s| self.boxed(s))
-            .collect();
-        let names: Vec<_> = list.iter().flat_map(|b| &b.names).collect();
-        for (at, name) in names.iter().enumerate() {
-            if let Some(first) = names[..at].iter().find(|first| first.text == name.text) {
-                self.duplicate(name, first.span);
-            }
-        }
-        list.iter()
-            .zip(sets)
-            .map(|(b, set)| {
-                let names = b.names.iter().map(|n| self.bind(n, 0)).collect();
-                Binding {
-                    names,
-                    tuple: b.tuple,
-                    set,
-                }
-            })
-            .collect()
-    }
-
-    fn update(&mut self, path: &[ast::PathSegment], value: &ast::Expr) -> Update {
-        let path = self.path(path);
-        self.scoped(|cx| {
-            let at = cx.bind(
-                &Name {
-                    text: Symbol::from("@"),
-                    span: value.span,
-                },
-                0,
-            );
-            Update {
-                path,
-                at,
-                value: cx.expr(value),
-            }
-        })
     }
 
     pub(super) fn path(&mut self, path: &[ast::PathSegment]) -> Vec<PathStep> {
@@ -290,173 +64,257 @@ impl Resolver<'_, '_> {
             .collect()
     }
 
-    fn let_in(&mut self, units: &[Unit], body: &ast::Expr) -> ExprKind {
-        let mut definitions = Vec::new();
-        let mut recursive: Vec<(Symbol, BoundId)> = Vec::new();
-        for unit in units {
-            match unit {
-                Unit::Recursive(list) => {
-                    for (name, arity) in list {
-                        let id = self.bind(name, *arity);
-                        recursive.push((name.text, id));
-                    }
-                }
-                Unit::Definition(d) => {
-                    if d.domain.is_some() {
-                        // A function definition may be recursive without a `RECURSIVE` declaration.
-                        let id = self.bind(&d.name, 0);
-                        recursive.push((d.name.text, id));
-                    }
-                    let (parameters, value) = self.scoped(|cx| {
-                        let parameters = d
-                            .parameters
-                            .iter()
-                            .map(|(n, arity)| cx.bind(n, *arity))
-                            .collect();
-                        (parameters, cx.definition_body(d))
-                    });
-                    let known = recursive
-                        .iter()
-                        .find(|(n, _)| *n == d.name.text)
-                        .map(|(_, id)| *id);
-                    let bound = known.unwrap_or_else(|| self.bind(&d.name, d.parameters.len()));
-                    definitions.push(LetDefinition {
-                        bound,
-                        parameters,
-                        body: value,
-                    });
-                }
-                Unit::Instance(instance) => self.let_instance(instance, &mut definitions),
-                Unit::Constants(_)
-                | Unit::Variables(_)
-                | Unit::Assume(_)
-                | Unit::Module(_)
-                | Unit::Statement(_)
-                | Unit::Opaque => {}
-            }
-        }
-        ExprKind::Let(definitions, self.boxed(body))
+    /// Returns a placeholder for the expression at `span`, which the compiler cannot evaluate. The placeholder holds
+    /// the expression's source text and the explanation `why`.
+    pub(super) fn opaque(&self, span: Span, why: &'static str) -> ExprKind {
+        ExprKind::Opaque(Symbol::from(self.source.file(span).aligned(span)), why)
     }
 
-    /// Resolves the body of a definition, treating `f[x \in S] == e` as `f == [x \in S |-> e]`.
-    pub(super) fn definition_body(&mut self, d: &ast::Definition) -> Expr {
-        match &d.domain {
-            None => self.expr(&d.body),
-            Some(bindings) => self.scoped(|cx| {
-                let bindings = cx.bindings(bindings);
-                let body = cx.boxed(&d.body);
-                cx.node(ExprKind::Function(bindings, body), d.span)
-            }),
-        }
+    pub(super) fn scoped<T>(&mut self, f: impl FnOnce(&mut Self) -> T) -> T {
+        let length = self.scope.len();
+        let value = f(self);
+        self.scope.truncate(length);
+        value
     }
 
-    pub(super) fn lookup(&self, name: &str) -> Option<ScopeEntry> {
-        self.scope
+    /// Brings a name into scope that a statement, a mapping macro or a clause of a property binds.
+    pub(super) fn bind(&mut self, name: &Name) -> BoundId {
+        let id = self.new_bound(name.text, name.span, 0);
+        self.scope.push((name.text, ScopeEntry::Bound(id)));
+        id
+    }
+
+    /// Adds a bound name, with a suffix if a parameter of an enclosing instance has the same spelling. Such a parameter
+    /// is in scope in the generated Rust, although it is not in TLA+.
+    pub(super) fn new_bound(&mut self, mut name: Symbol, span: Span, arity: usize) -> BoundId {
+        let parameters = &self.instance_parameters;
+        while parameters
             .iter()
-            .rev()
-            .find(|(n, _)| **n == *name)
-            .map(|(_, e)| *e)
-    }
-
-    /// Resolves `$variable` or `$value`, which exist only in a mapping macro.
-    pub(super) fn special(&mut self, name: &str, span: Span) -> ExprKind {
-        match (name, self.in_mapping) {
-            ("$variable", Some(_)) => ExprKind::MappedVariable,
-            ("$value", Some(MappingSide::Write)) => ExprKind::MappedValue,
-            ("$value", Some(MappingSide::Read)) => {
-                self.out.push(
-                    Diagnostic::error(
-                        "value-outside-write",
-                        span,
-                        "`$value` is the value being written",
-                    )
-                    .because("a `read` body has no value to write")
-                    .help("use `$variable`"),
-                );
-                ExprKind::MappedVariable
-            }
-            _ => {
-                self.out.push(Diagnostic::error(
-                    "special-outside-mapping",
-                    span,
-                    format!("`{name}` exists only in a mapping macro"),
-                ));
-                ExprKind::DefaultInit
-            }
+            .any(|id| self.model.bound(*id).name == name)
+        {
+            name = Symbol::from(format!("{name}Inside"));
         }
+        self.model.new_bound(name, span, arity)
     }
 
-    pub(super) fn variable(&mut self, id: VariableId, span: Span) -> ExprKind {
-        match self.model.variable(id).kind {
-            VariableKind::Ref(0) => ExprKind::Read(id, Vec::new()),
-            VariableKind::Ref(count) => {
-                self.too_few_indices(id, count, 0, span);
-                ExprKind::DefaultInit
+    /// Turns the core term `e` into an expression of the model.
+    pub(super) fn adopt(&mut self, e: &mut Expr) {
+        let outer = self.locals.len();
+        let mut qualifier = None;
+        let uncompilable = self.program().uncompilable(e);
+        let read = self.read_of(e);
+
+        match &mut e.kind {
+            _ if let Some(why) = uncompilable => e.kind = self.opaque(e.span, why),
+            _ if let Some((parameter, count)) = read => e.kind = self.read(parameter, count, e),
+            ExprKind::Opaque(name, _) => e.kind = self.name(*name, e.span),
+            ExprKind::Call(entity, arguments) => {
+                arguments.iter_mut().for_each(|one| self.adopt(one));
+                self.share_instance_arguments(*entity, arguments);
+                qualifier = self.qualifier(*entity);
+                e.kind = self.application(*entity, std::mem::take(arguments), e.span);
             }
-            _ => ExprKind::Variable(id),
-        }
-    }
-
-    pub(super) fn too_few_indices(
-        &mut self,
-        id: VariableId,
-        count: usize,
-        found: usize,
-        span: Span,
-    ) {
-        let v = self.model.variable(id).clone();
-        self.out.push(
-            Diagnostic::error(
-                "ref-indices",
-                span,
-                format!(
-                    "`{}` expects {}, found {found}",
-                    v.name,
-                    count_of(count, "index")
-                ),
-            )
-            .and(v.span, "declared here")
-            .help(format!("write `{}{}`", v.name, "[…]".repeat(count))),
-        );
-    }
-
-    /// Resolves `x[i][j]`. If `x` is a `ref` parameter declared with `[_]`, the leading indices are passed to the read
-    /// of the parameter, and the remaining indices apply to the value that is read.
-    fn indexed(&mut self, e: &ast::Expr) -> ExprKind {
-        let mut chain = Vec::new();
-        let mut base = e;
-        while let A::Index(inner, list) = &base.kind {
-            chain.push((list, base.span));
-            base = inner;
-        }
-        chain.reverse();
-        if let A::Name(name) = &base.kind {
-            if let Some(ScopeEntry::Variable(id)) = self.lookup(name) {
-                if let VariableKind::Ref(count) = self.model.variable(id).kind {
-                    if chain.len() < count {
-                        self.too_few_indices(id, count, chain.len(), e.span);
-                        return ExprKind::DefaultInit;
+            ExprKind::Bound(id) => *id = self.adopted(*id),
+            ExprKind::CallBound(id, arguments) => {
+                *id = self.adopted(*id);
+                arguments.iter_mut().for_each(|one| self.adopt(one));
+            }
+            ExprKind::Filter(one, body) | ExprKind::Choose(one, body) => {
+                self.adopt_binder(slice::from_mut(one), body)
+            }
+            ExprKind::Quantified(_, all, body)
+            | ExprKind::Map(body, all)
+            | ExprKind::Function(all, body) => self.adopt_binder(all, body),
+            ExprKind::Lambda(names, body) => {
+                self.adopt_locals(names);
+                self.adopt(body);
+            }
+            ExprKind::Let(definitions, body) => {
+                self.adopt_let(definitions);
+                self.adopt(body);
+            }
+            ExprKind::Except(base, updates) => {
+                self.adopt(base);
+                for update in updates {
+                    for step in &mut update.path {
+                        if let PathStep::Index(index) = step {
+                            self.adopt(index);
+                        }
                     }
-                    let rest = chain.split_off(count);
-                    let span = chain.last().map_or(base.span, |(_, s)| *s);
-                    let indices = chain
-                        .into_iter()
-                        .map(|(list, span)| self.index(list, span))
-                        .collect();
-                    let read = self.node(ExprKind::Read(id, indices), span);
-                    return self.index_chain(read, rest).kind;
+                    update.at = self.adopt_local(update.at);
+                    self.adopt(&mut update.value);
                 }
             }
+            _ => e.each_child_mut(&mut |child| self.adopt(child)),
         }
-        let base = self.expr(base);
-        self.index_chain(base, chain).kind
+
+        self.locals.truncate(outer);
+        e.id = self.model.next_expr();
+        self.model
+            .qualifiers
+            .extend(qualifier.map(|name| (e.id, name)));
     }
 
-    fn index_chain(&mut self, mut base: Expr, chain: Vec<(&Vec<ast::Expr>, Span)>) -> Expr {
-        for (list, span) in chain {
-            let index = self.index(list, span);
-            base = self.node(ExprKind::Index(Box::new(base), Box::new(index)), span);
+    fn adopt_binder(&mut self, bindings: &mut [Binding], body: &mut Expr) {
+        bindings.iter_mut().for_each(|one| self.adopt(&mut one.set));
+        for one in bindings {
+            self.adopt_locals(&mut one.names);
         }
-        base
+        self.adopt(body);
     }
+
+    pub(super) fn adopt_locals(&mut self, names: &mut [BoundId]) {
+        names.iter_mut().for_each(|id| *id = self.adopt_local(*id));
+    }
+
+    /// Returns a new bound name for a local of a core term, and brings it into scope.
+    pub(super) fn adopt_local(&mut self, id: BoundId) -> BoundId {
+        let local = &self.program().locals[id.index()];
+        let span = local.span;
+        let mut name = local.name;
+        if let Some(instance) = local.instance {
+            name = Symbol::from(format!("{}{name}", self.let_name(instance)));
+        }
+
+        let bound = self.new_bound(name, span, self.program().arity(id));
+        self.locals.push((id, bound));
+        bound
+    }
+
+    fn adopted(&self, id: BoundId) -> BoundId {
+        let found = self.locals.iter().rfind(|(local, _)| *local == id);
+        found.expect("a local is used inside its binder").1
+    }
+
+    fn adopt_let(&mut self, definitions: &mut [LetDefinition]) {
+        let is_recursive = |cx: &Self, id: BoundId| cx.program().locals[id.index()].is_recursive;
+        for definition in &*definitions {
+            if is_recursive(self, definition.bound) {
+                self.adopt_local(definition.bound);
+            }
+        }
+
+        for definition in definitions {
+            if let ExprKind::Opaque(module, LetDefinition::INSTANCE) = definition.body.kind {
+                self.adopt_instance(module, definition);
+            } else {
+                self.adopt_locals(&mut definition.parameters);
+                self.adopt(&mut definition.body);
+            }
+
+            definition.bound = match is_recursive(self, definition.bound) {
+                true => self.adopted(definition.bound),
+                false => self.adopt_local(definition.bound),
+            };
+        }
+    }
+
+    /// Gives an instance in a `LET` the text that translations print: `I(c_) == INSTANCE M WITH c <- c_`.
+    fn adopt_instance(&mut self, module: Symbol, definition: &mut LetDefinition) {
+        let mut text = format!("INSTANCE {module}");
+        for (at, id) in definition.parameters.iter_mut().enumerate() {
+            let local = &self.modules.program.locals[id.index()];
+            let parameter = format!("{}_", local.name);
+            let separator = if at == 0 { " WITH" } else { "," };
+            text += &format!("{separator} {} <- {parameter}", local.name);
+            *id = self
+                .model
+                .new_bound(parameter, local.span, local.parameters.len());
+        }
+
+        let kind = ExprKind::Opaque(text.into(), LetDefinition::INSTANCE);
+        definition.body = self.node(kind, definition.body.span);
+    }
+
+    /// Gives all copies of an argument of an instance in a `LET` the same bound names, because `MODEL_HASH` numbers
+    /// those names. Each lifted substitution among the `arguments` of `entity` may have a copy.
+    fn share_instance_arguments(&self, entity: EntityId, arguments: &mut [Expr]) {
+        let program = self.program();
+        let Some((instance, _)) = program.imported(entity) else {
+            return;
+        };
+        let instance = &program.instances[instance];
+
+        let mut first = HashMap::new();
+        for (lifted, argument) in instance.lifted.iter().flatten().zip(arguments) {
+            let (parameters, copies) = match (&lifted.kind, &mut argument.kind) {
+                (_, ExprKind::CallBound(_, copies)) if program.calls_generated(lifted) => {
+                    (&instance.parameters[..], &mut copies[..])
+                }
+                (ExprKind::CallBound(id, _), _) => (slice::from_ref(id), slice::from_mut(argument)),
+                _ => continue,
+            };
+            for (parameter, copy) in parameters.iter().zip(copies) {
+                *copy = first
+                    .entry(parameter)
+                    .or_insert_with(|| copy.clone())
+                    .clone();
+            }
+        }
+    }
+
+    /// Returns the name of an instance in a `LET`. It is made unique, because it is part of the names of operators.
+    fn let_name(&mut self, instance: InstanceId) -> Symbol {
+        let key = (self.context, instance);
+        let renamed = &self.contexts.renamed;
+        if let Some(name) = renamed.get(&key) {
+            return *name;
+        }
+
+        let written = self.program().instances[instance].name.unwrap_or_default();
+        let is_free =
+            |name: &str| renamed.values().all(|n| *n != name) && self.find(name).is_none();
+        let name = Symbol::from(fresh_name(&written, is_free));
+        self.contexts.renamed.insert(key, name);
+        name
+    }
+
+    /// Returns the instance name to print for `I` if `entity` is a standard operator `I!Op`.
+    fn qualifier(&self, entity: EntityId) -> Option<Symbol> {
+        let (path, _) = self.program().path(entity);
+        let mut names = path.into_iter().filter_map(|instance| {
+            let renamed = self.contexts.renamed.get(&(self.context, instance));
+            renamed.copied().or(self.program().instances[instance].name)
+        });
+
+        let first = names.next()?;
+        (self.program().is_native(entity) && names.next().is_none()).then_some(first)
+    }
+
+    /// Returns the `ref` parameter `p` and its number of `[_]`, if `e` is `p[i]…` with at most that many indices. Further
+    /// indices apply to the value that is read.
+    fn read_of(&self, e: &Expr) -> Option<(VariableId, usize)> {
+        let (base, indices) = split_indices(e);
+        let ExprKind::Opaque(name, BLOCK_NAME) = base.kind else {
+            return None;
+        };
+        let ScopeEntry::Variable(id) = self.lookup(&name)? else {
+            return None;
+        };
+        let VariableKind::Ref(count) = self.model.variable(id).kind else {
+            return None;
+        };
+        (indices.len() <= count).then_some((id, count))
+    }
+
+    fn read(&mut self, parameter: VariableId, count: usize, e: &Expr) -> ExprKind {
+        let mut indices: Vec<_> = split_indices(e).1.into_iter().cloned().collect();
+        if indices.len() < count {
+            self.too_few_indices(parameter, count, indices.len(), e.span);
+            return ExprKind::DefaultInit;
+        }
+
+        indices.iter_mut().for_each(|index| self.adopt(index));
+        ExprKind::Read(parameter, indices)
+    }
+}
+
+/// Splits `f[i][j]` into `f` and its indices.
+fn split_indices(e: &Expr) -> (&Expr, Vec<&Expr>) {
+    let ExprKind::Index(inner, index) = &e.kind else {
+        return (e, Vec::new());
+    };
+    let (base, mut indices) = split_indices(inner);
+    indices.push(index);
+    (base, indices)
 }

@@ -7,7 +7,7 @@
 
 use std::collections::HashSet;
 
-use super::{stmt, Resolver, ScopeEntry};
+use super::{stmt, ModelBuilder, ScopeEntry};
 use crate::base::diagnostic::Diagnostic;
 use crate::base::source::Span;
 use crate::ir::resolved::dependencies::referenced_operators;
@@ -24,7 +24,7 @@ pub(super) struct CapturedVariable {
     pub(super) global: Option<VariableId>,
 }
 
-impl Resolver<'_, '_> {
+impl ModelBuilder<'_, '_> {
     /// Fills `capturable` with the variables that a procedure may use without declaring them. The global variables come
     /// first. The local variables of plain PlusCal processes follow, with one entry per distinct name.
     pub(super) fn collect_capturable(&mut self, block: &Block) {

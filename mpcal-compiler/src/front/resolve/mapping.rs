@@ -13,7 +13,7 @@ use std::rc::Rc;
 
 use super::observed::ProcessVariables;
 use super::usage::Usage;
-use super::{accepted, passed, stmt, MappingSide, Resolver, ScopeEntry};
+use super::{accepted, passed, stmt, MappingSide, ModelBuilder, ScopeEntry};
 use crate::base::diagnostic::{count_of, Diagnostic};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
@@ -46,7 +46,7 @@ enum Actual<'e> {
     Value(Option<&'e ast::Expr>),
 }
 
-impl Resolver<'_, '_> {
+impl ModelBuilder<'_, '_> {
     /// Resolves the block's mapping macros, followed by those that it imports.
     pub(super) fn mapping_macros(&mut self, block: &Block) {
         for m in &block.mapping_macros {
@@ -158,7 +158,7 @@ impl Resolver<'_, '_> {
                     Actual::Ref(global) => self
                         .scope
                         .push((parameter.name.text, ScopeEntry::Shared(global))),
-                    Actual::Value(value) => values.push((self.bind(&parameter.name, 0), value)),
+                    Actual::Value(value) => values.push((self.bind(&parameter.name), value)),
                 }
             }
             (self.in_mapping, self.macros.in_standard) = (Some(side), standard);

@@ -1,12 +1,12 @@
 //! Name resolution for `hold()` and `fault()`, which mark the environment's choices in a mapping macro.
 
-use super::{MappingSide, Resolver};
+use super::{MappingSide, ModelBuilder};
 use crate::base::diagnostic::Diagnostic;
 use crate::ir::environment::Marker;
 use crate::ir::resolved::{ExprKind, StmtKind};
 use crate::syntax::ast::{Name, FAULT, HOLD};
 
-impl Resolver<'_, '_> {
+impl ModelBuilder<'_, '_> {
     /// Resolves the imported statement `name()`, or returns `None` if it is not a marker.
     pub(super) fn marker(&mut self, name: &Name) -> Option<StmtKind> {
         let (marker, is_allowed, place) = match &*name.text {

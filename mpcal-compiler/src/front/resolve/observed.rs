@@ -2,7 +2,7 @@
 //!
 //! As in a property, the variable of a single process is `x`, and that of a set of processes is `x[id]`.
 
-use super::Resolver;
+use super::ModelBuilder;
 use crate::base::diagnostic::Diagnostic;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
@@ -76,7 +76,7 @@ impl ProcessVariables {
     }
 }
 
-impl Resolver<'_, '_> {
+impl ModelBuilder<'_, '_> {
     /// Resolves `name` as a variable of a process. Returns `None` if no such variable is visible.
     pub(super) fn process_variable(&mut self, name: Symbol, span: Span) -> Option<ExprKind> {
         let variables = &mut self.macros.variables;

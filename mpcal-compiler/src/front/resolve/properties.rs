@@ -3,15 +3,16 @@
 //! These are operators of the model's module, and may use names that the translation declares, such as `pc`. A temporal
 //! property is split into its conjuncts, so that those about a single state or step can be checked during the search.
 
-use super::modules::{EnvId, ModuleItem};
-use super::Resolver;
+use super::definitions::Occurrence;
+use super::ModelBuilder;
 use crate::base::diagnostic::Diagnostic;
 use crate::base::operators::Op;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
+use crate::front::modules::program::EntityId;
 use crate::ir::resolved::{
-    Clause, ClauseBinding, ExprKind, Formula, Observation, ObservedName, OperatorId, PropertySet,
-    ResolvedProperty, Role, VariableKind,
+    Binding, Clause, ClauseBinding, ExprKind, Formula, Observation, ObservedName, OperatorId,
+    PropertySet, ResolvedProperty, Role, VariableKind,
 };
 use crate::syntax::ast::{self, ExprKind as A, Name, Quantifier};
 
@@ -42,7 +43,7 @@ struct PropertyParts {
     depth: usize,
 }
 
-impl<'a> Resolver<'a, '_> {
+impl<'a> ModelBuilder<'a, '_> {
     /// Resolves the operators that the configuration checks, and stores them in the model.
     pub(super) fn resolve_properties(&mut self, properties: &PropertyScope<'_>) {
         let own = OperatorId(self.model.operators.len() as u32);
@@ -98,7 +99,7 @@ impl<'a> Resolver<'a, '_> {
                     continue;
                 }
                 Role::Property if is_of_translation("Termination") => {
-                    let kind = self.name(name, *at);
+                    let kind = self.name(*name, *at);
                     let formula = Formula::Initially(self.node(kind, *at));
                     all.push(ResolvedProperty {
                         name: *name,
@@ -145,11 +146,11 @@ impl<'a> Resolver<'a, '_> {
     /// Resolves the operator `name`, which the TLC configuration lists under the keyword `role`, and returns the
     /// formulas to check. A `PROPERTY` is split into its conjuncts. Any other operator gives one formula.
     fn clauses_of(&mut self, role: Role, name: &Symbol, at: Span) -> Vec<Clause> {
-        let Some((env, d)) = self.checked_definition(name, at) else {
+        let Some((occurrence, d)) = self.checked_definition(name, at) else {
             return Vec::new();
         };
         if role != Role::Property || self.configuration.value(*name).is_some() {
-            let operator = self.use_definition(env, name);
+            let operator = self.use_definition(occurrence);
             let holds = self.node(ExprKind::Call(operator, Vec::new()), d.name.span);
             let formula = if role == Role::ActionConstraint {
                 Formula::Steps(holds, None)
@@ -166,7 +167,9 @@ impl<'a> Resolver<'a, '_> {
             clauses: Vec::new(),
             depth: 0,
         };
-        self.definition(env, &d.body, &mut parts);
+        let saved = self.enter_definition(occurrence);
+        self.property(&d.body, &mut parts);
+        self.leave_module(saved);
         parts.clauses
     }
 
@@ -176,12 +179,10 @@ impl<'a> Resolver<'a, '_> {
         &mut self,
         name: &Symbol,
         at: Span,
-    ) -> Option<(EnvId, &'a ast::Definition)> {
-        if let Some((env, ModuleItem::Definition(d, _))) = self
-            .find(self.env, name)
-            .filter(|(_, item)| is_constant(item))
-        {
-            if let Some(one) = self.scoped_override(d) {
+    ) -> Option<(Occurrence, &'a ast::Definition)> {
+        let found = self.find(name).and_then(|id| Some((id, self.syntax(id)?)));
+        if let Some((entity, d)) = found.filter(|(_, d)| d.parameters.is_empty()) {
+            if let Some(one) = self.scoped_override(d).map(|one| one.entry) {
                 self.out.push(
                     Diagnostic::error(
                         "ignored-override",
@@ -193,9 +194,9 @@ impl<'a> Resolver<'a, '_> {
                     .help("remove `[Module]` from the override, or name the replacement here"),
                 );
             }
-            return Some((env, d));
+            return Some((self.locate(self.context, entity), d));
         }
-        let known: Vec<_> = self.item_names().collect();
+        let known: Vec<_> = self.item_names();
         let message = format!("no operator `{name}` without parameters is defined");
         self.out.push(
             Diagnostic::error("configuration", at, message)
@@ -204,10 +205,17 @@ impl<'a> Resolver<'a, '_> {
         None
     }
 
-    fn definition(&mut self, env: EnvId, body: &'a ast::Expr, parts: &mut PropertyParts) {
-        let saved = self.enter_module(env);
-        self.property(body, parts);
-        self.leave_module(saved);
+    /// Resolves the sets of a quantifier around several clauses, and then brings its names into scope.
+    fn bindings(&mut self, list: &[ast::Binding]) -> Vec<Binding> {
+        let sets = list.iter().filter_map(|binding| binding.set.as_deref());
+        let sets: Vec<_> = sets.map(|set| Box::new(self.expr(set))).collect();
+
+        let bind = |(binding, set): (&ast::Binding, _)| Binding {
+            names: binding.names.iter().map(|name| self.bind(name)).collect(),
+            tuple: binding.tuple,
+            set,
+        };
+        list.iter().zip(sets).map(bind).collect()
     }
 
     fn property(&mut self, e: &'a ast::Expr, parts: &mut PropertyParts) {
@@ -226,12 +234,12 @@ impl<'a> Resolver<'a, '_> {
                     parts.given.truncate(count);
                 });
             }
-            A::Name(name) if self.is_definition(name) => self.named(e, self.env, name, &[], parts),
-            A::Qualified(path) if let Some((env, name, arguments)) = self.in_instance(path) => {
-                self.named(e, env, name, arguments, parts);
+            A::Name(name) if self.is_definition(name) => self.named(e, self.find(name), &[], parts),
+            A::Qualified(path) if let Some((member, arguments)) = self.in_instance(path) => {
+                self.named(e, member, arguments, parts);
             }
             A::Apply(name, arguments) if self.is_definition(&name.text) => {
-                self.named(e, self.env, &name.text, arguments, parts)
+                self.named(e, self.find(&name.text), arguments, parts)
             }
             _ => self.whole(e, parts),
         }
@@ -288,66 +296,59 @@ impl<'a> Resolver<'a, '_> {
     pub(super) fn is_of_translation(&self, e: &ast::Expr, name: &str) -> bool {
         matches!(&e.kind, A::Name(own) if **own == *name)
             && !self.is_definition(name)
-            && !self.is_instantiated(self.env)
+            && !self.is_instantiated()
     }
 
     fn is_definition(&self, name: &str) -> bool {
-        self.lookup(name).is_none()
-            && matches!(
-                self.find(self.env, name),
-                Some((_, ModuleItem::Definition(..)))
-            )
+        self.lookup(name).is_none() && self.find(name).is_some_and(|id| self.syntax(id).is_some())
     }
 
-    /// Destructures a qualified name of the form `I!Name(arguments)`, where `I` is a module instance without
-    /// parameters. Returns the symbol table of `I`, the name and the arguments, or `None` if `path` has any other form.
+    /// Destructures `I!Name(arguments)`, where `I` is an instance of a user's module without parameters. Returns the
+    /// meaning of `I!Name` if it has one, and the arguments. Returns `None` if `path` has any other form.
     fn in_instance(
-        &self,
+        &mut self,
         path: &'a [(Name, Vec<ast::Expr>)],
-    ) -> Option<(EnvId, &'a Symbol, &'a [ast::Expr])> {
+    ) -> Option<(Option<EntityId>, &'a [ast::Expr])> {
         let [(instance, given), (name, arguments)] = path else {
             return None;
         };
-        let (_, ModuleItem::Instance(env)) = self.find(self.env, &instance.text)? else {
-            return None;
-        };
-        (given.is_empty() && self.envs[env.0].parameters.is_empty())
-            .then_some((env, &name.text, arguments))
+        let instance = self.find(&instance.text)?;
+        let program = &mut self.modules.program;
+        let has_text = !program.modules[program.instantiated(instance)?].lacks_text;
+        let is_plain = given.is_empty() && program.entity(instance).parameters.is_empty();
+        (has_text && is_plain).then(|| (program.member(instance, name.text), &arguments[..]))
     }
 
-    /// Splits a property that is a call `name(arguments)` into clauses, by inlining the operator's definition. If the
+    /// Splits a property that is a call of `entity` into clauses, by inlining the operator's definition. If the
     /// definition cannot be inlined, the whole call `e` becomes one clause.
     fn named(
         &mut self,
         e: &ast::Expr,
-        env: EnvId,
-        name: &Symbol,
+        entity: Option<EntityId>,
         arguments: &[ast::Expr],
         parts: &mut PropertyParts,
     ) {
-        let found = self.find_overridden(env, *name);
+        let found = entity.and_then(|entity| self.effective(entity));
         let takes_values = |d: &ast::Definition| {
             d.parameters.len() == arguments.len()
                 && d.parameters.iter().all(|(_, arity)| *arity == 0)
         };
-        let (env, d) = match found {
-            Some((env, ModuleItem::Definition(d, _)))
-                if parts.depth < MAX_DEPTH && takes_values(d) =>
-            {
-                (env, d)
+        let (occurrence, d) = match found {
+            Some((context, entity, d)) if parts.depth < MAX_DEPTH && takes_values(d) => {
+                (self.locate(context, entity), d)
             }
-            _ if self.find(env, name).is_none() => {
+            _ if entity.is_none() => {
                 return self.refuse(e, "the module does not define this; if it has an algorithm, its translation is missing or cannot be read");
             }
             _ => return self.whole(e, parts),
         };
         let arguments = self.exprs(arguments);
         let count = parts.given.len();
-        let saved = self.enter_module(env);
+        let saved = self.enter_definition(occurrence);
         for ((parameter, _), argument) in d.parameters.iter().zip(arguments) {
             parts
                 .given
-                .push(ClauseBinding::Is(self.bind(parameter, 0), argument));
+                .push(ClauseBinding::Is(self.bind(parameter), argument));
         }
         parts.depth += 1;
         self.property(&d.body, parts);
@@ -363,8 +364,4 @@ impl<'a> Resolver<'a, '_> {
                 .help("check it with `mpcal-build tlc`"),
         );
     }
-}
-
-fn is_constant(item: &ModuleItem<'_>) -> bool {
-    matches!(item, ModuleItem::Definition(d, _) if d.parameters.is_empty())
 }

@@ -5,7 +5,7 @@
 //! then, the statement is a `goto` to [`PLACEHOLDER`].
 
 use super::usage::Usage;
-use super::{stmt, Resolver};
+use super::{stmt, ModelBuilder};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Sources, Span};
 use crate::base::symbol::Symbol;
@@ -20,7 +20,7 @@ use crate::syntax::ast::RESTART;
 /// The target of the `goto` that stands for `restart()`. No label can have this name.
 pub(super) const PLACEHOLDER: &str = "restart()";
 
-impl Resolver<'_, '_> {
+impl ModelBuilder<'_, '_> {
     /// Expands each `restart()` in the first `declared_count` archetypes, and reports those in any other body.
     pub(super) fn expand_restarts(&mut self, declared_count: usize) {
         if !self.model.imports.iter().any(|name| *name == RESTART) {

@@ -7,8 +7,7 @@
 //! LiveSpec == Init /\ x > 0 /\ [][Next \/ Idle]_vars /\ \A self \in 1..3 : WF_vars(client(self))
 //! ```
 
-use super::modules::{EnvId, ModuleItem};
-use super::{PropertyScope, Resolver};
+use super::{ModelBuilder, PropertyScope};
 use crate::base::diagnostic::Diagnostic;
 use crate::base::operators::Op;
 use crate::base::source::Span;
@@ -35,7 +34,7 @@ struct SpecificationParts<'p> {
     has_next: bool,
 }
 
-impl<'a> Resolver<'a, '_> {
+impl<'a> ModelBuilder<'a, '_> {
     pub(super) fn specification(
         &mut self,
         name: &Symbol,
@@ -83,8 +82,8 @@ impl<'a> Resolver<'a, '_> {
             has_init: false,
             has_next: false,
         };
-        if let Some((env, d)) = self.checked_definition(name, at) {
-            let saved = self.enter_module(env);
+        if let Some((occurrence, d)) = self.checked_definition(name, at) {
+            let saved = self.enter_definition(occurrence);
             self.conjunct(&d.body, &mut parts);
             self.leave_module(saved);
             if !is_whole(&parts) {
@@ -101,9 +100,8 @@ impl<'a> Resolver<'a, '_> {
             A::Junction(true, items) => items.iter().for_each(|item| self.conjunct(item, parts)),
             A::Name(_) if self.is_of_translation(e, "Spec") => parts.found.extends = true,
             A::Name(_) if self.is_of_translation(e, "Init") => parts.has_init = true,
-            A::Name(name) => match self.defined(name).filter(|_| parts.depth < MAX_DEPTH) {
-                Some((env, d)) => {
-                    let saved = self.enter_module(env);
+            A::Name(name) => match self.find(name).and_then(|entity| self.effective(entity)).filter(|_| parts.depth < MAX_DEPTH) {
+                Some((context, entity, d)) => { let occurrence = self.locate(context, entity); let saved = self.enter_definition(occurrence);
                     parts.depth += 1;
                     self.conjunct(&d.body, parts);
                     parts.depth -= 1;
@@ -284,16 +282,10 @@ impl<'a> Resolver<'a, '_> {
             A::Quantified(Quantifier::Exists, _, body) => self.changes_nothing(body, parts, depth),
             A::Prefix("UNCHANGED", all) => self.is_all_variables(all, parts),
             A::Name(name) | A::Apply(ast::Name { text: name, .. }, _) if depth < MAX_DEPTH => self
-                .defined(name)
-                .is_some_and(|(_, d)| self.changes_nothing(&d.body, parts, depth + 1)),
+                .find(name)
+                .and_then(|entity| self.effective(entity))
+                .is_some_and(|(.., d)| self.changes_nothing(&d.body, parts, depth + 1)),
             _ => false,
-        }
-    }
-
-    fn defined(&self, name: &Symbol) -> Option<(EnvId, &'a ast::Definition)> {
-        match self.find_overridden(self.env, *name) {
-            Some((env, ModuleItem::Definition(d, _))) => Some((env, d)),
-            _ => None,
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use super::{Resolver, ScopeEntry};
+use super::{ModelBuilder, ScopeEntry};
 use crate::base::diagnostic::{count_of, Diagnostic};
 use crate::base::source::Span;
 use crate::ir::regions::RegionKind;
@@ -11,7 +11,7 @@ use crate::ir::resolved::{
 };
 use crate::syntax::ast::{self, StmtKind as A};
 
-impl Resolver<'_, '_> {
+impl ModelBuilder<'_, '_> {
     pub(super) fn stmts(&mut self, list: &[ast::Stmt]) -> Vec<Stmt> {
         list.iter().map(|s| self.stmt(s)).collect()
     }
@@ -154,7 +154,7 @@ impl Resolver<'_, '_> {
                 self.model.expr(ExprKind::DefaultInit, first.name.span),
             ),
         };
-        let bound = self.bind(&first.name, 0);
+        let bound = self.bind(&first.name);
         let inner = if rest.is_empty() {
             self.list(body)
         } else {
@@ -214,7 +214,7 @@ impl Resolver<'_, '_> {
                 );
                 if self.globals.contains_key(&name.text) {
                     diagnostic = self.explain_hidden_global(diagnostic, &name.text);
-                } else if self.find(self.env, &name.text).is_some() {
+                } else if self.find(&name.text).is_some() {
                     diagnostic = Diagnostic::error(
                         "not-assignable",
                         name.span,

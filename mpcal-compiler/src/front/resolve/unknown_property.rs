@@ -4,15 +4,14 @@
 
 use std::path::Path;
 
-use super::modules::ModuleItem;
-use super::Resolver;
+use super::ModelBuilder;
 use crate::base::diagnostic::Diagnostic;
 use crate::base::symbol::Symbol;
 
 /// The operators that every translation defines.
 const TRANSLATED: [&str; 6] = ["Init", "Next", "Spec", "Terminating", "Termination", "vars"];
 
-impl Resolver<'_, '_> {
+impl ModelBuilder<'_, '_> {
     /// Warns of each entry of the configuration that names no operator without parameters.
     pub(super) fn warn_unknown_properties(&mut self) {
         let file = self.source.model();
@@ -26,7 +25,7 @@ impl Resolver<'_, '_> {
                 continue;
             }
 
-            let known: Vec<_> = self.item_names().collect();
+            let known: Vec<_> = self.item_names();
             let message = format!("no operator `{name}` without parameters is defined");
             let mut warning = Diagnostic::warning("unknown-property", entry.span, message)
                 .suggest(&name, known.iter().map(|name| &**name).chain(TRANSLATED));
@@ -45,9 +44,10 @@ impl Resolver<'_, '_> {
 
     /// Returns `true` if the configuration can list `name` under `keyword`.
     fn may_be_checked(&self, name: Symbol, keyword: &str) -> bool {
-        match self.find(self.env, &name) {
-            Some((_, ModuleItem::Definition(definition, _))) => definition.parameters.is_empty(),
-            Some(_) => true,
+        match self.find(&name) {
+            Some(entity) => self
+                .syntax(entity)
+                .is_none_or(|text| text.parameters.is_empty()),
             None => {
                 // The translation also names an action after each label and process.
                 let takes_action = keyword == "NEXT" || keyword.starts_with("ACTION");

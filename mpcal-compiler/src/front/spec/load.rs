@@ -1,14 +1,14 @@
-//! Loading of a root module and of every module that it extends or instantiates, including the standard modules.
+//! The files of a specification, parsed as SANY reads them. They include the standard modules.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 use std::sync::Arc;
 
-use crate::base::diagnostic::{Diagnostic, Diagnostics};
-use crate::base::source::{Source, Sources, MAX_BYTES};
+use crate::base::diagnostic::Diagnostics;
+use crate::base::source::{Source, Sources};
 use crate::base::symbol::Symbol;
-use crate::front::community;
-use crate::front::load::ModuleReader;
-use crate::syntax::ast::{Module, Name, Unit};
+use crate::front::load::{self, ModuleReader};
+use crate::front::modules::Rules;
+use crate::syntax::ast::{Module, Name};
 use crate::syntax::portability::warn_module_name;
 use crate::syntax::verbatim::{self, VerbatimModule};
 
@@ -21,9 +21,8 @@ pub(crate) struct Translated {
     pub needs_tlc: bool,
 }
 
-/// A parsed file.
+/// The facts about a file that its syntax tree lacks.
 pub(super) struct File {
-    pub module: Module,
     /// The identifiers, as in [`VerbatimModule::words`].
     pub words: Vec<Arc<str>>,
     /// The string literals, as in [`VerbatimModule::strings`].
@@ -36,30 +35,23 @@ pub(super) struct File {
     has_algorithm: bool,
 }
 
-/// The files of a specification, starting with the root module's.
+/// The files of a specification.
 pub(crate) struct Files {
-    pub(super) list: Vec<File>,
-    /// The index in `list` of each module's file.
-    pub(super) index: HashMap<Symbol, usize>,
+    pub(super) root: Module,
+    /// The other modules, each after those that it needs.
+    pub(super) dependencies: Vec<Module>,
+    pub(super) by_name: HashMap<Symbol, File>,
 }
 
 impl Files {
     /// Returns `true` if the root module or a module that it extends has a PlusCal algorithm or an MPCal block.
     pub(super) fn extends_algorithm(&self) -> bool {
-        let mut pending = vec![0];
-        let mut seen = HashSet::new();
-        while let Some(at) = pending.pop() {
-            let extended = self.list[at]
-                .module
-                .extends
-                .iter()
-                .filter_map(|name| self.index.get(&name.text));
-            pending.extend(extended.filter(|next| seen.insert(**next)));
-            if self.list[at].has_algorithm {
-                return true;
-            }
-        }
-        false
+        let mut names = load::extended(&self.root, &self.dependencies);
+        names.extend(self.root.name.iter().map(|name| name.text));
+        names
+            .iter()
+            .filter_map(|name| self.by_name.get(name))
+            .any(|file| file.has_algorithm)
     }
 }
 
@@ -75,118 +67,45 @@ pub(crate) fn load(
     sources: &mut Sources,
     out: &mut Diagnostics,
 ) -> Files {
-    let mut root = parse(sources.model(), root.has_algorithm, root.needs_tlc, out);
+    let (mut root, mut file) = parse(sources.model(), root.has_algorithm, root.needs_tlc, out);
     if let Some(source) = appendix.and_then(|source| sources.add(source)) {
-        let File {
-            module,
-            instantiates,
-            ..
-        } = parse(source, false, false, out);
-        root.module.units.extend(module.units);
-        root.module.instantiates.extend(module.instantiates);
-        root.instantiates.extend(instantiates);
+        let (module, added) = parse(source, false, false, out);
+        root.units.extend(module.units);
+        root.instantiates.extend(module.instantiates);
+        file.instantiates.extend(added.instantiates);
     }
-    warn_module_name(sources.model(), &root.module, out);
-    let index: HashMap<_, _> = root.module.name.iter().map(|name| (name.text, 0)).collect();
-    let mut requested: HashSet<_> = index.keys().copied().collect();
-    let mut files = Files {
-        list: vec![root],
-        index,
+    warn_module_name(sources.model(), &root, out);
+    let mut by_name = HashMap::from_iter(root.name.as_ref().map(|name| (name.text, file)));
+
+    let mut parse_file = |source, is_built_in, out: &mut Diagnostics| {
+        let text = match is_built_in {
+            true => Translated {
+                source,
+                has_algorithm: false,
+                needs_tlc: false,
+            },
+            false => translate(source),
+        };
+        let source = sources.add(text.source)?;
+        let (module, mut file) = parse(source, text.has_algorithm, text.needs_tlc, out);
+        file.is_built_in = is_built_in;
+        by_name.extend(module.name.as_ref().map(|name| (name.text, file)));
+        Some(module)
     };
-    let mut next = 0;
-    while let Some(file) = files.list.get(next) {
-        let needed: Vec<_> = file
-            .extends
-            .iter()
-            .chain(&file.instantiates)
-            .cloned()
-            .collect();
-        for name in needed
-            .into_iter()
-            .filter(|name| requested.insert(name.text))
-        {
-            if let Some(file) = read(&name, reader, translate, sources, out) {
-                files.index.insert(name.text, files.list.len());
-                files.list.push(file);
-            }
-        }
-        next += 1;
+    let dependencies = load::dependencies(&root, Rules::Strict, reader, &mut parse_file, out);
+    Files {
+        root,
+        dependencies,
+        by_name,
     }
-    files
 }
 
-fn read(
-    name: &Name,
-    reader: &ModuleReader<'_>,
-    translate: &mut dyn FnMut(Source) -> Translated,
-    sources: &mut Sources,
+fn parse(
+    source: &Source,
+    has_algorithm: bool,
+    needs_tlc: bool,
     out: &mut Diagnostics,
-) -> Option<File> {
-    let error = |message: String| Diagnostic::error("module-not-found", name.span, message);
-    let own = reader(&name.text)
-        .map_err(|cause| {
-            out.push(error(format!(
-                "cannot read module `{}`: {cause}",
-                name.text
-            )))
-        })
-        .ok()?;
-    let is_built_in = own.is_none();
-    let plain = |(path, text)| Translated {
-        source: Source::new(path, text),
-        has_algorithm: false,
-        needs_tlc: false,
-    };
-    // A missing module is reported during name resolution, because an extended module may have it as a nested module.
-    let text = own
-        .map(translate)
-        .or_else(|| community::library_module(&name.text).map(plain))?;
-    let Some(source) = sources.add(text.source) else {
-        out.push(error(format!(
-            "the modules are larger than {} MiB together",
-            MAX_BYTES >> 20
-        )));
-        return None;
-    };
-    let file = parse(source, text.has_algorithm, text.needs_tlc, out);
-    if let Some(found) = file
-        .module
-        .name
-        .as_ref()
-        .filter(|found| found.text != name.text)
-    {
-        let message = format!(
-            "the file of module `{}` holds module `{}`",
-            name.text, found.text
-        );
-        out.push(
-            Diagnostic::error("module-not-found", found.span, message)
-                .and(name.span, "it is needed here")
-                .help("give the file and the module the same name"),
-        );
-    }
-    Some(File {
-        is_built_in,
-        ..file
-    })
-}
-
-/// Returns the error for a module that does not exist.
-pub(super) fn not_found(name: &Name) -> Diagnostic {
-    Diagnostic::error(
-        "module-not-found",
-        name.span,
-        format!("there is no module `{}`", name.text),
-    )
-    .because(format!(
-        "it is not a standard module, and there is no file `{}.tla` beside this one",
-        name.text
-    ))
-    .help("if the file is in another directory, add that with `--include DIR`")
-    .suggest(&name.text, community::library_names())
-}
-
-fn parse(source: &Source, has_algorithm: bool, needs_tlc: bool, out: &mut Diagnostics) -> File {
+) -> (Module, File) {
     let VerbatimModule {
         mut module,
         words,
@@ -202,30 +121,15 @@ fn parse(source: &Source, has_algorithm: bool, needs_tlc: bool, out: &mut Diagno
             span: name.span,
         });
     }
-    let mut nested = Vec::new();
-    let mut extends = Vec::new();
-    collect(&module, &mut nested, &mut extends);
-    let mut instantiates = module.instantiates.clone();
-    extends.retain(|name| !nested.contains(&name.text));
-    instantiates.retain(|name| !nested.contains(&name.text));
-    File {
-        module,
+
+    let [extends, instantiates] = load::imports(&module);
+    let file = File {
         words,
         strings,
         extends,
         instantiates,
         is_built_in: false,
         has_algorithm,
-    }
-}
-
-/// Adds the names of the modules nested in `module` to `nested`, and the names that any of them extends to `extends`.
-fn collect(module: &Module, nested: &mut Vec<Symbol>, extends: &mut Vec<Name>) {
-    extends.extend(module.extends.iter().cloned());
-    for unit in &module.units {
-        if let Unit::Module(inner) = unit {
-            nested.extend(inner.name.iter().map(|name| name.text));
-            collect(inner, nested, extends);
-        }
-    }
+    };
+    (module, file)
 }

@@ -41,7 +41,7 @@ pub(super) fn names(files: &Files, configuration: &Configuration) -> Vec<Arc<str
         done: HashSet::new(),
     };
     order.add("<start>", Field::Words);
-    if let Some(root) = &files.list[0].module.name {
+    if let Some(root) = &files.root.name {
         order.parse(&root.text);
         order.extend(&root.text);
         order.instantiate(&root.text);
@@ -69,7 +69,7 @@ struct Interner<'f> {
 
 impl<'f> Interner<'f> {
     fn file(&self, module: &str) -> Option<&'f File> {
-        self.files.index.get(module).map(|at| &self.files.list[*at])
+        self.files.by_name.get(module)
     }
 
     /// Returns one list of names of `module`, from the user's file if there is one.

@@ -1,26 +1,27 @@
 //! The sections of a configuration that name formulas, such as `SPECIFICATION` and `INVARIANT`.
 
-use mpcal_eval::spec::{Behaviour, NamedTerm, Spec, Term, TermKind};
+use mpcal_eval::spec::{Behaviour, LocalId, NamedTerm, Spec};
 
 use super::instantiate::Instantiator;
-use super::level::Level;
 use super::overrides::Overrides;
-use super::program::{term, ModuleId, Program};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
 use crate::front::configuration::{Configuration, SectionEntry};
+use crate::front::modules::level::Level;
+use crate::front::modules::program::{term, Program};
+use crate::ir::resolved::{Expr, ExprKind};
+use crate::ir::terms::Lower;
 
 const ADD_BEHAVIOUR: &str = "add `SPECIFICATION Spec`, or `INIT Init` and `NEXT Next`";
 
 /// Returns the specification with the root module's assumptions and the formulas that the configuration names.
 pub(super) fn build(
-    program: &Program,
-    root: ModuleId,
+    program: &Program<'_>,
     overrides: &Overrides,
     configuration: &Configuration,
     out: &mut Diagnostics,
 ) -> Spec {
-    let module = &program.modules[root];
+    let module = &program.modules[program.root];
     let is_variable = |id: &&_| {
         program.is_variable(**id)
             && module
@@ -34,26 +35,26 @@ pub(super) fn build(
         .filter(is_variable)
         .map(|id| program.entity(*id).name)
         .collect();
-    let mut instantiator = Instantiator::new(program, root, overrides, &variables);
+    let mut instantiator = Instantiator::new(program, overrides, &variables);
     let mut spec = Spec {
         variables: variables.iter().map(|name| (**name).into()).collect(),
         ..Spec::default()
     };
-    for NamedTerm { name, term } in &module.assumptions {
+    for (name, term) in &module.assumptions {
         spec.assumptions.push(NamedTerm {
-            name: name.clone(),
-            term: instantiator.root_term(term),
+            name: (**name).into(),
+            term: instantiator.lower(term),
         });
     }
     let mut init = None;
     let mut next = None;
     for entry in &configuration.named {
-        let Some(formula) = formula(program, root, overrides, entry, out) else {
+        let Some(formula) = formula(program, overrides, entry, out) else {
             continue;
         };
         let named = NamedTerm {
             name: (*entry.name).into(),
-            term: instantiator.root_term(&formula),
+            term: instantiator.lower(&formula),
         };
         match entry.keyword {
             "SPECIFICATION" => spec.behaviour = Some(Behaviour::Specification(named)),
@@ -81,30 +82,31 @@ pub(super) fn build(
     if let (Some(init), Some(next)) = (init, next) {
         spec.behaviour = Some(Behaviour::InitAndNext(init, next));
     }
-    spec.local_names = program
-        .local_names
-        .iter()
-        .map(|(id, name)| (*id, (**name).into()))
-        .collect();
+
+    for (id, local) in (0..).map(LocalId).zip(&program.locals) {
+        let is_written = local.instance.is_none() && !matches!(&*local.name, "" | "@");
+        if is_written {
+            spec.local_names.insert(id, (*local.name).into());
+        }
+    }
     spec.definitions = instantiator.finish(out);
     spec
 }
 
 /// Returns a use of the operator that `entry` names, located at the operator's definition.
 fn formula(
-    program: &Program,
-    root: ModuleId,
+    program: &Program<'_>,
     overrides: &Overrides,
     entry: &SectionEntry,
     out: &mut Diagnostics,
-) -> Option<Term> {
+) -> Option<Expr> {
     let SectionEntry {
         keyword,
         name,
         span,
         ..
     } = *entry;
-    let module = &program.modules[root];
+    let module = &program.modules[program.root];
     let error = |message| Diagnostic::error("configuration", span, message);
     let Some(id) = module
         .names
@@ -112,11 +114,8 @@ fn formula(
         .map(|member| member.entity)
         .filter(|id| program.instantiated(*id).is_none())
     else {
-        if let Some(super::reference::Target::Boolean(value)) = super::reference::built_in(&name) {
-            return Some(term(
-                TermKind::Literal(mpcal_values::Value::Bool(value)),
-                span,
-            ));
+        if matches!(&*name, "TRUE" | "FALSE") {
+            return Some(term(ExprKind::Bool(name == "TRUE"), span));
         }
         let error = error(format!("module `{}` does not define `{name}`", module.name));
         out.push(error.suggest(&name, module.names.keys().map(|known| &**known)));
@@ -146,7 +145,7 @@ fn formula(
         );
         return None;
     }
-    Some(term(TermKind::Call(id, Vec::new()), entity.span))
+    Some(term(ExprKind::Call(id, Vec::new()), entity.span))
 }
 
 /// Reports a configuration that defines its behaviours twice or by half, or that needs them and defines none.

@@ -5,21 +5,20 @@
 //!
 //! Rules: *TLA+2: A Preliminary Guide*, section 6.
 
-use mpcal_eval::spec::{Binder, Builtin, Definition, LocalId, Parameter, Term, TermKind};
-
-use super::modules::Resolver;
-use super::program::{term, EntityKind, Program};
-use super::reference::{canonical, Target};
+use super::program::{bindings, term, Definition, EntityKind, Program, Subscripted};
+use super::reference::{canonical, declared, Target};
+use super::Resolver;
 use crate::base::diagnostic::Diagnostic;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::syntax::ast::{Expr, Name};
+use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition};
+use crate::syntax::ast::{self, Name};
 
 /// A position inside the body of a definition.
 struct Cursor<'t> {
-    term: &'t Term,
+    term: &'t Expr,
     /// The definitions of the `LET`s around `term`, outermost first.
-    lets: Vec<&'t [(LocalId, Definition)]>,
+    lets: Vec<&'t [LetDefinition]>,
 }
 
 impl Resolver<'_> {
@@ -29,12 +28,12 @@ impl Resolver<'_> {
     pub(super) fn select(
         &mut self,
         target: Target,
-        mut arguments: Vec<Term>,
-        selectors: &[(Name, Vec<Expr>)],
+        mut arguments: Vec<Expr>,
+        selectors: &[(Name, Vec<ast::Expr>)],
         arity: usize,
         span: Span,
-    ) -> Option<Term> {
-        let Some(whole) = self.definition_of(target) else {
+    ) -> Option<Expr> {
+        let Some((name, whole)) = self.definition_of(target) else {
             let error = Diagnostic::error(
                 "unknown-name",
                 span,
@@ -50,16 +49,16 @@ impl Resolver<'_> {
         let of_instances = self.parameters_of(target).len() - parameters.len();
         let mut rest = selectors.iter();
         while let Some((selector, given)) = rest.next() {
-            if matches!(cursor.term.kind, TermKind::Unsupported(_)) {
+            if matches!(
+                cursor.term.kind,
+                ExprKind::Opaque(..) | ExprKind::DefaultInit
+            ) {
                 return Some(term(cursor.term.kind.clone(), span));
             }
             let Some(passed) = cursor.advance(&self.program, canonical(selector.text), || {
                 rest.next().map(|(next, _)| next.text)
             }) else {
-                let message = format!(
-                    "`{}` has no subexpression `{}` here",
-                    whole.name, selector.text
-                );
+                let message = format!("`{}` has no subexpression `{}` here", name, selector.text);
                 return Some(self.invalid(Diagnostic::error(
                     "unknown-name",
                     selector.span,
@@ -70,43 +69,38 @@ impl Resolver<'_> {
                 let missing = passed
                     .iter()
                     .filter(|_| arguments.len() == of_instances + parameters.len());
-                let arities: Vec<_> = missing.map(|parameter| parameter.arity).collect();
-                self.arguments(
-                    selector,
-                    &arities,
-                    &given.iter().collect::<Vec<_>>(),
-                    &mut arguments,
-                )?;
+                let arities: Vec<_> = missing.map(|id| self.program.arity(*id)).collect();
+                let given: Vec<_> = given.iter().collect();
+                arguments.extend(self.arguments(selector, &arities, &given)?);
             }
             parameters.extend(passed);
         }
-        if let TermKind::Lambda(names, body) = &cursor.term.kind {
-            parameters.extend(ordinary(names));
+        if let ExprKind::Lambda(names, body) = &cursor.term.kind {
+            parameters.extend(names);
             cursor.term = body;
         }
-        let enclose = |body: Term, definitions: &&[_]| Term {
-            location: body.location,
-            kind: TermKind::Let(definitions.to_vec(), Box::new(body)),
+        let enclose = |body: Expr, definitions: &&[_]| {
+            let span = body.span;
+            term(ExprKind::Let(definitions.to_vec(), Box::new(body)), span)
         };
         let body = cursor.lets.iter().rev().fold(cursor.term.clone(), enclose);
-        let name = selectors
-            .iter()
-            .fold(whole.name.to_string(), |name, (next, _)| {
-                format!("{name}!{}", next.text)
-            });
-        let arities = parameters.iter().map(|parameter| parameter.arity).collect();
-        let part = Definition {
-            name: name.as_str().into(),
-            parameters,
-            body,
-        };
+        let name = selectors.iter().fold(name.to_string(), |name, (next, _)| {
+            format!("{name}!{}", next.text)
+        });
+        let arities = self.program.arities(&parameters);
+
         let Target::Entity(entity) = target else {
-            let id = self.program.local(arities);
-            let call = self.call(Target::Local(id), arguments, arity, span)?;
-            let enclose = |body| term(TermKind::Let(vec![(id, part)], body), span);
+            let bound = self.program.local(name, span, arities);
+            let call = self.call(Target::Local(bound), arguments, arity, span);
+            let part = LetDefinition {
+                bound,
+                parameters,
+                body,
+            };
+            let enclose = |body| term(ExprKind::Let(vec![part], body), span);
             return Some(match call.kind {
-                TermKind::Lambda(names, body) => {
-                    term(TermKind::Lambda(names, Box::new(enclose(body))), span)
+                ExprKind::Lambda(names, body) => {
+                    term(ExprKind::Lambda(names, Box::new(enclose(body))), span)
                 }
                 kind => enclose(Box::new(term(kind, span))),
             });
@@ -119,30 +113,31 @@ impl Resolver<'_> {
             arities,
             EntityKind::Pending,
         );
-        self.complete(added, part);
+        self.complete(added, Definition::new(parameters, body));
         let added = path.into_iter().rev().fold(added, |inner, instance| {
             self.program.import(instance, inner)
         });
-        self.call(Target::Entity(added), arguments, arity, span)
+        Some(self.call(Target::Entity(added), arguments, arity, span))
     }
 
-    fn definition_of(&self, target: Target) -> Option<Definition> {
-        match target {
+    /// Returns the name and the definition of `target`, if it has one.
+    fn definition_of(&self, target: Target) -> Option<(Symbol, Definition)> {
+        let (name, parameters, body) = match target {
             Target::Entity(entity) => {
-                let EntityKind::Defined(definition) =
-                    &self.program.entity(self.program.path(entity).1).kind
-                else {
+                let entity = self.program.original(entity);
+                let EntityKind::Defined(found) = &entity.kind else {
                     return None;
                 };
-                Some(definition.clone())
+                (entity.name, &found.parameters, &found.body)
             }
-            Target::Local(id) => self
-                .lets
-                .iter()
-                .find(|(known, _)| *known == id)
-                .map(|(_, found)| found.clone()),
-            Target::Builtin(..) | Target::Boolean(_) | Target::Guarantees => None,
-        }
+            Target::Local(id) => {
+                let found = self.lets.iter().find(|known| known.bound == id)?;
+                let name = self.program.locals[id.index()].name;
+                (name, &found.parameters, &found.body)
+            }
+            Target::Builtin(_) => return None,
+        };
+        Some((name, Definition::new(parameters.clone(), body.clone())))
     }
 }
 
@@ -152,10 +147,10 @@ impl<'t> Cursor<'t> {
     /// An arm of a `CASE` needs a second selector, which `next` supplies.
     fn advance(
         &mut self,
-        program: &Program,
+        program: &Program<'_>,
         selector: Symbol,
         next: impl FnOnce() -> Option<Symbol>,
-    ) -> Option<Vec<Parameter>> {
+    ) -> Option<Vec<BoundId>> {
         if selector == ":" {
             return Some(Vec::new());
         }
@@ -167,27 +162,27 @@ impl<'t> Cursor<'t> {
         {
             return Some(names);
         }
-        while let (TermKind::Let(_, body), true) = (
+        while let (ExprKind::Let(_, body), true) = (
             &self.term.kind,
-            program.labels.contains_key(&self.term.location),
+            program.labels.contains_key(&self.term.span),
         ) {
             self.term = body;
         }
         if is_name {
-            return self.enter_definition(selector);
+            return self.enter_definition(program, selector);
         }
         if matches!(&*selector, "(" | "@") {
             let (names, body) = match &self.term.kind {
-                TermKind::Lambda(names, body) => (ordinary(names), &**body),
-                _ => binders(self.term).map(|(all, body)| {
-                    (all.iter().flat_map(|b| ordinary(&b.names)).collect(), body)
+                ExprKind::Lambda(names, body) => (names.clone(), &**body),
+                _ => bindings(self.term).map(|(all, body)| {
+                    (all.iter().flat_map(|b| b.names.clone()).collect(), body)
                 })?,
             };
             self.term = body;
             return Some(names);
         }
         self.term = match &self.term.kind {
-            TermKind::Case(arms, other) => {
+            ExprKind::Case(arms, other) => {
                 let arms = arms
                     .iter()
                     .map(|(guard, value)| vec![Some(guard), Some(value)]);
@@ -196,7 +191,7 @@ impl<'t> Cursor<'t> {
                     .collect();
                 pick(pick(arms, selector)?, next()?)??
             }
-            TermKind::Let(definitions, body) => {
+            ExprKind::Let(definitions, body) => {
                 self.lets.push(definitions);
                 pick(vec![&**body], selector)?
             }
@@ -206,35 +201,36 @@ impl<'t> Cursor<'t> {
     }
 
     /// Moves to the body of the definition `name`, if the current term is a `LET` that defines it.
-    fn enter_definition(&mut self, name: Symbol) -> Option<Vec<Parameter>> {
-        let TermKind::Let(definitions, _) = &self.term.kind else {
+    fn enter_definition(&mut self, program: &Program<'_>, name: Symbol) -> Option<Vec<BoundId>> {
+        let ExprKind::Let(definitions, _) = &self.term.kind else {
             return None;
         };
-        let (_, found) = definitions
-            .iter()
-            .find(|(_, definition)| name == *definition.name)?;
+        let found = definitions.iter().find(|definition| {
+            let local = &program.locals[definition.bound.index()];
+            declared(local.name, local.parameters.len()) == name
+        })?;
         self.lets.push(definitions);
         self.term = &found.body;
         Some(found.parameters.clone())
     }
 
     /// Moves to the expression with the label `name`, which must not be inside another label or a `LET` definition.
-    fn enter_label(&mut self, program: &Program, name: Symbol) -> Option<Vec<Parameter>> {
+    fn enter_label(&mut self, program: &Program<'_>, name: Symbol) -> Option<Vec<BoundId>> {
         let start = self.term;
         let depth = self.lets.len();
         let mut children = Vec::new();
-        if let TermKind::Let(definitions, body) = &start.kind {
-            match program.labels.get(&start.location) {
+        if let ExprKind::Let(definitions, body) = &start.kind {
+            match program.labels.get(&start.span) {
                 Some((label, names)) if *label == name => {
                     self.term = body;
-                    return Some(ordinary(names));
+                    return Some(names.clone());
                 }
                 Some(_) => return None,
                 None => self.lets.push(definitions),
             }
             children.push(&**body);
         } else {
-            start.each_child(|child| children.push(child));
+            start.each_child(&mut |child| children.push(child));
         }
         for child in children {
             self.term = child;
@@ -248,42 +244,21 @@ impl<'t> Cursor<'t> {
     }
 }
 
-fn ordinary(names: &[LocalId]) -> Vec<Parameter> {
-    names
-        .iter()
-        .map(|id| Parameter { id: *id, arity: 0 })
-        .collect()
-}
-
-/// Returns the binders and the body of a term that binds names to the elements of sets.
-pub(super) fn binders(term: &Term) -> Option<(&[Binder], &Term)> {
-    match &term.kind {
-        TermKind::ForAll(all, body)
-        | TermKind::Exists(all, body)
-        | TermKind::Map(all, body)
-        | TermKind::Function(all, body) => Some((all, body)),
-        TermKind::Choose(one, body, _) | TermKind::Filter(one, body) => {
-            Some((std::slice::from_ref(&**one), body))
-        }
-        _ => None,
-    }
-}
-
 /// Returns the operands of `term` as positional selectors count them.
-fn operands<'t>(program: &Program, term: &'t Term) -> Vec<&'t Term> {
-    let mut operands = Vec::new();
-    if let Some((binders, _)) = binders(term) {
-        // The form `x, y \in S` has one operand.
-        operands.extend(binders.iter().map(|binder| &binder.set));
-        operands.dedup_by_key(|set| set.location);
-        return operands;
+fn operands<'t>(program: &Program<'_>, term: &'t Expr) -> Vec<&'t Expr> {
+    if let Some((bindings, _)) = bindings(term) {
+        return bindings.iter().map(|binding| &*binding.set).collect();
     }
-    term.each_child(|child| operands.push(child));
-    match &term.kind {
-        TermKind::Builtin(Builtin::WeakFairness | Builtin::StrongFairness, _) => operands.reverse(),
-        TermKind::Except(..) => operands.truncate(1),
-        TermKind::Call(entity, _) => {
-            drop(operands.drain(..operands.len() - program.entity(*entity).parameters.len()))
+
+    let mut operands = Vec::new();
+    term.each_child(&mut |child| operands.push(child));
+    match (&term.kind, program.subscripted(term)) {
+        (_, Some(Subscripted::WeakFairness | Subscripted::StrongFairness)) => operands.reverse(),
+        (ExprKind::Except(..), _) => operands.truncate(1),
+        (ExprKind::Call(entity, _), None) => {
+            // The lifted substitutions of an instance in a `LET` are not in the source.
+            let written = program.entity(*entity).parameters.len();
+            operands.drain(..operands.len().saturating_sub(written));
         }
         _ => {}
     }

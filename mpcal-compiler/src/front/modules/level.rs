@@ -6,14 +6,20 @@
 use std::collections::HashMap;
 use std::fmt;
 
-use mpcal_eval::spec::{Binder, Builtin, LocalId, Parameter, Term, TermKind};
-
-use super::program::{span, EntityKind, Program};
+use super::program::{EntityKind, Program, Subscripted};
 use crate::base::diagnostic::Diagnostic;
+use crate::base::operators::Op;
+use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind};
+
+/// The highest level of an operand, and the operand's description for an error message.
+type Limit = (Level, &'static str);
+
+const ACTION: Limit = (Level::Action, "this operand");
+const SUBSCRIPT: Limit = (Level::State, "a subscript");
 
 /// The level of an expression.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Level {
+pub(crate) enum Level {
     #[default]
     Constant,
     State,
@@ -34,7 +40,7 @@ impl fmt::Display for Level {
 
 /// The way in which the level of a call depends on its arguments.
 #[derive(Clone, Default)]
-pub(super) struct Signature {
+pub(crate) struct Signature {
     /// The level of a call with constant arguments.
     pub level: Level,
     parameters: Vec<Usage>,
@@ -129,9 +135,9 @@ impl Signature {
 
 /// Returns the signature of an operator, and the level errors in its body.
 pub(super) fn check(
-    program: &Program,
-    parameters: &[Parameter],
-    body: &Term,
+    program: &Program<'_>,
+    parameters: &[BoundId],
+    body: &Expr,
 ) -> (Signature, Vec<Diagnostic>) {
     let mut checker = Checker {
         program,
@@ -168,21 +174,21 @@ fn bit(index: usize) -> u64 {
 }
 
 struct Checker<'p> {
-    program: &'p Program,
+    program: &'p Program<'p>,
     /// The parameters in scope, each with the highest level that its uses so far allow.
-    open: Vec<(LocalId, Level)>,
+    open: Vec<(BoundId, Level)>,
     /// The signature of each `LET` definition, and the enclosing parameters on which its level depends.
-    operators: HashMap<LocalId, (Signature, u64)>,
+    operators: HashMap<BoundId, (Signature, u64)>,
     errors: Vec<Diagnostic>,
 }
 
 impl Checker<'_> {
-    fn operator(&mut self, parameters: &[Parameter], body: &Term) -> (Signature, u64) {
+    fn operator(&mut self, parameters: &[BoundId], body: &Expr) -> (Signature, u64) {
         let first = self.open.len();
         self.open.extend(
             parameters
                 .iter()
-                .map(|parameter| (parameter.id, Level::Temporal)),
+                .map(|parameter| (*parameter, Level::Temporal)),
         );
         let bound = self.term(body);
         let usage = |(at, (_, limit))| Usage {
@@ -200,12 +206,12 @@ impl Checker<'_> {
     }
 
     /// Returns the level of `term`, and reports an error if it is above `limit`.
-    fn limited(&mut self, term: &Term, limit: Level, role: &str) -> Bound {
+    fn limited(&mut self, term: &Expr, limit: Level, role: &str) -> Bound {
         let bound = self.term(term);
         if bound.level > limit {
             let error = Diagnostic::error(
                 "level",
-                span(term.location),
+                term.span,
                 format!("{role} cannot be {}", bound.level),
             );
             self.errors
@@ -223,7 +229,7 @@ impl Checker<'_> {
         bound
     }
 
-    fn call(&mut self, signature: &Signature, parameters: u64, arguments: &[Term]) -> Bound {
+    fn call(&mut self, signature: &Signature, parameters: u64, arguments: &[Expr]) -> Bound {
         let mut bound = Bound {
             level: signature.level,
             parameters,
@@ -238,38 +244,59 @@ impl Checker<'_> {
         bound
     }
 
-    fn term(&mut self, term: &Term) -> Bound {
-        let mut bound = Bound::default();
+    fn term(&mut self, term: &Expr) -> Bound {
         match &term.kind {
-            TermKind::Call(entity, arguments) => {
-                return self.call(&self.program.entity(*entity).signature, 0, arguments)
-            }
-            TermKind::Builtin(builtin, operands) => return self.builtin(*builtin, operands),
-            TermKind::ForAll(binders, body) | TermKind::Exists(binders, body) => {
-                return self.quantifier(binders, body)
-            }
-            TermKind::Local(id, arguments) => {
-                let Some(at) = self.open.iter().rposition(|(open, _)| open == id) else {
-                    let (signature, parameters) =
-                        self.operators.get(id).cloned().unwrap_or_default();
-                    return self.call(&signature, parameters, arguments);
+            ExprKind::Call(entity, arguments) => {
+                let level = match self.program.subscripted(term) {
+                    None => {
+                        return self.call(&self.program.entity(*entity).signature, 0, arguments)
+                    }
+                    Some(Subscripted::ActionOrStutter | Subscripted::ActionAndChange) => {
+                        Level::Action
+                    }
+                    Some(Subscripted::WeakFairness | Subscripted::StrongFairness) => {
+                        Level::Temporal
+                    }
                 };
-                bound.parameters = bit(at);
+                self.fixed(level, &[ACTION, SUBSCRIPT], arguments)
             }
-            TermKind::Let(definitions, body) => {
-                for (id, definition) in definitions {
+            ExprKind::Builtin(op, operands) => self.builtin(op.id, operands),
+            ExprKind::And(operands) => self.connective(Op::And, operands),
+            ExprKind::Or(operands) => self.connective(Op::Or, operands),
+            ExprKind::Quantified(_, bindings, body) => self.quantifier(bindings, body),
+            ExprKind::Bound(id) => self.local(*id, &[]),
+            ExprKind::CallBound(id, arguments) => self.local(*id, arguments),
+            ExprKind::Let(definitions, body) => {
+                for definition in definitions {
                     let signature = self.operator(&definition.parameters, &definition.body);
-                    self.operators.insert(*id, signature);
+                    self.operators.insert(definition.bound, signature);
                 }
-                return self.term(body);
+                self.term(body)
             }
-            _ => {}
+            _ => {
+                let mut bound = Bound::default();
+                term.each_child(&mut |child| bound = bound.join(self.term(child)));
+                bound
+            }
         }
-        term.each_child(|child| bound = bound.join(self.term(child)));
-        bound
     }
 
-    fn quantifier(&mut self, binders: &[Binder], body: &Term) -> Bound {
+    fn local(&mut self, id: BoundId, arguments: &[Expr]) -> Bound {
+        let Some(at) = self.open.iter().rposition(|(open, _)| *open == id) else {
+            let (signature, parameters) = self.operators.get(&id).cloned().unwrap_or_default();
+            return self.call(&signature, parameters, arguments);
+        };
+
+        let own = Bound {
+            level: Level::Constant,
+            parameters: bit(at),
+        };
+        arguments
+            .iter()
+            .fold(own, |bound, argument| bound.join(self.term(argument)))
+    }
+
+    fn quantifier(&mut self, binders: &[Binding], body: &Expr) -> Bound {
         let body = self.term(body);
         let limit = if body.level == Level::Temporal {
             Level::State
@@ -281,25 +308,22 @@ impl Checker<'_> {
         })
     }
 
-    fn builtin(&mut self, builtin: Builtin, operands: &[Term]) -> Bound {
-        const ACTION: (Level, &str) = (Level::Action, "this operand");
-        const SUBSCRIPT: (Level, &str) = (Level::State, "a subscript");
+    fn builtin(&mut self, builtin: Op, operands: &[Expr]) -> Bound {
         let (level, limits): (_, &[_]) = match builtin {
-            Builtin::Prime => (Level::Action, &[(Level::State, "a primed expression")]),
-            Builtin::Unchanged => (
+            Op::Prime => (Level::Action, &[(Level::State, "a primed expression")]),
+            Op::Unchanged => (
                 Level::Action,
                 &[(Level::State, "the operand of `UNCHANGED`")],
             ),
-            Builtin::Enabled => (Level::State, &[ACTION]),
-            Builtin::Compose => (Level::Action, &[ACTION, ACTION]),
-            Builtin::ActionOrStutter | Builtin::ActionAndChange => {
-                (Level::Action, &[ACTION, SUBSCRIPT])
-            }
-            Builtin::WeakFairness | Builtin::StrongFairness => {
-                (Level::Temporal, &[ACTION, SUBSCRIPT])
-            }
+            Op::Enabled => (Level::State, &[ACTION]),
+            Op::Compose => (Level::Action, &[ACTION, ACTION]),
             _ => return self.connective(builtin, operands),
         };
+        self.fixed(level, limits, operands)
+    }
+
+    /// Checks the operands of an operator whose level is `level` whatever they are.
+    fn fixed(&mut self, level: Level, limits: &[Limit], operands: &[Expr]) -> Bound {
         for (operand, (limit, role)) in operands.iter().zip(limits) {
             self.limited(operand, *limit, role);
         }
@@ -310,31 +334,22 @@ impl Checker<'_> {
     }
 
     /// Checks a constant or temporal operator. Neither may combine an action with a temporal formula.
-    fn connective(&mut self, builtin: Builtin, operands: &[Term]) -> Bound {
-        let is_temporal = matches!(
-            builtin,
-            Builtin::Always | Builtin::Eventually | Builtin::LeadsTo
-        );
-        let is_logical = matches!(
-            builtin,
-            Builtin::And | Builtin::Or | Builtin::Implies | Builtin::Equivalent
-        );
+    fn connective(&mut self, builtin: Op, operands: &[Expr]) -> Bound {
+        let is_temporal = matches!(builtin, Op::Always | Op::Eventually | Op::LeadsTo);
+        let is_logical = matches!(builtin, Op::And | Op::Or | Op::Implies | Op::Equivalent);
         let mut bound = Bound::default();
         let mut action = None;
         for operand in operands {
             let level = self.term(operand);
-            let is_allowed = matches!(
-                (builtin, &operand.kind),
-                (
-                    Builtin::Always,
-                    TermKind::Builtin(Builtin::ActionOrStutter, _)
-                ) | (
-                    Builtin::Eventually,
-                    TermKind::Builtin(Builtin::ActionAndChange, _)
-                ) | (Builtin::Always | Builtin::Eventually, TermKind::Let(..))
-            );
+            let is_let = matches!(operand.kind, ExprKind::Let(..));
+            let form = self.program.subscripted(operand);
+            let is_allowed = match builtin {
+                Op::Always => is_let || form == Some(Subscripted::ActionOrStutter),
+                Op::Eventually => is_let || form == Some(Subscripted::ActionAndChange),
+                _ => false,
+            };
             if level.level == Level::Action && !is_allowed {
-                action = action.or(Some(operand.location));
+                action = action.or(Some(operand.span));
             }
             bound = bound.join(level);
         }
@@ -350,7 +365,7 @@ impl Checker<'_> {
             self.errors.push(
                 Diagnostic::error(
                     "level",
-                    span(action),
+                    action,
                     "an action cannot be an operand of a temporal formula",
                 )
                 .help("write `[][A]_v` or `<><<A>>_v`, where `v` is the tuple of the variables"),

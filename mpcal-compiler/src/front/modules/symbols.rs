@@ -1,0 +1,246 @@
+//! The symbol tables of modules: declarations, imports by `EXTENDS` and `INSTANCE`, and clashes between names.
+//!
+//! Under the strict rules, a name that two imported modules define keeps its first meaning, with a warning, as in SANY.
+
+use std::collections::HashSet;
+
+use super::program::{EntityId, EntityKind, Instance, InstanceId, Member, ModuleId};
+use super::reference::built_in;
+use super::{Resolver, MAX_DIAGNOSTICS};
+use crate::base::diagnostic::Diagnostic;
+use crate::base::source::Span;
+use crate::base::symbol::Symbol;
+
+/// Returns the error for a second definition of `name` at `span`.
+pub(crate) fn defined_twice(name: Symbol, span: Span, first: Span) -> Diagnostic {
+    Diagnostic::error("duplicate-name", span, format!("`{name}` is defined twice"))
+        .and(first, "first defined here")
+}
+
+impl Resolver<'_> {
+    /// Adds everything that the module `extended`, which is named at `span`, exports to the current module.
+    pub(super) fn extend(&mut self, extended: ModuleId, span: Span) {
+        let extension = self.program.instances.len();
+        self.program.instances.push(Instance {
+            is_extension: true,
+            span,
+            owner: self.site.module,
+            module: extended,
+            ..Instance::default()
+        });
+
+        for (name, mut entity) in self.program.modules[extended].exports() {
+            let is_shared = self.program.is_declaration(entity) || self.program.is_native(entity);
+            if !self.is_strict() && !is_shared {
+                entity = self.program.import(extension, entity);
+            }
+
+            let known = self.program.modules[self.site.module]
+                .names
+                .get(&name)
+                .copied();
+            let prevails = known.is_none_or(|Member { entity: known, .. }| {
+                let is_error =
+                    self.program.is_declaration(known) != self.program.is_declaration(entity);
+                self.prevails(entity, known, span, is_error)
+            });
+            if prevails {
+                self.insert(name, entity, false);
+            }
+        }
+
+        // A module that is extended along several paths contributes only once.
+        let Ok([own, from]) = self
+            .program
+            .modules
+            .get_disjoint_mut([self.site.module, extended])
+        else {
+            return;
+        };
+        append_new(&mut own.declarations, &from.declarations, |id| *id);
+        append_new(&mut own.assumptions, &from.assumptions, |(_, e)| e.span);
+        append_new(&mut own.extended, &from.extended, |id| *id);
+        append_new(&mut own.extended, &[extended], |id| *id);
+        own.submodules.extend(&from.submodules);
+    }
+
+    /// Adds the definitions of an instance without a name to the current module.
+    pub(super) fn import_all(&mut self, instance: InstanceId, is_local: bool) {
+        let Instance { module, span, .. } = self.program.instances[instance];
+        if self.program.modules[module].lacks_text {
+            return self.extend(module, span);
+        }
+
+        for (name, inner) in self.program.modules[module].exports() {
+            if self.program.is_declaration(inner) {
+                continue;
+            }
+
+            // Under the lenient rules, a nested module may hide the names of the enclosing one.
+            let is_own = self.program.modules[self.site.module]
+                .names
+                .contains_key(&name);
+            if let Some(known) = self.global(name).filter(|_| is_own || self.is_strict()) {
+                let arity = |entity| self.program.entity(entity).parameters.len();
+                let is_error = self.program.is_declaration(known) || arity(known) != arity(inner);
+                if !self.prevails(inner, known, span, is_error) {
+                    continue;
+                }
+            }
+
+            // The identity of an entity determines the reach of an override, so entities are shared exactly if SANY
+            // shares them. Generated code has a copy of every instantiated definition.
+            let origin = self.program.entity(self.program.source(inner)).module;
+            let is_closed = |id: ModuleId| self.program.modules[id].declarations.is_empty();
+            let is_shared = if self.is_strict() {
+                !is_local && (is_closed(origin) || is_closed(module))
+            } else {
+                self.program.is_native(inner)
+            };
+            let entity = if is_shared {
+                inner
+            } else {
+                self.program.import(instance, inner)
+            };
+            self.insert(name, entity, is_local);
+        }
+    }
+
+    /// Returns `true` if `new`, from the module that is named at `span`, takes over the name of `known`. Reports a clash,
+    /// for which SANY has an error if `is_error` is `true`.
+    fn prevails(&mut self, new: EntityId, known: EntityId, span: Span, is_error: bool) -> bool {
+        if self.gives_way(known) != self.gives_way(new) {
+            return self.gives_way(known);
+        }
+        if self.is_strict() {
+            self.ambiguous(known, new, span, is_error);
+            return false;
+        }
+
+        // The same definition may be imported along several paths.
+        let first = self.program.original(known);
+        let second = self.program.original(new);
+        if first.syntax.is_some() && second.syntax.is_some() && first.span != second.span {
+            self.report(defined_twice(first.name, span, first.span));
+        }
+        true
+    }
+
+    /// Reports that the module named at `span` gives a second meaning, `new`, to the name of `known`.
+    fn ambiguous(&mut self, known: EntityId, new: EntityId, span: Span, is_error: bool) {
+        let first = self.program.path(known).1;
+        let second = self.program.path(new).1;
+        let has_parameters = !self.program.modules[self.program.entity(first).module]
+            .declarations
+            .is_empty();
+        if known == new || (first == second && !has_parameters) {
+            return;
+        }
+        let known = self.program.entity(known);
+        let new = self.program.entity(new);
+        let message = format!("`{}` is defined twice", known.name);
+        let diagnostic = match is_error {
+            true => Diagnostic::error("duplicate-name", span, message)
+                .and(known.span, "first defined here"),
+            false => Diagnostic::warning("duplicate-name", span, message)
+                .and(known.span, "this definition is used"),
+        };
+        let diagnostic = diagnostic
+            .because("this module defines it again")
+            .and(new.span, "defined again here");
+        if is_error || self.out.len() < MAX_DIAGNOSTICS {
+            self.report(diagnostic);
+        }
+    }
+
+    pub(super) fn insert(&mut self, name: Symbol, entity: EntityId, is_local: bool) {
+        self.program.modules[self.site.module]
+            .names
+            .insert(name, Member { entity, is_local });
+    }
+
+    /// Returns `true` if `entity` comes from a built-in module whose names a user may define again.
+    fn gives_way(&self, entity: EntityId) -> bool {
+        self.program.modules[self.program.entity(self.program.source(entity)).module].is_replaceable
+    }
+
+    /// Returns `true` if `name` has no meaning yet. Otherwise reports an error, because TLA+ has no shadowing.
+    pub(super) fn check_unused(&mut self, name: Symbol, span: Span) -> bool {
+        let local = self
+            .scope
+            .iter()
+            .find(|(known, ..)| *known == name)
+            .map(|(_, span, _)| *span);
+        let error = |message| Diagnostic::error("duplicate-name", span, message);
+        let global = self.global(name).filter(|entity| !self.gives_way(*entity));
+        if let Some(first) = local.or_else(|| global.map(|entity| self.program.entity(entity).span))
+        {
+            let error = error(format!("`{name}` is already defined"));
+            self.report(
+                error
+                    .and(first, "first defined here")
+                    .help("rename one of the two"),
+            );
+        } else if built_in(&name).is_some() {
+            self.report(error(format!(
+                "`{name}` is built into TLA+ and cannot be defined"
+            )));
+        } else {
+            return true;
+        }
+        false
+    }
+
+    /// Returns the module-level entity that `name` refers to.
+    pub(super) fn global(&self, name: Symbol) -> Option<EntityId> {
+        self.program.lookup(self.site.module, &name)
+    }
+
+    /// Adds an entity to the current module's symbol table, and reports it if the name is taken.
+    pub(super) fn declare(
+        &mut self,
+        name: Symbol,
+        span: Span,
+        parameters: Vec<usize>,
+        kind: EntityKind,
+        is_local: bool,
+    ) -> EntityId {
+        if let Some(known) = self.global(name).filter(|_| !self.is_strict()) {
+            // Two modules may declare the same constant, and a nested module may declare what its instances substitute.
+            let first = self.program.original(known);
+            let is_nested = self.program.modules[self.site.module].parent.is_some();
+            let clashes = match kind {
+                EntityKind::Pending => {
+                    first.syntax.is_some() || matches!(first.kind, EntityKind::Constant)
+                }
+                EntityKind::Constant | EntityKind::Variable => first.syntax.is_some() && !is_nested,
+                _ => false,
+            };
+            if clashes {
+                self.report(defined_twice(name, span, first.span));
+            }
+        }
+
+        let entity = self
+            .program
+            .add(name, span, self.site.module, parameters, kind);
+        if !self.is_strict() || self.check_unused(name, span) {
+            self.insert(name, entity, is_local);
+        }
+        entity
+    }
+}
+
+/// Appends the items of `more` whose key is not in `list` yet.
+fn append_new<T: Clone, K: Eq + std::hash::Hash>(
+    list: &mut Vec<T>,
+    more: &[T],
+    key: impl Fn(&T) -> K,
+) {
+    let known: HashSet<_> = list.iter().map(&key).collect();
+    list.extend(
+        more.iter()
+            .filter(|item| !known.contains(&key(item)))
+            .cloned(),
+    );
+}

@@ -1,0 +1,291 @@
+//! The uses of a module's definitions, constants and native operators in a model.
+//!
+//! A definition becomes one operator of the model for each context in which it is used. Substitutions are inlined.
+
+use std::rc::Rc;
+
+use super::{ModelBuilder, SavedScope, ScopeEntry};
+use crate::base::operators::OPERATORS;
+use crate::base::source::Span;
+use crate::base::symbol::Symbol;
+use crate::front::configuration::literal;
+use crate::front::modules::contexts::{ContextId, Substitution, Use};
+use crate::front::modules::program::{apply, EntityId, EntityKind, ModuleId};
+use crate::front::modules::wrong_arity;
+use crate::ir::resolved::{BoundId, Definition, Expr, ExprKind, OperatorId};
+use crate::syntax::ast::{self, ExprKind as A};
+
+/// An entity that is no import, with the context in which it is used.
+pub(super) type Occurrence = (ContextId, EntityId);
+
+impl ModelBuilder<'_, '_> {
+    /// Returns the meaning of `entity`, applied to `arguments`. An operator without its own arguments is being passed on.
+    pub(super) fn application(
+        &mut self,
+        entity: EntityId,
+        arguments: Vec<Expr>,
+        span: Span,
+    ) -> ExprKind {
+        let count = self.contexts.list[self.context].parameters.len();
+        let inherited = self.instance_parameters[..count].to_vec();
+        let mut call = Use {
+            context: self.context,
+            leading: self.operands(inherited, span),
+            arguments,
+        };
+
+        let program = &self.modules.program;
+        let entity = self.contexts.follow(program, entity, &mut call);
+        let found = program.entity(entity);
+        match &found.kind {
+            EntityKind::Constant | EntityKind::Variable | EntityKind::Free
+                if let Some(substitution) =
+                    self.contexts.substitution(program, entity, &mut call) =>
+            {
+                self.inline(&substitution, call.arguments, span)
+            }
+            EntityKind::Constant => self.constant(entity, call.arguments, span),
+            EntityKind::Variable => self.module_variable(found.name, span),
+            EntityKind::Free if call.arguments.is_empty() => self.name(found.name, span),
+            EntityKind::Free => self.unknown_operator(found.name, found.span),
+            EntityKind::Defined(_) => self.call_definition(entity, call, span),
+            EntityKind::Native(at) if call.arguments.len() < found.parameters.len() => {
+                ExprKind::BuiltinRef(&OPERATORS[*at])
+            }
+            EntityKind::Native(at) => ExprKind::Builtin(&OPERATORS[*at], call.arguments),
+            EntityKind::Value(value) => literal(value, span, &mut self.model).kind,
+            // The error is reported elsewhere.
+            EntityKind::Pending
+            | EntityKind::Subscripted(_)
+            | EntityKind::Instance(_)
+            | EntityKind::Import(..) => ExprKind::DefaultInit,
+        }
+    }
+
+    fn constant(&mut self, entity: EntityId, arguments: Vec<Expr>, span: Span) -> ExprKind {
+        let name = self.program().entity(entity).name;
+        let Some(id) = self.constants.get(&entity).copied() else {
+            return self.unknown_operator(name, span);
+        };
+
+        // Generated code cannot pass a constant operator as an argument.
+        let arity = self.model.constants[id.index()].arity;
+        if arity != arguments.len() {
+            self.out
+                .push(wrong_arity(name, arity, arguments.len(), span));
+        }
+
+        match self.overrides.stateful.get(&id) {
+            Some(by) => ExprKind::Call(*by, arguments),
+            None if arguments.is_empty() => ExprKind::Constant(id),
+            None => ExprKind::CallConstant(id, arguments),
+        }
+    }
+
+    /// Returns a copy of the expression or operator that `substitution` supplies, applied to `arguments`.
+    fn inline(
+        &mut self,
+        substitution: &Substitution,
+        mut arguments: Vec<Expr>,
+        span: Span,
+    ) -> ExprKind {
+        let instance = &self.program().instances[substitution.instance];
+        let mut value = substitution.value.body.clone();
+        if value.span == instance.span {
+            // An implicit substitution has no text of its own, so its errors belong to the use.
+            value.span = span;
+        }
+
+        let saved = self.enter_module(substitution.outer, instance.owner);
+        self.out.append(&substitution.value.problems);
+        let kind = match value.kind {
+            ExprKind::Call(entity, mut all) if !arguments.is_empty() => {
+                all.iter_mut().for_each(|argument| self.adopt(argument));
+                all.append(&mut arguments);
+                self.application(entity, all, span)
+            }
+            _ => {
+                self.adopt(&mut value);
+                let at = value.span;
+                let fresh = |arity| {
+                    (
+                        self.new_bound("lambda".into(), at, arity),
+                        self.model.next_expr(),
+                    )
+                };
+                apply(value, arguments, fresh, span)
+            }
+        };
+        self.leave_module(saved);
+        kind
+    }
+
+    fn call_definition(&mut self, entity: EntityId, mut call: Use<Expr>, span: Span) -> ExprKind {
+        let id = self.use_definition((call.context, entity));
+        let entity = self.program().entity(entity);
+        let own = entity.syntax.map_or(&[][..], |text| &text.parameters);
+
+        if own.is_empty() || !call.arguments.is_empty() {
+            // The resolver does not check the arity of an operator that `WITH` substitutes.
+            if own.len() != call.arguments.len() {
+                let error = wrong_arity(entity.name, own.len(), call.arguments.len(), span);
+                self.out.push(error);
+            }
+            call.leading.append(&mut call.arguments);
+            return ExprKind::Call(id, call.leading);
+        }
+        if call.leading.is_empty() {
+            return ExprKind::OperatorRef(id);
+        }
+
+        // The operator takes the instance's arguments first, so it is wrapped: `LAMBDA x : I(a)!Op(x)`.
+        let names: Vec<_> = own
+            .iter()
+            .map(|(name, arity)| self.new_bound(name.text, span, *arity))
+            .collect();
+        call.leading.extend(self.operands(names.clone(), span));
+        let body = self.node(ExprKind::Call(id, call.leading), span);
+        ExprKind::Lambda(names, Box::new(body))
+    }
+
+    /// Returns one expression for each bound name in `names`, in order to pass these names as the arguments of a call.
+    pub(super) fn operands(
+        &mut self,
+        names: impl IntoIterator<Item = BoundId>,
+        span: Span,
+    ) -> Vec<Expr> {
+        let kind = |cx: &Self, id| match cx.model.bound(id).arity {
+            0 => ExprKind::Bound(id),
+            // An operator parameter is forwarded without being applied.
+            _ => ExprKind::CallBound(id, Vec::new()),
+        };
+        names
+            .into_iter()
+            .map(|id| self.node(kind(self, id), span))
+            .collect()
+    }
+
+    /// Follows the imports of `entity`, which is used in `context`. Its instances must have no parameters.
+    pub(super) fn locate(&mut self, context: ContextId, entity: EntityId) -> Occurrence {
+        let mut call = Use::<Expr>::bare(context);
+        let entity = self
+            .contexts
+            .follow(&self.modules.program, entity, &mut call);
+        (call.context, entity)
+    }
+
+    /// Switches to the module that defines the entity of `occurrence`.
+    pub(super) fn enter_definition(&mut self, (context, entity): Occurrence) -> SavedScope {
+        self.enter_module(context, self.program().entity(entity).module)
+    }
+
+    /// Switches to the definitions of `module`, and returns the previous scope for the caller to restore.
+    ///
+    /// Local names go out of scope. In the model's own module, the global variables of the block hide all other names.
+    fn enter_module(&mut self, context: ContextId, module: ModuleId) -> SavedScope {
+        let is_own = module == self.program().root;
+        let globals = self.globals.iter().filter(|_| is_own);
+        let scope = globals.map(|(name, id)| (*name, ScopeEntry::Variable(*id)));
+        SavedScope {
+            module: std::mem::replace(&mut self.module, module),
+            context: std::mem::replace(&mut self.context, context),
+            scope: std::mem::replace(&mut self.scope, scope.collect()),
+            in_mapping: self.in_mapping.take(),
+            in_definition: std::mem::replace(&mut self.in_definition, true),
+        }
+    }
+
+    pub(super) fn leave_module(&mut self, saved: SavedScope) {
+        self.module = saved.module;
+        self.context = saved.context;
+        self.scope = saved.scope;
+        self.in_mapping = saved.in_mapping;
+        self.in_definition = saved.in_definition;
+    }
+
+    /// Returns the operator for a definition in a context. The first use copies the definition into the model.
+    pub(super) fn use_definition(&mut self, occurrence: Occurrence) -> OperatorId {
+        if let Some(id) = self.operators.get(&occurrence) {
+            return *id;
+        }
+
+        let context = self.contexts.list[occurrence.0].clone();
+        let entity = self.modules.program.entity(occurrence.1);
+        let EntityKind::Defined(definition) = &entity.kind else {
+            unreachable!("`use_definition` is called only for definitions")
+        };
+        let definition = Rc::clone(definition);
+        let syntax = entity.syntax;
+        let span = entity.span;
+        let recursive = self.program().modules[entity.module]
+            .recursive
+            .contains(&entity.name);
+
+        // The id is registered before the body is copied, because the body may use it.
+        let id = OperatorId(self.model.operators.len() as u32);
+        let name = match syntax {
+            Some(text) => {
+                self.operators.insert(occurrence, id);
+                self.record_copy(text, id);
+                format!("{}{}", context.prefix, text.name.text)
+            }
+            None => format!("{}_configured", entity.name),
+        };
+
+        let saved = self.enter_definition(occurrence);
+        let outer_locals = std::mem::take(&mut self.locals);
+        let outer_parameters = std::mem::take(&mut self.instance_parameters);
+        for local in context.parameters {
+            let parameter = self.adopt_local(local);
+            self.instance_parameters.push(parameter);
+        }
+        let mut own = definition.parameters.clone();
+        self.adopt_locals(&mut own);
+
+        let placeholder = self.node(ExprKind::DefaultInit, span);
+        self.model.operators.push(Definition {
+            name: Symbol::from(name),
+            parts: [context.parts, vec![own.len()]].concat(),
+            parameters: [&self.instance_parameters[..], &own].concat(),
+            body: placeholder,
+            recursive,
+            span,
+        });
+
+        let body = match syntax {
+            // An override reaches the instances of a module through the model's own copy of the definition.
+            Some(text) if let Some(home) = self.shared_home(text, occurrence) => {
+                let call = ExprKind::Call(self.use_definition(home), self.operands(own, span));
+                self.node(call, span)
+            }
+            Some(text) if own.is_empty() && is_fresh_value_idiom(&text.body) => {
+                self.node(ExprKind::ModelValue(text.name.text), text.body.span)
+            }
+            Some(_) | None => {
+                self.out.append(&definition.problems);
+                let mut body = definition.body.clone();
+                self.adopt(&mut body);
+                body
+            }
+        };
+        let operator = &mut self.model.operators[id.index()];
+        operator.recursive |= body.any(&mut |e| matches!(e.kind, ExprKind::Call(c, _) if c == id));
+        operator.body = body;
+
+        self.locals = outer_locals;
+        self.instance_parameters = outer_parameters;
+        self.leave_module(saved);
+        id
+    }
+}
+
+/// Returns `true` if `e` has the form `CHOOSE n : n \notin S`, the TLA+ idiom for a value outside `S`. TLC cannot
+/// evaluate it, so configurations usually replace it by a model value. The compiler also treats it as a model value.
+fn is_fresh_value_idiom(e: &ast::Expr) -> bool {
+    let A::Choose(b, body) = &e.kind else {
+        return false;
+    };
+    let [name] = &b.names[..] else { return false };
+    let is_name = |e: &ast::Expr| matches!(&e.kind, A::Name(n) if *n == name.text);
+    b.set.is_none() && !b.tuple && matches!(&body.kind, A::Infix("\\notin", x, _) if is_name(x))
+}
