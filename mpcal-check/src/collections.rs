@@ -1,6 +1,10 @@
 //! Hash tables and arrays that are tuned for the checker.
 
 #[cfg(any(feature = "runtime", feature = "interpret"))]
+#[cfg(feature = "runtime")]
 pub(crate) mod interner;
 pub(crate) mod packed;
 pub(crate) mod table;
+
+/// An append-only list that all threads can push to and read without a lock.
+pub(crate) type SharedList<T> = boxcar::Vec<T>;

@@ -53,3 +53,13 @@ fn a_view_and_a_symmetry_combine_as_in_the_translation() {
     let definitions = "Swaps == Permutations({a, b, c})\nUnlogged == <<pc, count>>";
     assert_same_counts(block, definitions, "SYMMETRY Swaps VIEW Unlogged");
 }
+
+#[test]
+fn the_parts_of_a_simultaneous_assignment_read_the_old_value() {
+    let block = r"
+        variables f = [i \in 1..2 |-> [x |-> i, y |-> 0]];
+        process (p \in 1..2) {
+          turn: while (TRUE) { f[self].x := f[self].y || f[self].y := f[1].x || f[3 - self].x := f[2].x; };
+        }";
+    assert_same_counts(block, "", "");
+}

@@ -6,11 +6,10 @@ use foldhash::fast::FixedState;
 use hashbrown::HashTable;
 use parking_lot::RwLock;
 
+use super::SharedList;
+
 /// The number of separately locked shards of an interner. Up to this many threads can add values at the same time.
 const SHARDS: usize = 16;
-
-/// An append-only list that all threads can push to and read without a lock.
-pub(crate) type SharedList<T> = boxcar::Vec<T>;
 
 /// A table that gives each distinct value a small integer id, so that states can store ids instead of values. Ids are
 /// consecutive from 0. All threads share the table.
@@ -69,7 +68,7 @@ impl<T: Eq + Hash + Clone> Interner<T> {
     }
 
     /// Returns all values in the order of their ids.
-    #[cfg(all(feature = "runtime", feature = "interpret"))]
+    #[cfg(feature = "interpret")]
     pub(crate) fn all(&self) -> impl Iterator<Item = &T> {
         self.values.iter().map(|(_, value)| value)
     }
@@ -82,7 +81,7 @@ impl<T: Eq + Hash + Clone> Interner<T> {
 
 /// An interface for saving an interner's values in a checkpoint and restoring them, without knowing the type of the
 /// values.
-#[cfg(all(feature = "runtime", feature = "interpret"))]
+#[cfg(feature = "interpret")]
 pub(crate) trait PersistentInterner {
     /// Serializes the values in the order of their ids. Returns `None` if serialization fails.
     fn save(&self) -> Option<Vec<u8>>;
@@ -92,7 +91,7 @@ pub(crate) trait PersistentInterner {
     fn restore(&self, saved: &[u8]) -> Option<usize>;
 }
 
-#[cfg(all(feature = "runtime", feature = "interpret"))]
+#[cfg(feature = "interpret")]
 impl<T: Eq + Hash + Clone + serde::Serialize + serde::de::DeserializeOwned> PersistentInterner
     for Interner<T>
 {

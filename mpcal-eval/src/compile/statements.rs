@@ -238,10 +238,14 @@ impl<'s> StatementCompiler<'_, 's> {
             Statement::Evaluate(name, term) => {
                 Instruction::Evaluate(self.bind(*name, &mut tail), self.built(term, &mut tail))
             }
-            Statement::Load(name, part) => Instruction::Let(
-                self.bind(*name, &mut tail),
-                self.load(part, NEXT, &mut tail),
-            ),
+            Statement::Load(name, part) => {
+                // An unused load would still make the step depend on every slot of the part.
+                let local = self.local(*name);
+                if !tail.live.remove(&local) {
+                    return tail;
+                }
+                Instruction::Let(local, self.load(part, NEXT, &mut tail))
+            }
             Statement::Compare(name, terms) => {
                 let local = self.bind(*name, &mut tail);
                 let [one, other] = terms.each_ref().map(|term| self.built(term, &mut tail));

@@ -130,7 +130,7 @@ fn dependencies_are_confined_to_wrapper_modules() {
             "prefetch_index::",
             &["mpcal-check/src/collections/table.rs"],
         ),
-        ("boxcar::", &["mpcal-check/src/collections/interner.rs"]),
+        ("boxcar::", &["mpcal-check/src/collections.rs"]),
         ("timely::", &["mpcal-check/src/distributed/exchange.rs"]),
         ("rayon_core::", &["mpcal-check/src/search/pool.rs"]),
         ("xxhash_rust::", &["mpcal-check/src/model/fingerprint.rs"]),

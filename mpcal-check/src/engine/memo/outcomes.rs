@@ -1,7 +1,7 @@
 //! The successors of one process in one state: the form in which an engine returns them, and the packed form in which
 //! the memo table stores them.
 
-use crate::collections::interner::SharedList;
+use crate::collections::SharedList;
 use crate::model::deltas::DeltaTable;
 use crate::model::fingerprint::Fingerprint;
 use crate::model::system::{Failure, StateVector};

@@ -186,6 +186,17 @@ impl<'l, 'p> SectionLowering<'l, 'p> {
         self.written.insert(part.variable);
     }
 
+    /// Returns `true` if `term` is known to be the whole value that `variable` has at this point.
+    fn is_current_value(&self, term: &Term, variable: usize) -> bool {
+        match (&term.kind, self.statements.last()) {
+            (TermKind::Variable(own), _) => *own == variable && !self.written.contains(own),
+            (TermKind::Local(own, _), Some(Statement::Load(loaded, part))) => {
+                own == loaded && part.variable == variable && part.keys.is_empty()
+            }
+            _ => false,
+        }
+    }
+
     /// Assigns `value` to a variable at `path`.
     pub(super) fn assign(
         &mut self,
@@ -201,8 +212,8 @@ impl<'l, 'p> SectionLowering<'l, 'p> {
 
         // `x := [x EXCEPT ![i] = e]` is applied in place, so that the step depends only on `x[i]`.
         if let TermKind::Except(base, updates) = &mut value.kind {
-            let is_own = matches!(base.kind, TermKind::Variable(own) if own == part.variable);
-            if is_own && part.keys.is_empty() && self.written.insert(part.variable) {
+            if part.keys.is_empty() && self.is_current_value(base, part.variable) {
+                self.written.insert(part.variable);
                 let assign = |update| Statement::Assign(part.variable, update, value.location);
                 return self.statements.extend(updates.drain(..).map(assign));
             }
