@@ -117,6 +117,69 @@ I == INSTANCE Top WITH a <- 1, b <- 2
     }
 }
 
+/// The hash depends on which overrides apply, and on which substitutions become parameters.
+#[test]
+fn the_hashes_of_overrides_and_substitutions_are_pinned() {
+    let modules = [
+        (
+            "Base",
+            "---- MODULE Base ---- EXTENDS Sequences One == Len(<<1>>) ====",
+        ),
+        (
+            "Local",
+            "---- MODULE Local ---- EXTENDS Sequences LOCAL INSTANCE Base ====",
+        ),
+        (
+            "Unset",
+            "---- MODULE Unset ---- CONSTANTS a, defaultInitValue Get == a ====",
+        ),
+    ];
+
+    for (units, value, entry, expected) in [
+        (
+            "EXTENDS Local",
+            "Len(<<1>>)",
+            "Len <- Four",
+            "0xf5e3_eaed_893e_b17c",
+        ),
+        (
+            "EXTENDS Local",
+            "Len(<<1>>)",
+            "Len = 4",
+            "0xf5e3_eaed_893e_b17c",
+        ),
+        (
+            "EXTENDS Naturals I == INSTANCE Base",
+            "I!One",
+            "Len <- Four",
+            "0x9095_1d9e_07de_4db8",
+        ),
+        (
+            "---- MODULE In ---- Op(s) == 1 ==== I == INSTANCE In",
+            "I!Op(1)",
+            "Op <- [In]Four",
+            "0xf3f6_c10b_60ef_4297",
+        ),
+        (
+            "",
+            "LET I == INSTANCE Unset WITH a <- 1 IN I!Get",
+            "",
+            "0x94c1_9846_7706_66ec",
+        ),
+    ] {
+        let model = format!(
+            "---- MODULE m ----
+{units}
+Four(s) == 4
+(* --mpcal M {{ archetype A(ref out) {{ l: out := {value}; }} }} *)
+===="
+        );
+        let rust = compile_with(&model, &modules, entry);
+        let hash = between(&rust, "rt::model_hash(", ')');
+        assert_eq!(hash, expected, "{value} with `{entry}`");
+    }
+}
+
 #[test]
 fn a_configured_definition_counts_if_archetypes_use_it() {
     let with =

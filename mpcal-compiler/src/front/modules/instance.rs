@@ -217,7 +217,9 @@ impl Resolver<'_> {
     fn lift(&mut self, instance: InstanceId, outer_count: usize) {
         let mut is_outer = |e: &Expr| match e.kind {
             ExprKind::Bound(id) | ExprKind::CallBound(id, _) => id.index() < outer_count,
-            _ => matches!(e.kind, ExprKind::Opaque(_, BLOCK_NAME)),
+            // `defaultInitValue` means the same everywhere, so it needs no parameter.
+            ExprKind::Opaque(name, BLOCK_NAME) => &*name != "defaultInitValue",
+            _ => false,
         };
         let mut substitutions = std::mem::take(&mut self.program.instances[instance].substitutions);
         let mut passed: Vec<BoundId> = Vec::new();

@@ -10,7 +10,7 @@ use super::program::{term, Definition, EntityId, EntityKind, Module, ModuleId, P
 use super::reference::{built_in, builtin, canonical};
 use super::{wrong_arity, Rules};
 use crate::base::diagnostic::{count_of, nearest, Diagnostic};
-use crate::base::operators::Op;
+use crate::base::operators::{self, Op};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::front::configuration::{Configuration, ConfiguredValue, Override};
@@ -47,9 +47,11 @@ pub(crate) fn find<'c>(
     let mut matches = Vec::new();
     for entry in &configuration.overrides {
         let named = |name: Symbol| {
-            matcher
-                .program
-                .top_level(&name)
+            // Unlike TLC, the lenient rules also accept a nested module.
+            let nested = matcher.program.modules[root].submodules.get(&name).copied();
+            nested
+                .filter(|_| !matcher.is_strict)
+                .or_else(|| matcher.program.top_level(&name))
                 .or(is_merged(name).then_some(root))
         };
         let module = entry.module.map_or(Some(root), named);
@@ -81,9 +83,25 @@ struct Matcher<'m, 'a> {
 impl Matcher<'_, '_> {
     /// Returns the entity of `module` on the left-hand side of `entry`.
     fn replaced(&mut self, module: ModuleId, entry: &Override) -> Option<EntityId> {
-        let found = self.lookup(module, entry)?;
+        let Some(found) = self.lookup(module, entry) else {
+            return self.standard_operator(entry);
+        };
+
         let is_scoped_constant = entry.module.is_some() && self.program.is_declaration(found);
         (self.is_operator(found) && !is_scoped_constant).then_some(found)
+    }
+
+    /// Returns the standard operator that an entry `name <- Op` replaces under the lenient rules. Unlike TLC, they do
+    /// not require that the root module imports it.
+    fn standard_operator(&self, entry: &Override) -> Option<EntityId> {
+        let names_operator = matches!(entry.by, ConfiguredValue::Operator(_));
+        if self.is_strict || entry.module.is_some() || !names_operator {
+            return None;
+        }
+
+        let op = operators::call(&entry.name)?;
+        let module = self.program.top_level(op.module)?;
+        self.program.lookup(module, op.name)
     }
 
     fn is_operator(&self, entity: EntityId) -> bool {

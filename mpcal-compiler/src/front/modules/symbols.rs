@@ -81,6 +81,11 @@ impl Resolver<'_> {
                 .names
                 .contains_key(&name);
             if let Some(known) = self.global(name).filter(|_| is_own || self.is_strict()) {
+                // A `LOCAL INSTANCE` must not hide a standard operator that the module already exports.
+                if is_local && known == inner {
+                    continue;
+                }
+
                 let arity = |entity| self.program.entity(entity).parameters.len();
                 let is_error = self.program.is_declaration(known) || arity(known) != arity(inner);
                 if !self.prevails(inner, known, span, is_error) {

@@ -101,7 +101,9 @@ impl<'a> ModelBuilder<'a, '_> {
             A::Name(_) if self.is_of_translation(e, "Spec") => parts.found.extends = true,
             A::Name(_) if self.is_of_translation(e, "Init") => parts.has_init = true,
             A::Name(name) => match self.find(name).and_then(|entity| self.effective(entity)).filter(|_| parts.depth < MAX_DEPTH) {
-                Some((context, entity, d)) => { let occurrence = self.locate(context, entity); let saved = self.enter_definition(occurrence);
+                Some((context, entity, d)) => {
+                    let occurrence = self.locate(context, entity);
+                    let saved = self.enter_definition(occurrence);
                     parts.depth += 1;
                     self.conjunct(&d.body, parts);
                     parts.depth -= 1;
