@@ -5,6 +5,7 @@ mod distribution;
 mod evaluator;
 mod splitting;
 mod traces;
+mod view;
 
 use std::sync::atomic::Ordering;
 use std::sync::Arc;
@@ -13,6 +14,7 @@ use mpcal_values::Value;
 
 use self::digests::Permutations;
 pub use self::evaluator::{Evaluator, Successor};
+use self::view::View;
 use crate::compile::{
     Action, Compiler, FairnessChecks, Goal, Label, Obligation, Predicate, ProcessCode, Scoped,
     Temporal,
@@ -94,8 +96,7 @@ pub struct Program {
     labels: Vec<Label>,
     predicates: Vec<Predicate>,
     checks: Checks,
-    /// The components of the `VIEW`.
-    view: Option<Vec<Code>>,
+    view: Option<View>,
     alias: Option<Code>,
     permutations: Permutations,
     probes: Probes,
@@ -381,6 +382,7 @@ impl Program {
             })?,
             _ => Permutations::identity(),
         };
+        let view = view.map(|code| View::new(code, spec, &permutations, &mut machine.store));
         machine.is_replaying = false;
 
         // Choosing a layout evaluates the initial predicate, and a command cannot be muted.

@@ -113,3 +113,24 @@ fn a_symmetry_has_every_product_of_its_permutations() {
     let project = specification(body, "CONSTANTS a = a b = b c = c SYMMETRY Swaps");
     project.expect("verify M.tla", 0, " 4 distinct");
 }
+
+#[test]
+fn a_view_that_names_permuted_values_hides_no_state() {
+    let body = r"CONSTANTS a, b VARIABLES f, owner
+        Init == owner \in {a, b} /\ f = [i \in {a, b} |-> i = owner]
+        Next == owner' \in {a, b} /\ UNCHANGED f
+        Swaps == Permutations({a, b})
+        Named == <<f[a], f[b], owner>>
+        Chosen == <<f[CHOOSE i \in DOMAIN f : TRUE], owner>>
+        Owns == f[owner]";
+
+    for view in ["Named", "Chosen"] {
+        let entries = format!("CONSTANTS a = a b = b SYMMETRY Swaps VIEW {view}");
+        specification(body, &entries).expect("verify M.tla", 0, " 2 distinct");
+
+        let project = specification(body, &format!("{entries} INVARIANT Owns"));
+        for flags in ["--threads 1", "--depth-first 10", "--processes 2"] {
+            project.expect(&format!("verify {flags} M.tla"), 1, "Owns is violated");
+        }
+    }
+}

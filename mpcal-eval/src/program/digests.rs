@@ -6,7 +6,8 @@
 
 use foldhash::{HashMap, HashSet};
 
-use crate::machine::{Code, Eval, Machine};
+use super::view::View;
+use crate::machine::{Code, Eval, Machine, NEXT};
 use crate::value::{Kind, Store, ValueId};
 
 /// The largest number of permutations that a `SYMMETRY` may generate.
@@ -33,6 +34,8 @@ pub(super) struct Digests {
     contributions: HashMap<u64, u32>,
     /// For each slot, its value in `current` and the offset of that value's contribution.
     loaded: Vec<(ValueId, u32)>,
+    /// The images of collections, keyed by the index of the permutation and the collection.
+    images: HashMap<(u32, ValueId), ValueId>,
     current: Vec<u128>,
     scratch: Vec<u128>,
 }
@@ -316,16 +319,101 @@ impl Digests {
         &mut self,
         group: &Permutations,
         m: &mut Machine,
-        view: &[Code],
+        view: &View,
         side: usize,
     ) -> Eval<u128> {
-        if self.hashes.len() > MAX_CACHED {
+        if self.hashes.len() + self.images.len() > MAX_CACHED {
             *self = Self::default();
         }
+        m.on_side(side, |m| match &view.permuted_variables {
+            None => self.of_components(group, m, &view.components),
+            Some(variables) => self.of_permuted_states(group, m, &view.components, variables),
+        })
+    }
+
+    /// Returns the least hash that `components` have in any permutation of `variables`. This overwrites the next state,
+    /// and the caller must restore the side that is read.
+    fn of_permuted_states(
+        &mut self,
+        group: &Permutations,
+        m: &mut Machine,
+        components: &[Code],
+        variables: &[usize],
+    ) -> Eval<u128> {
+        let mut values = Vec::new();
+        for variable in variables {
+            let value = m.variable(*variable)?;
+            values.push(m.resolve(value)?);
+        }
+
+        m.state.rewind();
+        m.state.complete();
+        m.state.side = NEXT;
+
+        // A view that takes this path always does, so all cached hashes belong to the trivial group.
+        let identity = Permutations::identity();
+        let mut least = u128::MAX;
+        for permutation in 0..group.len() {
+            m.tick()?;
+            for (variable, value) in variables.iter().zip(&values) {
+                let image = self.image(group, permutation, &mut m.store, *value);
+                m.write_node(*variable, image)?;
+            }
+            least = least.min(self.of_components(&identity, m, components)?);
+        }
+        m.state.rewind();
+        Ok(mix(least))
+    }
+
+    /// Applies the permutation with this index to an explicit value.
+    fn image(
+        &mut self,
+        group: &Permutations,
+        permutation: usize,
+        store: &mut Store,
+        value: ValueId,
+    ) -> ValueId {
+        if !value.is_set() && !value.is_function() {
+            let position = group.moved.iter().position(|moved| *moved == value);
+            return position.map_or(value, |at| {
+                group.moved[group.images[permutation][at] as usize]
+            });
+        }
+        if let Some(image) = self.images.get(&(permutation as u32, value)) {
+            return *image;
+        }
+
+        let mut items = store.items(value).to_vec();
+        for item in &mut items {
+            *item = self.image(group, permutation, store, *item);
+        }
+
+        let image = if value.is_set() {
+            items.sort_by(|one, other| store.compare(*one, *other));
+            store.sorted_set(&items)
+        } else {
+            let mut entries = Vec::new();
+            for (at, item) in items.into_iter().enumerate() {
+                let key = store.key(store.shape(value), at);
+                entries.push((self.image(group, permutation, store, key), item));
+            }
+            store.function_of_entries(entries)
+        };
+        self.images.insert((permutation as u32, value), image);
+        image
+    }
+
+    /// Returns the least hash of the values of `components` under the permutations of `group`.
+    fn of_components(
+        &mut self,
+        group: &Permutations,
+        m: &mut Machine,
+        components: &[Code],
+    ) -> Eval<u128> {
         self.scratch.clear();
         self.scratch.resize(group.len(), 0);
-        for code in view {
-            let value = m.on_side(side, |m| code.forced(m))?;
+        for code in components {
+            let value = code.forced(m)?;
             if value.is_lazy() {
                 return Err(m.unstorable(value));
             }

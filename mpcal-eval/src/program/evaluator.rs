@@ -440,9 +440,10 @@ impl Evaluator {
     /// Fails if the view cannot be evaluated.
     #[inline]
     pub fn digest(&mut self, successor: Option<usize>) -> Result<u128, Error> {
-        if self.program.view.is_some() {
-            successor.into_iter().for_each(|at| self.select(at));
-            let view = self.program.view.as_deref().unwrap_or_default();
+        if let Some(at) = successor.filter(|_| self.program.view.is_some()) {
+            self.select(at);
+        }
+        if let Some(view) = &self.program.view {
             let side = successor.map_or(NOW, |_| NEXT);
             return self.machine.enter(|m| {
                 self.digests

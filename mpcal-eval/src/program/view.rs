@@ -1,0 +1,65 @@
+//! The `VIEW`, and its combination with a `SYMMETRY`.
+//!
+//! Two states count as one if permutations of them have the same view. Most views commute with the permutations, so it
+//! is enough to permute the view's value. For a view such as `<<f[a], f[b], owner>>`, that would identify unrelated
+//! states, so it is evaluated on each permutation of the state.
+
+use std::collections::BTreeSet;
+
+use super::digests::Permutations;
+use crate::library;
+use crate::machine::Code;
+use crate::spec::{Builtin, Spec, TermKind};
+use crate::value::Store;
+
+/// A compiled `VIEW`.
+pub(super) struct View {
+    pub(super) components: Vec<Code>,
+    /// The variables that the view reads, if it may not commute with the permutations.
+    pub(super) permuted_variables: Option<Vec<usize>>,
+}
+
+impl View {
+    /// Creates the view of `spec` from its compiled `components`.
+    pub(super) fn new(
+        components: Vec<Code>,
+        spec: &Spec,
+        group: &Permutations,
+        store: &mut Store,
+    ) -> Self {
+        let has_symmetry = group.len() > 1;
+        let root = spec.view.iter().filter(|_| has_symmetry);
+        let mut pending: Vec<_> = root.map(|view| &view.term).collect();
+        let mut visited = BTreeSet::new();
+        let mut variables = BTreeSet::new();
+        let mut commutes = true;
+
+        while let Some(term) = pending.pop() {
+            match &term.kind {
+                TermKind::Variable(at) => {
+                    variables.insert(*at);
+                }
+                TermKind::Call(id, _) if visited.insert(*id) => {
+                    pending.push(&spec.definitions[id.0 as usize].body);
+                }
+                TermKind::Literal(value) => {
+                    let value = store.intern_value(value);
+                    commutes &= group.fix(store, value);
+                }
+                // `CHOOSE` and library operators such as `SetToSeq` depend on the order of model values.
+                TermKind::Choose(..) => commutes = false,
+                TermKind::Builtin(native @ Builtin::Native(_), _) => {
+                    commutes &= library::operators()
+                        .any(|own| own.builtin == *native && own.module == "Sequences");
+                }
+                _ => {}
+            }
+            term.each_child(|child| pending.push(child));
+        }
+
+        Self {
+            components,
+            permuted_variables: (!commutes).then(|| variables.into_iter().collect()),
+        }
+    }
+}
