@@ -382,6 +382,17 @@ impl Program {
             })?,
             _ => Permutations::identity(),
         };
+        if let Some((symmetry, processes)) = spec.symmetry.as_ref().zip(processes) {
+            let ids = processes.instances.iter().map(|(id, _)| id.clone());
+            let ids = machine.store.intern_value(&Value::Set(ids.collect()));
+            if !permutations.fix(&machine.store, ids) {
+                return Err(Error::new(
+                    "`SYMMETRY` maps a process id to a value that is not a process id",
+                    Some(symmetry.term.location),
+                ));
+            }
+        }
+
         let view = view.map(|code| View::new(code, spec, &permutations, &mut machine.store));
         machine.is_replaying = false;
 

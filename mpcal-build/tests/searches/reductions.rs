@@ -134,3 +134,13 @@ fn a_view_that_names_permuted_values_hides_no_state() {
         }
     }
 }
+
+#[test]
+fn a_symmetry_must_map_processes_to_processes() {
+    let module = ARCHETYPES.replace("(p = 0)", "(p = a)");
+    let project = Project::new(&[
+        ("M.tla", &format!("{module}{DEFINITIONS}====\n")),
+        ("M.cfg", "CONSTANTS a = a b = b SYMMETRY Swaps VIEW Visible"),
+    ]);
+    project.expect("verify M.tla", 1, "to a value that is not a process id");
+}
