@@ -603,3 +603,21 @@ fn a_false_assumption_has_a_json_report() {
         assert!(output.contains(r#""complete":false"#), "{output}");
     }
 }
+
+#[test]
+fn an_alias_that_reads_the_next_state_is_ignored() {
+    let module = "---- MODULE A ----
+(* --mpcal A { variables x = 0; { a: x := 1 } } *)
+Shown == [later |-> x']
+Inv == x = 0
+====";
+    let project = Project::new(&[
+        ("A.tla", module),
+        ("A.cfg", "SPECIFICATION Spec ALIAS Shown INVARIANT Inv"),
+    ]);
+
+    for command in ["verify A.tla", "verify --as-tla A.tla"] {
+        let output = project.expect(command, 1, "x = 1");
+        assert!(!output.contains("later ="), "{output}");
+    }
+}

@@ -412,6 +412,11 @@ impl<'s> Compiler<'s> {
         )
     }
 
+    /// Returns `true` if a single state determines the value of `t`.
+    pub(crate) fn is_state_function(&mut self, t: Scoped<'s>) -> bool {
+        self.level(t) <= Level::State
+    }
+
     fn level(&mut self, t: Scoped<'s>) -> Level {
         self.summary(t).level
     }

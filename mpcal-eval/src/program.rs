@@ -354,9 +354,15 @@ impl Program {
             .view
             .as_ref()
             .map(|view| compiler.components(Scoped::closed(&view.term)));
+
+        // States are displayed one at a time, so an alias with primes would show the values of a stuttering step.
+        let alias = spec
+            .alias
+            .as_ref()
+            .filter(|alias| compiler.is_state_function(Scoped::closed(&alias.term)));
         let mut expression =
             |entry: &'s NamedTerm| compiler.expression(Scoped::closed(&entry.term));
-        let alias = spec.alias.as_ref().map(&mut expression);
+        let alias = alias.map(&mut expression);
         let symmetry = spec.symmetry.as_ref().map(&mut expression);
         let process_code = processes.map(|processes| compiler.processes(processes));
         if compiler.is_too_large() {
