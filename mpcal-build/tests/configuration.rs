@@ -621,3 +621,21 @@ Inv == x = 0
         assert!(!output.contains("later ="), "{output}");
     }
 }
+
+#[test]
+fn a_name_that_a_dependency_imports_twice_keeps_its_first_meaning() {
+    let module = "---- MODULE A ----
+EXTENDS TLC
+Used == LET I == INSTANCE Both IN I!Size
+(* --mpcal A { { a: assert Used = 1 } } *)
+====";
+    let project = Project::new(&[
+        ("A.tla", module),
+        ("Both.tla", "---- MODULE Both ----\nEXTENDS One, Two\n===="),
+        ("One.tla", "---- MODULE One ----\nSize == 1\n===="),
+        ("Two.tla", "---- MODULE Two ----\nSize == 2\n===="),
+    ]);
+
+    project.expect("rust A.tla", 0, "warning[duplicate-name]");
+    project.expect("verify A.tla", 0, "no error was found");
+}

@@ -125,10 +125,22 @@ impl Resolver<'_> {
         // The same definition may be imported along several paths.
         let first = self.program.original(known);
         let second = self.program.original(new);
-        if first.syntax.is_some() && second.syntax.is_some() && first.span != second.span {
-            self.report(defined_twice(first.name, span, first.span));
+        if first.syntax.is_none() || second.syntax.is_none() || first.span == second.span {
+            return true;
         }
+
+        // The model may not even use a dependency, so SANY's rule applies there.
+        if !self.is_in_root() {
+            self.ambiguous(known, new, span, is_error);
+            return false;
+        }
+        self.report(defined_twice(first.name, span, first.span));
         true
+    }
+
+    fn is_in_root(&self) -> bool {
+        let root = self.input.root.name.as_ref();
+        root.is_none_or(|name| name.text == self.program.modules[self.site.module].name)
     }
 
     /// Reports that the module named at `span` gives a second meaning, `new`, to the name of `known`.
