@@ -1,6 +1,5 @@
 //! Hash tables and arrays that are tuned for the checker.
 
-#[cfg(any(feature = "runtime", feature = "interpret"))]
 #[cfg(feature = "runtime")]
 pub(crate) mod interner;
 pub(crate) mod packed;

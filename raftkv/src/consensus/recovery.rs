@@ -123,6 +123,7 @@ impl RecoveryGate {
             return outcome.map_err(|_| &*self.reason);
         }
 
+        // The constructor limits `self.timeout` to `COMMAND_TIMEOUT`.
         let outcome = opened_within(COMMAND_TIMEOUT - self.timeout).await;
         outcome.map_err(|_| "this member is still catching up with the leader's log")
     }
