@@ -639,3 +639,22 @@ Used == LET I == INSTANCE Both IN I!Size
     project.expect("rust A.tla", 0, "warning[duplicate-name]");
     project.expect("verify A.tla", 0, "no error was found");
 }
+
+#[test]
+fn a_procedure_variable_keeps_the_initial_value_of_a_global() {
+    let module = r#"---- MODULE A ----
+EXTENDS Sequences
+(* --mpcal A {
+  variables current \in {1, 2}, first = current;
+  procedure F() variables copy = current; { inside: return; }
+  process (p = 1) { change: current := 7; enter: call F(); }
+} *)
+Inv == pc[1] # "inside" => copy[1] = first
+===="#;
+    let project = Project::new(&[
+        ("A.tla", module),
+        ("A.cfg", "SPECIFICATION Spec INVARIANT Inv"),
+    ]);
+
+    project.expect("verify A.tla", 0, "8 distinct");
+}

@@ -1,8 +1,9 @@
 //! The inputs of expressions and operators: the parts of a running process that they mention.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 
-use crate::ir::resolved::{Expr, ExprKind, Model, OperatorId, VariableId};
+use crate::ir::alpha_rename::free::{free_names, FreeName};
+use crate::ir::resolved::{Expr, ExprKind, Initial, Model, OperatorId, VariableId};
 
 /// A value that an expression takes from the process that evaluates it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -110,3 +111,34 @@ impl<'m, T: Copy + Ord, F: Fn(&Expr) -> Option<T>> Transitive<'m, T, F> {
 
 /// The inputs of a model's expressions.
 pub(super) type Inputs<'m> = Transitive<'m, Input, fn(&Expr) -> Option<Input>>;
+
+/// Returns the variables of procedures whose initializers depend on a global variable.
+///
+/// Before the first call, such a variable has a value that depends on the initial state, which no later state records.
+pub(super) fn initialized_from_globals(model: &Model) -> BTreeSet<VariableId> {
+    let variables = model
+        .procedures
+        .iter()
+        .flat_map(|procedure| procedure.parameters.iter().chain(&procedure.locals));
+
+    // An initializer reads only the variables that are declared before it, so one pass is enough.
+    let mut found = BTreeSet::new();
+    for variable in variables {
+        let Initial::Value(initializer) = &model.variable(*variable).initial else {
+            continue;
+        };
+        let is_dependent = |name: FreeName| match name {
+            // The caller reads a global for the initializer, and binds it to a name.
+            FreeName::Bound(_) => true,
+            FreeName::Variable(other) => model.globals.contains(&other) || found.contains(&other),
+            FreeName::SelfId | FreeName::MappedVariable | FreeName::MappedValue => false,
+        };
+        let names = free_names(initializer, &HashSet::new());
+        let has_read = initializer.any(&mut |e| matches!(e.kind, ExprKind::Read(..)));
+
+        if has_read || names.into_iter().any(is_dependent) {
+            found.insert(*variable);
+        }
+    }
+    found
+}

@@ -3,9 +3,9 @@
 use super::fault::{span, Fault};
 use super::inputs::Transitive;
 use super::lower::is_property_operator;
-use super::program::Program;
+use super::program::{Program, VariableLocation};
 use crate::base::operators::{Op, Runtime};
-use crate::ir::resolved::{Expr, ExprKind, Formula, Role};
+use crate::ir::resolved::{Expr, ExprKind, Formula, Observation, Role};
 
 /// The number of initial states beyond which they should be streamed, and not listed by [`Program::initial`].
 const MAX_LISTED_STATES: u64 = 1 << 20;
@@ -33,6 +33,7 @@ impl Program {
     pub fn limitation(&self) -> Option<Fault> {
         self.unsupported_expression()
             .or_else(|| self.misplaced_action())
+            .or_else(|| self.unknown_procedure_variable())
             .or_else(|| {
                 // No checker could list a number of states that saturates, so that is left to be an error.
                 let count = self.sample_initial().ok().map(|(_, count)| count)?;
@@ -78,6 +79,31 @@ impl Program {
             },
             span(at),
         ))
+    }
+
+    /// Finds a property that reads a procedure's variable whose value outside the procedure is not in the state.
+    fn unknown_procedure_variable(&self) -> Option<Fault> {
+        let unknown_variable = |e: &Expr| {
+            let ExprKind::Variable(id) = e.kind else {
+                return None;
+            };
+            let VariableLocation::Observed(Observation::OfProcedure(_, variable)) =
+                self.location(id)
+            else {
+                return None;
+            };
+            self.initialized_from_globals.get(&variable).copied()
+        };
+        let unknown = Transitive::new(&self.model, unknown_variable);
+
+        let properties = self.configured_properties().iter();
+        let clauses = properties.flat_map(|property| &property.clauses);
+        clauses.flat_map(|clause| clause.exprs()).find_map(|e| {
+            let name = self.model.variable(unknown.of(e).pop_first()?).name;
+            let reason =
+                format!("it reads `{name}`, which a procedure initializes from a global variable");
+            Some(Fault::at(&reason, e.span))
+        })
     }
 
     /// Finds an action other than an action constraint or the `A` of a conjunct `[][A]_v`.

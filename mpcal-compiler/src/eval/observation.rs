@@ -135,6 +135,12 @@ impl Program {
         let Initial::Value(e) = &self.model.variable(variable).initial else {
             return Ok(Value::DEFAULT_INIT);
         };
+        if self.initialized_from_globals.contains(&variable) {
+            return Err(
+                "outside its procedure, the variable's value depends on the initial state".into(),
+            );
+        }
+
         let mut process = Process {
             id: id.clone(),
             ..dummy_process()

@@ -59,6 +59,8 @@ pub struct Program {
     pub(super) narrowed_sets: Vec<(BoundId, ConstantId)>,
     /// For each variable of the model, the part of a state that holds its value. The vector is indexed by variable id.
     locations: Vec<VariableLocation>,
+    /// The variables of procedures that have no known value outside a call.
+    pub(super) initialized_from_globals: BTreeSet<VariableId>,
     /// The names that the PlusCal translation declares, which properties may mention.
     pub(super) names: TranslatedNames,
     /// The record of the evaluations in which TLC may behave differently, or `None` if they are not detected.
@@ -233,6 +235,7 @@ impl Program {
             locations[variable.index()] = VariableLocation::Observed(*observation);
         }
         Ok(Self {
+            initialized_from_globals: super::inputs::initialized_from_globals(&model),
             blocked_writes: model
                 .mapping_macros
                 .iter()
@@ -320,6 +323,7 @@ impl Program {
             has_real_values: false,
             narrowed_sets: Vec::new(),
             locations: self.locations.clone(),
+            initialized_from_globals: self.initialized_from_globals.clone(),
             names: self.names.clone(),
             watch: None,
             is_counting: false,
