@@ -332,7 +332,7 @@ fn the_path_of_the_checkout_is_escaped_for_toml() {
         .status
         .success());
         let manifest = fs::read_to_string(parent.join(template).join("Cargo.toml")).unwrap();
-        let escaped = "/u\u{308}ber \\\"a\\\\b\\\"\u{a0}\\u0009'/mpcal-runtime\"";
+        let escaped = "/u\u{308}ber \\\"a\\\\b\\\"\u{a0}\\t'/mpcal-runtime\"";
         assert!(manifest.contains(escaped), "{manifest}");
     }
 }

@@ -148,7 +148,7 @@ impl Interpreted {
     }
 
     /// Creates the system like [`with_warnings`](Self::with_warnings), unless its search may reach a feature that only a
-    /// [`Specification`](crate::Specification) supports.
+    /// [`Specification`] supports.
     ///
     /// # Errors
     ///
