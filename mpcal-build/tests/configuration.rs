@@ -658,3 +658,18 @@ Inv == pc[1] # "inside" => copy[1] = first
 
     project.expect("verify A.tla", 0, "8 distinct");
 }
+
+#[test]
+fn the_first_of_two_unnamed_instances_defines_a_name() {
+    let module = "---- MODULE A ----
+EXTENDS TLC
+INSTANCE Sized WITH n <- 1
+INSTANCE Sized WITH n <- 2
+(* --mpcal A { { a: assert Size = 1 } } *)
+====";
+    let sized = "---- MODULE Sized ----\nCONSTANT n\nSize == n\n====";
+    let project = Project::new(&[("A.tla", module), ("Sized.tla", sized)]);
+
+    project.expect("rust A.tla", 0, "SIZE: i64 = 1");
+    project.expect("verify A.tla", 0, "warning[duplicate-name]");
+}

@@ -122,11 +122,20 @@ impl Resolver<'_> {
             return false;
         }
 
-        // The same definition may be imported along several paths.
         let first = self.program.original(known);
         let second = self.program.original(new);
-        if first.syntax.is_none() || second.syntax.is_none() || first.span == second.span {
+        if first.syntax.is_none() || second.syntax.is_none() {
             return true;
+        }
+
+        // The same definition may be imported along several paths. Only substitutions can give it two meanings.
+        if first.span == second.span {
+            let is_closed = self.program.modules[first.module].declarations.is_empty();
+            if is_closed || self.instantiations(known) == self.instantiations(new) {
+                return true;
+            }
+            self.ambiguous(known, new, span, false);
+            return false;
         }
 
         // The model may not even use a dependency, so SANY's rule applies there.
@@ -136,6 +145,17 @@ impl Resolver<'_> {
         }
         self.report(defined_twice(first.name, span, first.span));
         true
+    }
+
+    /// Returns the `INSTANCE` statements through which `entity` is imported, apart from those with nothing to substitute.
+    fn instantiations(&self, entity: EntityId) -> Vec<InstanceId> {
+        let (mut path, _) = self.program.path(entity);
+        path.retain(|id| {
+            let instance = &self.program.instances[*id];
+            let module = &self.program.modules[instance.module];
+            !instance.is_extension && !module.declarations.is_empty()
+        });
+        path
     }
 
     fn is_in_root(&self) -> bool {
