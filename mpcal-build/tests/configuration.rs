@@ -650,6 +650,7 @@ EXTENDS Sequences
   process (p = 1) { change: current := 7; enter: call F(); }
 } *)
 Inv == pc[1] # "inside" => copy[1] = first
+Narrow == Init /\ copy[1] = 1 /\ [][Next]_vars
 ===="#;
     let project = Project::new(&[
         ("A.tla", module),
@@ -657,6 +658,9 @@ Inv == pc[1] # "inside" => copy[1] = first
     ]);
 
     project.expect("verify A.tla", 0, "8 distinct");
+
+    std::fs::write(project.path("A.cfg"), "SPECIFICATION Narrow").unwrap();
+    project.expect("verify A.tla", 0, "4 distinct");
 }
 
 #[test]

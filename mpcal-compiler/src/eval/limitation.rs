@@ -98,7 +98,12 @@ impl Program {
 
         let properties = self.configured_properties().iter();
         let clauses = properties.flat_map(|property| &property.clauses);
-        clauses.flat_map(|clause| clause.exprs()).find_map(|e| {
+        let mut roots: Vec<_> = clauses.flat_map(|clause| clause.exprs()).collect();
+        if let Some(specification) = self.specification() {
+            roots.extend(specification.initially.iter().chain(&specification.idle));
+        }
+
+        roots.into_iter().find_map(|e| {
             let name = self.model.variable(unknown.of(e).pop_first()?).name;
             let reason =
                 format!("it reads `{name}`, which a procedure initializes from a global variable");
