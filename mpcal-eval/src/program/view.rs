@@ -1,6 +1,6 @@
 //! The `VIEW`, and its combination with a `SYMMETRY`.
 //!
-//! Two states count as one if permutations of them have the same view. Most views commute with the permutations, so it
+//! Two states count as one only if permutations of them have the same view. Most views commute with the permutations, so it
 //! is enough to permute the view's value. For a view such as `<<f[a], f[b], owner>>`, that would identify unrelated
 //! states, so it is evaluated on each permutation of the state.
 
