@@ -677,3 +677,24 @@ INSTANCE Sized WITH n <- 2
     project.expect("rust A.tla", 0, "SIZE: i64 = 1");
     project.expect("verify A.tla", 0, "warning[duplicate-name]");
 }
+
+#[test]
+fn a_huge_value_does_not_hide_the_rest_of_its_frame() {
+    let module = "---- MODULE A ----
+EXTENDS Integers, Sequences
+(* --mpcal A {
+  variables steps = 0;
+  procedure Grow() variables huge = <<>>; small = 100; {
+    grow: while (TRUE) { huge := <<huge, huge, huge, huge>>; small := small + 1; steps := steps + 1; };
+  }
+  process (p = 1) { enter: call Grow(); }
+} *)
+Inv == steps < 20
+====";
+    let project = Project::new(&[
+        ("A.tla", module),
+        ("A.cfg", "SPECIFICATION Spec INVARIANT Inv"),
+    ]);
+
+    project.expect("verify A.tla", 1, "small = 120");
+}

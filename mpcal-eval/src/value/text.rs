@@ -193,6 +193,16 @@ impl Store {
         self.to_value(value)
     }
 
+    /// Converts tuples that are nested `depth` levels deep for display, and shortens each innermost item on its own.
+    pub(crate) fn to_displayed_tuple(&self, value: ValueId, depth: usize) -> Value {
+        if depth == 0 {
+            return self.to_displayed(value);
+        }
+
+        let displayed = |item: &ValueId| self.to_displayed_tuple(*item, depth - 1);
+        Value::Seq(self.items(value).iter().map(displayed).collect())
+    }
+
     /// Returns the number of parts of `value`, counting each occurrence. `known` caches it for each collection.
     fn part_count(&self, value: ValueId, known: &mut HashMap<ValueId, u64>) -> u64 {
         if !matches!(value.kind(), Kind::Set | Kind::Function) {

@@ -69,9 +69,9 @@ impl Archetypes {
     }
 
     fn decode(&self, evaluator: &mut Evaluator) -> State {
-        let mut read = |variable, key: Option<&Value>| {
+        let mut read = |variable, key: Option<&Value>, tuple_depth| {
             evaluator
-                .displayed_entry(variable, key)
+                .displayed_entry(variable, key, tuple_depth)
                 .expect("a state has every entry of its layout")
         };
         self.layout.decode(&self.model.program, &mut read)

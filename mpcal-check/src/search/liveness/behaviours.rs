@@ -32,7 +32,7 @@ pub(crate) struct Storage {
     /// `true` if edges record their exact successors. Step predicates need them if a successor can differ from the
     /// state that represents it in the graph.
     pub(crate) keeps_successors: bool,
-    /// The memory budget of the whole search. The graph takes at most half of it while the search runs.
+    /// The memory budget of the whole search. The graph takes a share of it while the search runs.
     budget: u64,
     /// The store for linked edges, which a check reads most often.
     edges: Arc<BlobStore>,

@@ -344,28 +344,31 @@ impl StateLayout {
     }
 
     /// Returns the state in which `read` gives the value of a variable, or of its entry at a key.
+    ///
+    /// `read` may shorten a large value. Its last argument is the number of levels of tuples that encode frames, which
+    /// it must keep.
     pub fn decode(
         &self,
         program: &Program,
-        read: &mut dyn FnMut(usize, Option<&Value>) -> Value,
+        read: &mut dyn FnMut(usize, Option<&Value>, usize) -> Value,
     ) -> State {
         let globals = (0..program.model.globals.len())
-            .map(|at| read(at, None))
+            .map(|at| read(at, None, 0))
             .collect();
         let mut processes = self.processes.clone();
         for (process, first) in processes.iter_mut().zip(&self.processes) {
-            let mut read = |own: ProcessVariable| read(own.variable, own.key(first));
-            process.pc = self.decode_label(program, first, &read(self.counter));
+            let mut read = |own: ProcessVariable, depth| read(own.variable, own.key(first), depth);
+            process.pc = self.decode_label(program, first, &read(self.counter, 0));
             for (id, value) in &mut process.locals {
-                *value = read(self.locals[&(first.declaration, *id)]);
+                *value = read(self.locals[&(first.declaration, *id)], 0);
             }
             for (id, own) in &self.leftovers {
                 process
                     .leftovers
-                    .extend(items(&read(*own)).pop().map(|value| (*id, value)));
+                    .extend(items(&read(*own, 1)).pop().map(|value| (*id, value)));
             }
             if let Some([frame, stack]) = self.calls {
-                let frames = items(&read(stack)).into_iter().chain([read(frame)]);
+                let frames = items(&read(stack, 2)).into_iter().chain([read(frame, 1)]);
                 process.stack = frames
                     .filter_map(|frame| self.decode_frame(program, first, &frame))
                     .collect();

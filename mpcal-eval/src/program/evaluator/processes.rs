@@ -119,7 +119,14 @@ impl Evaluator {
 
     /// Returns the current value of a variable or of one of its entries, as
     /// [`displayed_variables`](Self::displayed_variables) does. Returns `None` if there is no such entry.
-    pub fn displayed_entry(&mut self, variable: usize, key: Option<&Value>) -> Option<Value> {
+    ///
+    /// The outer `tuple_depth` levels of tuples are never shortened.
+    pub fn displayed_entry(
+        &mut self,
+        variable: usize,
+        key: Option<&Value>,
+        tuple_depth: usize,
+    ) -> Option<Value> {
         let read = |m: &mut Machine| {
             let mut value = m.variable(variable)?;
             if let Some(key) = key {
@@ -129,6 +136,6 @@ impl Evaluator {
             m.resolve(value)
         };
         let value = self.machine.enter(read).ok()?;
-        Some(self.machine.store.to_displayed(value))
+        Some(self.machine.store.to_displayed_tuple(value, tuple_depth))
     }
 }
