@@ -697,4 +697,9 @@ Inv == steps < 20
     ]);
 
     project.expect("verify A.tla", 1, "small = 120");
+    project.expect(
+        "verify --dump A.dump A.tla",
+        2,
+        "huge is too large to export",
+    );
 }

@@ -262,6 +262,11 @@ impl Component {
     #[doc(hidden)]
     pub fn check_exportable(components: &[Self]) -> Result<(), String> {
         let is_excerpt = |variable: &&Self| match &variable.value {
+            // The variable of several processes is a function whose entries are shortened separately.
+            ComponentValue::Value(Value::Seq(entries)) => entries.iter().any(is_shortened),
+            ComponentValue::Value(Value::Function(entries)) => {
+                entries.iter().any(|(_, entry)| is_shortened(entry))
+            }
             ComponentValue::Value(value) => is_shortened(value),
             ComponentValue::Process(_, locals) => {
                 locals.iter().any(|(_, value)| is_shortened(value))
