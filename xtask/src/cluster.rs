@@ -253,7 +253,7 @@ impl Cluster {
 }
 
 /// Returns the sum of a process's user and kernel CPU time, in microseconds.
-fn cpu_time(process: u32) -> Result<f64> {
+pub(crate) fn cpu_time(process: u32) -> Result<f64> {
     let stat = fs::read_to_string(format!("/proc/{process}/stat"))
         .context("measuring CPU time requires Linux's /proc")?;
     stat.split(' ')

@@ -30,8 +30,9 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(30);
 pub(crate) struct Corpus {
     /// Run only these steps, and the tests whose function name contains one of the other strings
     ///
-    /// The steps are examples, tlc-tests, mutations, speed, large, liveness, liveness-memory, etcd-trace and own-models.
-    /// They measure the model checker, mostly against TLC, can take hours, and run only if they are named.
+    /// The steps are examples, tlc-tests, mutations, speed, large, liveness, liveness-memory, etcd-trace, own-models,
+    /// seeded-bugs, planted-bugs and long-searches. They measure the model checker, mostly against TLC, can take hours,
+    /// and run only if they are named.
     #[arg(value_name = "FILTER")]
     filters: Vec<String>,
     /// The directory that contains the checkouts; the environment variables that the tests read take precedence

@@ -20,13 +20,16 @@ pub(super) const EXAMPLES: &str = "EXAMPLES_CHECKOUT";
 pub(super) const PGO: &str = "PGO_CHECKOUT";
 pub(super) const RAFT: &str = "RAFT_CHECKOUT";
 pub(super) const TLAPLUS: &str = "TLAPLUS_CHECKOUT";
+pub(super) const RAFT_SPECS: &str = "RAFT_SPECS_CHECKOUT";
+pub(super) const KAFKA_SPECS: &str = "KAFKA_SPECS_CHECKOUT";
+pub(super) const PINGCAP_SPECS: &str = "PINGCAP_SPECS_CHECKOUT";
 pub(super) const TLA_MC: &str = "TLA_MC";
 
 /// The environment variable that lists the directories in which published models find the modules that they extend.
 pub(super) const LIBRARY: &str = "TLA_LIBRARY";
 
 /// The file inputs, as (environment variable, default path within the checkouts directory, how to obtain it).
-const PATHS: [(&str, &str, &str); 15] = [
+const PATHS: [(&str, &str, &str); 18] = [
     (
         EXAMPLES,
         "Examples",
@@ -38,6 +41,21 @@ const PATHS: [(&str, &str, &str); 15] = [
         "clone https://github.com/tlaplus/tlaplus",
     ),
     (RAFT, "raft", "clone https://github.com/etcd-io/raft"),
+    (
+        RAFT_SPECS,
+        "raft-tlaplus",
+        "clone https://github.com/Vanlightly/raft-tlaplus",
+    ),
+    (
+        KAFKA_SPECS,
+        "kafka-tlaplus",
+        "clone https://github.com/Vanlightly/kafka-tlaplus",
+    ),
+    (
+        PINGCAP_SPECS,
+        "tla-plus",
+        "clone https://github.com/pingcap/tla-plus",
+    ),
     (
         TLA_MC,
         "tla-mc/bin/tla-mc",

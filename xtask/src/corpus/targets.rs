@@ -3,17 +3,24 @@
 //! Each step runs executables on a copy of a checkout, prints one line per model, and ends with its figures and misses.
 //! A missed correctness target fails the task. A missed speed target is only reported, because times vary.
 
+mod catalog;
 mod checkers;
 mod etcd_trace;
 mod examples;
 mod junit;
 mod liveness;
+mod long_searches;
 mod model;
 mod mutate;
 mod mutations;
 mod outcome;
 mod own_models;
+mod patch;
+mod planted_bugs;
+mod ratios;
+mod seeded_bugs;
 mod session;
+mod simulation;
 mod speed;
 mod tlc_tests;
 mod tokens;
@@ -24,9 +31,12 @@ use anyhow::{ensure, Result};
 
 pub(super) use self::session::Options;
 use self::session::Session;
-use super::inputs::{self, COMMUNITY, EXAMPLES, LIBRARY, OVERRIDES, PGO, RAFT, TLAPLUS, TLA_MC};
+use super::inputs::{
+    self, COMMUNITY, EXAMPLES, KAFKA_SPECS, LIBRARY, OVERRIDES, PGO, PINGCAP_SPECS, RAFT,
+    RAFT_SPECS, TLAPLUS, TLA_MC,
+};
 
-/// A comparison that yields one row of the table of targets.
+/// A comparison that yields rows of the table of targets.
 #[derive(Clone, Copy, clap::ValueEnum)]
 pub(super) enum Step {
     Examples,
@@ -38,6 +48,9 @@ pub(super) enum Step {
     LivenessMemory,
     EtcdTrace,
     OwnModels,
+    SeededBugs,
+    PlantedBugs,
+    LongSearches,
 }
 
 impl Step {
@@ -51,7 +64,15 @@ impl Step {
             Self::Speed => &[EXAMPLES, LIBRARY, OVERRIDES, COMMUNITY, TLA_MC],
             Self::EtcdTrace => &[RAFT, LIBRARY, OVERRIDES, COMMUNITY],
             Self::OwnModels => &[PGO],
-            Self::LivenessMemory => &[],
+            Self::SeededBugs | Self::LongSearches => &[
+                RAFT_SPECS,
+                KAFKA_SPECS,
+                PINGCAP_SPECS,
+                LIBRARY,
+                OVERRIDES,
+                COMMUNITY,
+            ],
+            Self::LivenessMemory | Self::PlantedBugs => &[],
         }
     }
 }
@@ -70,19 +91,24 @@ pub(super) fn run(
     let session = Session::new(options, paths, job_count)?;
     let mut rows = Vec::new();
     for step in steps {
-        let row = match step {
-            Step::Examples => examples::run(&session),
-            Step::TlcTests => tlc_tests::run(&session),
-            Step::Mutations => mutations::run(&session),
-            Step::Speed => speed::run(&session),
-            Step::Large => speed::run_large(&session),
-            Step::Liveness => liveness::run(&session),
-            Step::LivenessMemory => liveness::run_memory(&session),
-            Step::EtcdTrace => etcd_trace::run(&session),
-            Step::OwnModels => own_models::run(&session),
-        }?;
-        println!("\n{}: {}\n", row.subject, row.measured);
-        rows.push(row);
+        let step_rows = match step {
+            Step::Examples => vec![examples::run(&session)?],
+            Step::TlcTests => vec![tlc_tests::run(&session)?],
+            Step::Mutations => vec![mutations::run(&session)?],
+            Step::Speed => vec![speed::run(&session)?],
+            Step::Large => vec![speed::run_large(&session)?],
+            Step::Liveness => vec![liveness::run(&session)?],
+            Step::LivenessMemory => vec![liveness::run_memory(&session)?],
+            Step::EtcdTrace => vec![etcd_trace::run(&session)?],
+            Step::OwnModels => vec![own_models::run(&session)?],
+            Step::SeededBugs => seeded_bugs::run(&session)?,
+            Step::PlantedBugs => planted_bugs::run(&session)?,
+            Step::LongSearches => long_searches::run(&session)?,
+        };
+        for row in step_rows {
+            println!("\n{}: {}\n", row.subject, row.measured);
+            rows.push(row);
+        }
     }
     println!("| what | target | measured | met |\n| --- | --- | --- | --- |");
     for row in &rows {

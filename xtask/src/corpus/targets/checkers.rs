@@ -1,4 +1,4 @@
-//! Runs `mpcal-build as-tlc`, TLC and tla-mc as processes with one worker and a time limit, and caches TLC's results.
+//! Runs `mpcal-build`, TLC and tla-mc as processes with one worker and a time limit, and caches TLC's results.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -13,11 +13,16 @@ use std::{env, thread};
 use anyhow::{ensure, Context, Result};
 
 use super::model::{read_lossy, Model};
-use super::outcome::{Outcome, Verdict};
+use super::outcome::{Outcome, Report, Verdict};
+use crate::cluster::cpu_time;
 use crate::corpus::inputs::{COMMUNITY, LIBRARY, OVERRIDES, RECENT_JAR, TLA_MC};
+use crate::repository::peak_bytes;
 
 /// The Java property that enables action composition in TLC. Some models assume that it is set.
 const COMPOSITION: &str = "-Dtlc2.tool.impl.Tool.cdot=true";
+
+/// The time that `verify` gets after its own time limit to print its report.
+const GRACE_PERIOD: Duration = Duration::from_secs(30);
 
 /// The settings of the JVM that runs TLC.
 #[derive(Clone, Copy)]
@@ -26,6 +31,8 @@ pub(super) enum Jvm {
     QuickStart,
     /// The settings that TLC recommends, for runs that are timed.
     Recommended,
+    /// The recommended settings with a progress line every second, for runs that are measured at their time limit.
+    Progress,
 }
 
 impl Jvm {
@@ -38,6 +45,7 @@ impl Jvm {
                 "-XX:-UsePerfData",
             ],
             Self::Recommended => &["-XX:+UseParallelGC"],
+            Self::Progress => &["-XX:+UseParallelGC", "-Dtlc2.TLC.progressInterval=1"],
         }
     }
 }
@@ -114,6 +122,37 @@ impl Checkers {
         })
     }
 
+    /// Checks `model` with `mpcal-build verify` and `flags`. A missing report becomes a report with an error.
+    pub(super) fn verify(
+        &self,
+        model: &Model,
+        flags: &[&str],
+        limit: Duration,
+    ) -> Result<(Outcome, Report)> {
+        let (outcome, output) = self.execute(limit.saturating_add(GRACE_PERIOD), |_| {
+            let mut command = Command::new(&self.ours);
+            command
+                .args(["verify", "--threads", "1", "--message-format", "json"])
+                .args(["--max-time", &limit.as_secs().to_string()])
+                .args(flags)
+                .arg("--config")
+                .arg(&model.configuration)
+                .arg(&model.module)
+                .current_dir(&model.directory);
+            command
+        })?;
+
+        let report = output
+            .lines()
+            .find_map(|line| serde_json::from_str(line).ok());
+        let last_line = output.lines().last().unwrap_or_default();
+        let report = report.unwrap_or_else(|| Report {
+            error: Some(format!("no report; the last output was: {last_line}")),
+            ..Report::default()
+        });
+        Ok((outcome, report))
+    }
+
     /// Checks `model` with the interpreter of tla-mc, which takes none of the model's flags.
     pub(super) fn tla_mc(&self, model: &Model, limit: Duration) -> Result<Outcome> {
         self.check(model, limit, |temporary| {
@@ -133,12 +172,18 @@ impl Checkers {
             "{} runs commands, so it must not be given to TLC",
             model.name
         );
-        let entry = self.cache_entry(model, jvm)?;
+        let entry = self.cache_entry(model, jvm, limit)?;
         let seconds = limit.as_secs_f64();
         let cached = fs::read(&entry)
             .ok()
             .and_then(|bytes| serde_json::from_slice::<Outcome>(&bytes).ok());
         match cached.filter(|_| !self.ignores_cache) {
+            Some(cached) if matches!(jvm, Jvm::Progress) => {
+                return Ok(Outcome {
+                    is_cached: true,
+                    ..cached
+                });
+            }
             Some(cached) if cached.seconds >= seconds => {
                 return Ok(Outcome {
                     is_timeout: true,
@@ -215,7 +260,7 @@ impl Checkers {
     }
 
     /// Returns the file that caches TLC's result. Its name is a hash of the jars, the flags and the model's files.
-    fn cache_entry(&self, model: &Model, jvm: Jvm) -> Result<PathBuf> {
+    fn cache_entry(&self, model: &Model, jvm: Jvm, limit: Duration) -> Result<PathBuf> {
         let mut hasher = DefaultHasher::new();
         (
             self.tlc_hash,
@@ -234,6 +279,11 @@ impl Checkers {
             .chain([&model.configuration])
         {
             fs::read(model.directory.join(path)).ok().hash(&mut hasher);
+        }
+
+        // The progress at one time limit says nothing about another.
+        if matches!(jvm, Jvm::Progress) {
+            limit.hash(&mut hasher);
         }
         Ok(self.cache.join(format!("{:016x}.json", hasher.finish())))
     }
@@ -282,7 +332,14 @@ impl Checkers {
         let mut child = command
             .spawn()
             .with_context(|| format!("cannot run {command:?}"))?;
+
+        let mut cpu_micros = None;
+        let mut peak = None;
         let status = loop {
+            // The figures disappear when the process is reaped, so read them first.
+            cpu_micros = cpu_time(child.id()).ok().or(cpu_micros);
+            peak = peak_bytes(child.id()).or(peak);
+
             match child.try_wait()? {
                 Some(status) => break Some(status),
                 None if start.elapsed() >= limit => {
@@ -303,6 +360,8 @@ impl Checkers {
             Outcome {
                 code,
                 is_timeout: status.is_none(),
+                cpu_seconds: cpu_micros.map(|micros| micros / 1e6),
+                peak_bytes: peak,
                 seconds,
                 ..Outcome::parse(&output)
             },

@@ -1,7 +1,8 @@
-//! The result of one run of a checker, read from TLC's exit codes and output.
+//! The result of one run of a checker, read from TLC's exit codes and output or from the report of `verify`.
 
 use std::fmt;
 
+use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
 /// A class of TLC's exit codes.
@@ -45,6 +46,16 @@ impl Verdict {
     }
 }
 
+/// The parts of the JSON report of `mpcal-build verify` that the steps use.
+#[derive(Default, Deserialize)]
+pub(super) struct Report {
+    pub(super) complete: bool,
+    pub(super) generated: u64,
+    pub(super) distinct: u64,
+    pub(super) error: Option<String>,
+    pub(super) behaviour: Option<Vec<IgnoredAny>>,
+}
+
 /// The exit code, counts and time of a run.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(super) struct Outcome {
@@ -53,6 +64,15 @@ pub(super) struct Outcome {
     pub(super) is_timeout: bool,
     /// The wall-clock time of the whole process. After a timeout, this is the time limit.
     pub(super) seconds: f64,
+    /// The CPU time of all threads, on Linux.
+    pub(super) cpu_seconds: Option<f64>,
+    /// The peak resident memory, on Linux.
+    pub(super) peak_bytes: Option<u64>,
+    /// The count in TLC's last progress line: distinct states in a search, and checked states in a simulation.
+    pub(super) progress: Option<u64>,
+    /// The number of states in TLC's counterexample.
+    #[serde(default)]
+    pub(super) trace_length: usize,
     pub(super) generated: Option<u64>,
     pub(super) distinct: Option<u64>,
     pub(super) depth: Option<u64>,
@@ -87,6 +107,13 @@ impl Outcome {
                 ["The", "depth", "of", "the", "complete", .., "is", depth] => {
                     outcome.depth = number(depth)
                 }
+                ["State", index, ..] if index.ends_with(':') => outcome.trace_length += 1,
+                ["Progress:", checked, "states", ..] => outcome.progress = number(checked),
+                [first, ..] if first.starts_with("Progress(") => {
+                    outcome.progress = line
+                        .split_once(" distinct")
+                        .and_then(|(before, _)| number(before.rsplit(' ').next()?));
+                }
                 _ => {}
             }
         }
@@ -115,6 +142,14 @@ impl Outcome {
             .take(240)
             .collect();
         outcome
+    }
+
+    /// Describes the wall-clock time and the CPU time.
+    pub(super) fn times(&self) -> String {
+        match self.cpu_seconds {
+            Some(cpu_seconds) => format!("{:.2} s ({cpu_seconds:.2} s CPU)", self.seconds),
+            None => format!("{:.2} s", self.seconds),
+        }
     }
 
     pub(super) fn verdict(&self) -> Verdict {
@@ -189,6 +224,7 @@ mod tests {
             (outcome.generated, outcome.distinct, outcome.depth),
             (Some(1200), Some(34), Some(7))
         );
+        assert_eq!(outcome.progress, Some(4));
         assert!(outcome.error.starts_with("Error: Deadlock reached."));
     }
 

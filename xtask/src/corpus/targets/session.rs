@@ -10,6 +10,7 @@ use std::{fs, process, thread};
 use anyhow::{ensure, Context, Result};
 
 use super::checkers::Checkers;
+use super::model::{read_lossy, Model};
 use crate::repository::{cargo, entries, root, run};
 
 // A doc comment would replace the description of the command that flattens these options.
@@ -23,7 +24,8 @@ pub(crate) struct Options {
     #[arg(long, value_name = "STRING")]
     pub(super) skip: Vec<String>,
     /// The time limit for each checker on each model [default: 30 for tlc-tests and mutations, 7200 for large and
-    /// etcd-trace, 3600 for liveness-memory, otherwise 600]
+    /// etcd-trace, 3600 for liveness-memory, 120 for seeded-bugs, 60 for planted-bugs, 300 for long-searches,
+    /// otherwise 600]
     #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..))]
     time_limit: Option<u64>,
     /// Run this mpcal-build instead of building one
@@ -38,9 +40,12 @@ pub(crate) struct Options {
     /// Run TLC even if its result is cached, and replace the cached result
     #[arg(long)]
     ignore_cache: bool,
-    /// The seed from which the mutations are chosen
+    /// The seed from which the mutations are chosen, and the first seed of the simulations
     #[arg(long, default_value_t = 1)]
     pub(super) seed: u64,
+    /// The number of seeds with which each bug is simulated
+    #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..))]
+    seeds: u64,
     /// The number of mutants to compare
     #[arg(long, value_name = "N", default_value_t = 300, value_parser = clap::value_parser!(u16).range(1..))]
     pub(super) mutants: u16,
@@ -116,6 +121,12 @@ impl<'a> Session<'a> {
         Duration::from_secs(self.options.time_limit.unwrap_or(default_seconds))
     }
 
+    /// Returns the seeds with which each bug is simulated.
+    pub(super) fn seeds(&self) -> impl Iterator<Item = u64> {
+        let first = self.options.seed;
+        (0..self.options.seeds).map(move |offset| first.wrapping_add(offset))
+    }
+
     /// Removes the items that `--only` and `--skip` leave out. Returns `Err` if none remains.
     pub(super) fn select<T>(&self, items: &mut Vec<T>, name: impl Fn(&T) -> &str) -> Result<()> {
         let Options { only, skip, .. } = self.options;
@@ -136,6 +147,24 @@ impl<'a> Session<'a> {
             fs::remove_dir_all(&copy)?;
         }
         copy_tree(&self.checkers.input(input).join(directory), &copy)?;
+        Ok(copy)
+    }
+
+    /// Copies a model's modules and configuration into the scratch directory, and returns the copy, called `name`.
+    pub(super) fn copy_model(&self, model: &Model, name: &str) -> Result<Model> {
+        let copy = Model {
+            name: name.to_owned(),
+            directory: self.scratch.join("models").join(name),
+            configuration: model.module.with_extension("cfg"),
+            ..model.clone()
+        };
+        fs::create_dir_all(&copy.directory)?;
+
+        for (path, text) in model.modules()? {
+            fs::write(copy.directory.join(path), text)?;
+        }
+        let configuration = read_lossy(&model.directory.join(&model.configuration))?;
+        fs::write(copy.directory.join(&copy.configuration), configuration)?;
         Ok(copy)
     }
 

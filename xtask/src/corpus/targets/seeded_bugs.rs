@@ -1,0 +1,180 @@
+//! The step `seeded-bugs`: compares simulation with TLC's on bugs that are seeded in published specifications.
+//!
+//! A checker's result for a bug is its median run, so it finds a bug if more than half of the seeds do.
+
+use std::collections::BTreeSet;
+
+use anyhow::Result;
+
+use super::catalog::Catalog;
+use super::model::Model;
+use super::ratios::Ratios;
+use super::session::{print_list, Row, Session};
+use super::simulation::Simulation;
+use super::speed::provenance;
+use crate::compare_tlc::median;
+
+const DEFAULT_SECONDS: u64 = 120;
+
+/// The runs of both checkers on one model, one for each seed.
+struct Comparison {
+    name: String,
+    ours: Vec<Simulation>,
+    tlc: Vec<Simulation>,
+}
+
+impl Comparison {
+    fn measure(
+        session: &Session<'_>,
+        model: &Model,
+        seeds: impl Iterator<Item = u64>,
+    ) -> Result<Self> {
+        let limit = session.limit(DEFAULT_SECONDS);
+        let mut comparison = Self {
+            name: model.name.clone(),
+            ours: Vec::new(),
+            tlc: Vec::new(),
+        };
+
+        for seed in seeds {
+            let ours = Simulation::ours(&session.checkers, model, seed, limit)?;
+            let tlc = Simulation::tlc(&session.checkers, model, seed, limit)?;
+            println!("{}, seed {seed}: {ours}; TLC: {tlc}", model.name);
+            comparison.ours.push(ours);
+            comparison.tlc.push(tlc);
+        }
+        Ok(comparison)
+    }
+
+    fn runs(&self) -> impl Iterator<Item = &Simulation> {
+        self.ours.iter().chain(&self.tlc)
+    }
+}
+
+pub(super) fn run(session: &Session<'_>) -> Result<Vec<Row>> {
+    let catalog = Catalog::read()?;
+
+    // Seed all bugs first, so that an edit that no longer applies fails at once.
+    let mut bugs = Vec::new();
+    for bug in &catalog.bugs {
+        bugs.push((bug, catalog.mutant(session, bug)?));
+    }
+    session.select(&mut bugs, |(bug, _)| &bug.name)?;
+
+    // Runs that find a bug can be too short to time steps, so the rates come from the originals.
+    let specs: BTreeSet<_> = bugs.iter().map(|(bug, _)| &bug.spec).collect();
+    let mut sound_specs = BTreeSet::new();
+    let mut rates = Ratios::default();
+    for spec in specs {
+        let original = catalog.original(session, spec)?;
+        let control = Comparison::measure(session, &original, session.seeds().take(1))?;
+        if !control.runs().all(Simulation::is_clean) {
+            continue;
+        }
+
+        sound_specs.insert(spec);
+        let tlc_rate = control.tlc[0].steps_per_second();
+        if tlc_rate > 0.0 {
+            rates.push(spec, control.ours[0].steps_per_second() / tlc_rate);
+        }
+    }
+
+    let mut comparisons = Vec::new();
+    let mut invalid = Vec::new();
+    for (bug, model) in &bugs {
+        if !sound_specs.contains(&bug.spec) {
+            invalid.push(format!("{}: the unmodified specification fails", bug.name));
+            continue;
+        }
+
+        let comparison = Comparison::measure(session, model, session.seeds())?;
+        let failure = comparison.runs().find_map(|run| run.failure.clone());
+        match failure {
+            Some(failure) => invalid.push(format!("{}: {failure}", bug.name)),
+            None => comparisons.push(comparison),
+        }
+    }
+
+    print_table(&comparisons);
+    print_list("Invalid bugs", &invalid);
+    Ok(vec![
+        detection_row(&comparisons, invalid.len()),
+        length_row(&comparisons),
+        Row {
+            subject: "steps a second on the unmodified specifications",
+            target: "never below TLC's",
+            measured: rates.median_and_lowest(),
+            is_correct: true,
+            is_fast: rates.all(|ratio| ratio >= 1.0),
+        },
+    ])
+}
+
+fn median_run(runs: &[Simulation]) -> &Simulation {
+    median(runs.iter().collect(), |run| run.seconds_to_find())
+}
+
+fn print_table(comparisons: &[Comparison]) {
+    let cells = |runs: &[Simulation]| {
+        let found_count = runs.iter().filter(|run| run.trace_length.is_some()).count();
+        format!("{found_count} of {} | {}", runs.len(), median_run(runs))
+    };
+
+    println!("\n| bug | mpcal-build finds | median run | TLC finds | median run |");
+    println!("{}|", "| --- ".repeat(5));
+    for Comparison { name, ours, tlc } in comparisons {
+        println!("| {name} | {} | {} |", cells(ours), cells(tlc));
+    }
+}
+
+fn detection_row(comparisons: &[Comparison], invalid_count: usize) -> Row {
+    let is_found = |runs: &[Simulation]| median_run(runs).trace_length.is_some();
+    let (easy, hard): (Vec<_>, Vec<_>) = comparisons.iter().partition(|bug| is_found(&bug.tlc));
+    let easy_found_count = easy.iter().filter(|bug| is_found(&bug.ours)).count();
+    let hard_found_count = hard.iter().filter(|bug| is_found(&bug.ours)).count();
+
+    let mut speedups = Ratios::default();
+    for bug in &easy {
+        let our_seconds = median_run(&bug.ours).seconds_to_find();
+        let tlc_seconds = median_run(&bug.tlc).seconds_to_find();
+        speedups.push(&bug.name, tlc_seconds / our_seconds);
+    }
+
+    let tlc_runs = comparisons.iter().flat_map(|bug| &bug.tlc);
+    Row {
+        subject: "seeded bugs",
+        target: "all that TLC finds, at a median of 20 × its speed; half of those that it misses",
+        measured: format!(
+            "{easy_found_count} of the {} that TLC finds: {}; {hard_found_count} of the {} that it misses; \
+             {invalid_count} invalid; {}",
+            easy.len(),
+            speedups.median_and_lowest(),
+            hard.len(),
+            provenance(tlc_runs.map(|run| &run.outcome))
+        ),
+        is_correct: invalid_count == 0,
+        is_fast: easy_found_count == easy.len()
+            && speedups.median().is_none_or(|ratio| ratio >= 20.0)
+            && 2 * hard_found_count >= hard.len(),
+    }
+}
+
+/// Compares our longest counterexample for each bug with the shortest of any run. The true minimum may be lower.
+fn length_row(comparisons: &[Comparison]) -> Row {
+    let mut ratios = Ratios::default();
+    for bug in comparisons {
+        let longest = bug.ours.iter().filter_map(|run| run.trace_length).max();
+        let shortest = bug.runs().filter_map(|run| run.trace_length).min();
+        if let Some((longest, shortest)) = longest.zip(shortest) {
+            ratios.push(&bug.name, longest as f64 / shortest as f64);
+        }
+    }
+
+    Row {
+        subject: "shrunk counterexamples",
+        target: "at most 1.5 × the shortest that any run found",
+        measured: ratios.median_and_highest(),
+        is_correct: true,
+        is_fast: ratios.all(|ratio| ratio <= 1.5),
+    }
+}
