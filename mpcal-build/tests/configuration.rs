@@ -703,3 +703,28 @@ Inv == steps < 20
         "huge is too large to export",
     );
 }
+
+#[test]
+fn a_property_reports_the_failing_initializer_of_a_procedure_variable() {
+    for name in ["broken", "derived"] {
+        let module = format!(
+            r"---- MODULE A ----
+EXTENDS Integers, Sequences
+(* --mpcal A {{
+  procedure F() variables broken = 1 \div 0;
+    derived = broken + 1; {{ inside: return; }}
+  process (p = 1) {{ enter: call F(); }}
+}} *)
+Inv == {name}[1] = 1
+===="
+        );
+        let project = Project::new(&[
+            ("A.tla", &module),
+            ("A.cfg", "SPECIFICATION Spec INVARIANT Inv"),
+        ]);
+
+        let message =
+            format!("A.tla:4: cannot initialize `{name}` outside its procedure: division by zero");
+        project.expect("verify A.tla", 1, &message);
+    }
+}

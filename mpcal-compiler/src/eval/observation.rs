@@ -145,18 +145,28 @@ impl Program {
             id: id.clone(),
             ..dummy_process()
         };
+        let mut first_fault = None;
         pending.push(variable);
         for input in &self.code().entry(e).inputs {
-            if let Input::Variable(other) = *input {
-                let value =
-                    (!pending.contains(&other)).then(|| self.value_before_call(other, id, pending));
-                process
-                    .locals
-                    .extend(value.and_then(Result::ok).map(|value| (other, value)));
+            let Input::Variable(other) = *input else {
+                continue;
+            };
+            if pending.contains(&other) {
+                continue;
+            }
+
+            match self.value_before_call(other, id, pending) {
+                Ok(value) => {
+                    process.locals.insert(other, value);
+                }
+                Err(fault) => first_fault = first_fault.or(Some(fault)),
             }
         }
         pending.pop();
-        EvalContext::new(self, Vec::new(), process).eval(e)
+
+        // If an earlier initializer has failed, this one would only report that its variable is missing.
+        let value = EvalContext::new(self, Vec::new(), process).eval(e);
+        value.map_err(|fault| first_fault.unwrap_or(fault).or_at(e.span))
     }
 
     /// Returns the index of the procedure copy that `frame` executes in the PlusCal translation.

@@ -7,6 +7,7 @@ use mpcal_values::Value;
 
 use super::layout::{ProcessVariable, StateLayout, CALLEE};
 use super::terms::{apply, builtin, literal, name, number, sequences, synthetic, value_of};
+use crate::eval::fault::{location, Fault};
 use crate::eval::lower::Lowering;
 use crate::eval::program::{Process, Program, VariableLocation};
 use crate::ir::resolved::{Observation, VariableId};
@@ -110,11 +111,11 @@ impl Observer<'_> {
             let value = self
                 .program
                 .value_before_call(id, &process.id, &mut Vec::new());
-            Some((process.id.clone(), value.ok()?))
+            value.map(|value| (process.id.clone(), value))
         };
         let initial = match self.layout.processes.iter().map(before_call).collect() {
-            Some(values) => apply(literal(Value::function(values)), name(self.process)),
-            None => synthetic(out_of_scope(self.program, id)),
+            Ok(values) => apply(literal(Value::function(values)), name(self.process)),
+            Err(fault) => self.failed_initializer(id, &fault),
         };
         let Some(leftover) = self.layout.leftovers.get(&id) else {
             return initial;
@@ -126,6 +127,20 @@ impl Observer<'_> {
             [builtin(Builtin::Length, [leftover.clone()]), number(0)],
         );
         builtin(Builtin::If, [is_empty, initial, apply(leftover, number(1))])
+    }
+
+    /// Returns a term that fails with the `fault` of the initializer of a procedure's variable.
+    fn failed_initializer(&self, id: VariableId, fault: &Fault) -> Term {
+        let variable = self.program.model.variable(id);
+        let message = format!(
+            "cannot initialize `{}` outside its procedure: {}",
+            variable.name, fault.message
+        );
+
+        Term {
+            kind: TermKind::Unsupported(message.into()),
+            location: location(fault.at.unwrap_or(variable.span)),
+        }
     }
 
     /// Returns the value of a variable in the innermost frame of the translation's procedure `copy`, or `otherwise` if
