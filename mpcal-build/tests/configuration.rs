@@ -728,3 +728,29 @@ Inv == {name}[1] = 1
         project.expect("verify A.tla", 1, &message);
     }
 }
+
+#[test]
+fn a_constant_that_two_modules_declare_is_one_constant() {
+    let module = "---- MODULE A ----
+EXTENDS TLC, Left, Right
+Four == 4
+Same(n) == n
+(* --mpcal A { { a: assert <<First, Second>> = <<4, 4>> } } *)
+====";
+    let left = "---- MODULE Left ----\nCONSTANTS K, F(_)\nFirst == F(K)\n====";
+    let right = "---- MODULE Right ----\nCONSTANTS K, F(_)\nSecond == F(K)\n====";
+
+    for entries in ["K <- Four F <- Same", "K = 1 F(1) = 4"] {
+        let configuration = format!("SPECIFICATION Spec CONSTANTS {entries}");
+        let project = Project::new(&[
+            ("A.tla", module),
+            ("A.cfg", &configuration),
+            ("Left.tla", left),
+            ("Right.tla", right),
+        ]);
+
+        project.expect("verify A.tla", 0, "2 distinct");
+        let code = project.expect("rust A.tla", 0, "");
+        assert_eq!(code.matches("pub k:").count(), 1, "{code}");
+    }
+}

@@ -234,14 +234,23 @@ impl<'a> ModelBuilder<'a, '_> {
     /// Adds the constants that the model's module declares or inherits.
     fn declare_constants(&mut self) {
         let program = &self.modules.program;
+        let mut ids = HashMap::new();
         for declaration in &program.modules[program.root].declarations {
             let entity = program.entity(*declaration);
-            if matches!(entity.kind, EntityKind::Constant) {
-                let id = ConstantId(self.model.constants.len() as u32);
-                self.constants.insert(*declaration, id);
+            if !matches!(entity.kind, EntityKind::Constant) {
+                continue;
+            }
+
+            // Several modules may declare a constant. The configuration and the generated code know it only by name.
+            let arity = entity.parameters.len();
+            let next = ConstantId(self.model.constants.len() as u32);
+            let id = *ids.entry((entity.name, arity)).or_insert(next);
+            self.constants.insert(*declaration, id);
+
+            if id == next {
                 self.model.constants.push(Constant {
                     name: entity.name,
-                    arity: entity.parameters.len(),
+                    arity,
                     span: entity.span,
                     given: None,
                     replaced: None,
