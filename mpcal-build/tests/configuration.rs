@@ -754,3 +754,25 @@ Same(n) == n
         assert_eq!(code.matches("pub k:").count(), 1, "{code}");
     }
 }
+
+#[test]
+fn a_definition_is_inherited_through_many_diamonds() {
+    let module = "---- MODULE A ----
+EXTENDS TLC, M89
+(* --mpcal A { { a: assert D2 = 7 } } *)
+====";
+    let project = Project::new(&[
+        ("A.tla", module),
+        ("A.cfg", "SPECIFICATION Spec CONSTANT K = 7"),
+        ("M0.tla", "---- MODULE M0 ----\nCONSTANT K\n===="),
+        ("M1.tla", "---- MODULE M1 ----\nEXTENDS M0\n===="),
+    ]);
+    for n in 2..90 {
+        let parents = format!("M{}, M{}", n - 2, n - 1);
+        let text = format!("---- MODULE M{n} ----\nEXTENDS {parents}\nD{n} == K\n====");
+        std::fs::write(project.path(&format!("M{n}.tla")), text).unwrap();
+    }
+
+    let output = project.expect("verify A.tla", 0, "2 distinct");
+    assert!(!output.contains("duplicate-name"), "{output}");
+}

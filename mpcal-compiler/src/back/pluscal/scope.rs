@@ -104,7 +104,13 @@ impl FileScope {
             .span(translation_offset(source, block)..source.text.len())
             .start;
         for name in &own.extends {
-            collect_exported(&name.text, modules, true, &mut vec![], &mut scope.before);
+            collect_exported(
+                &name.text,
+                modules,
+                true,
+                &mut HashSet::new(),
+                &mut scope.before,
+            );
         }
         if own.extends.is_empty() && own.name.is_none() {
             STANDARD_MODULES
@@ -134,7 +140,7 @@ impl FileScope {
                     &instance.module.text,
                     modules,
                     false,
-                    &mut vec![],
+                    &mut HashSet::new(),
                     &mut found,
                 );
             }
@@ -222,16 +228,16 @@ fn translation_offset(source: &Source, block: &Block) -> usize {
 /// Adds to `out` the names that become visible by importing the TLA+ module `name`.
 ///
 /// Pass `true` for `constants` if the import is an `EXTENDS`, which also imports constants and variables. Pass `false`
-/// for an `INSTANCE`. `open` is the stack of modules that are being visited. It prevents endless recursion if modules
-/// import each other.
+/// for an `INSTANCE`. `visited` has the imports that were followed already, because exponentially many paths can lead
+/// to one module.
 fn collect_exported(
     name: &str,
     modules: &[Module],
     constants: bool,
-    open: &mut Vec<Symbol>,
+    visited: &mut HashSet<(Symbol, bool)>,
     out: &mut NameSources,
 ) {
-    if open.iter().any(|m| **m == *name) {
+    if !visited.insert((Symbol::from(name), constants)) {
         return;
     }
     let Some(module) = modules
@@ -241,9 +247,9 @@ fn collect_exported(
         collect_standard(name, out);
         return;
     };
-    open.push(Symbol::from(name));
+
     for extended in &module.extends {
-        collect_exported(&extended.text, modules, constants, open, out);
+        collect_exported(&extended.text, modules, constants, visited, out);
     }
     for unit in &module.units {
         match unit {
@@ -251,14 +257,13 @@ fn collect_exported(
             Unit::Definition(d) if d.local => {}
             Unit::Instance(i) if i.local => {}
             Unit::Instance(i) if i.name.is_none() => {
-                collect_exported(&i.module.text, modules, false, open, out)
+                collect_exported(&i.module.text, modules, false, visited, out)
             }
             _ => for_each_name(unit, false, &mut |n| {
                 out.insert(n.text, NameSource::Text(n.span));
             }),
         }
     }
-    open.pop();
 }
 
 /// Adds the operators of the standard module `name`, and of the modules that it extends, to `out`.

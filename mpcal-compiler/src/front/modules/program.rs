@@ -103,6 +103,10 @@ pub(crate) struct Entity<'a> {
     pub signature: Signature,
     /// The text of an operator or function definition.
     pub syntax: Option<&'a ast::Definition>,
+    /// The result of [`Program::original`]. It is stored because each `EXTENDS` can lengthen a chain of imports.
+    original: EntityId,
+    /// The result of [`Program::source`].
+    source: EntityId,
 }
 
 /// The kind of an [`Entity`].
@@ -246,7 +250,7 @@ impl<'a> Program<'a> {
 
     /// Returns the entity behind all imports of `id`.
     pub(crate) fn original(&self, id: EntityId) -> &Entity<'a> {
-        self.entity(self.path(id).1)
+        self.entity(self.entity(id).original)
     }
 
     /// Returns `true` if `id` is implemented in Rust.
@@ -298,6 +302,7 @@ impl<'a> Program<'a> {
         parameters: Vec<usize>,
         kind: EntityKind,
     ) -> EntityId {
+        let id = OperatorId(self.entities.len() as u32);
         let signature = Signature::of(&kind, parameters.len());
         self.entities.push(Entity {
             name,
@@ -307,8 +312,10 @@ impl<'a> Program<'a> {
             kind,
             signature,
             syntax: None,
+            original: id,
+            source: id,
         });
-        OperatorId(self.entities.len() as u32 - 1)
+        id
     }
 
     /// Returns a new local name, whose parameters have the given arities.
@@ -342,11 +349,18 @@ impl<'a> Program<'a> {
         if let Some(known) = self.imports.get(&(instance, inner)) {
             return *known;
         }
+
         let through = &self.instances[instance];
         let entity = self.entity(inner);
         let own = self.arities(&through.parameters).into_iter();
         let parameters = own.chain(entity.parameters.iter().copied()).collect();
         let signature = entity.signature.after(through.passed.len());
+
+        let original = entity.original;
+        let is_transparent =
+            through.is_extension || self.modules[through.module].declarations.is_empty();
+        let source = is_transparent.then_some(entity.source);
+
         let id = self.add(
             entity.name,
             entity.span,
@@ -354,7 +368,11 @@ impl<'a> Program<'a> {
             parameters,
             EntityKind::Import(instance, inner),
         );
-        self.entity_mut(id).signature = signature;
+        let import = self.entity_mut(id);
+        import.signature = signature;
+        import.original = original;
+        import.source = source.unwrap_or(id);
+
         self.imports.insert((instance, inner), id);
         id
     }
@@ -378,15 +396,8 @@ impl<'a> Program<'a> {
     }
 
     /// Returns the entity that has the same body as `id`, by skipping the instances that have nothing to substitute.
-    pub(crate) fn source(&self, mut id: EntityId) -> EntityId {
-        while let Some((instance, inner)) = self.imported(id) {
-            let instance = &self.instances[instance];
-            if !instance.is_extension && !self.modules[instance.module].declarations.is_empty() {
-                break;
-            }
-            id = inner;
-        }
-        id
+    pub(crate) fn source(&self, id: EntityId) -> EntityId {
+        self.entity(id).source
     }
 
     /// Returns the instantiated module if `id` is the name of an instance.

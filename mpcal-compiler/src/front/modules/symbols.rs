@@ -148,13 +148,12 @@ impl Resolver<'_> {
     }
 
     /// Returns the `INSTANCE` statements through which `entity` is imported, apart from those with nothing to substitute.
-    fn instantiations(&self, entity: EntityId) -> Vec<InstanceId> {
-        let (mut path, _) = self.program.path(entity);
-        path.retain(|id| {
-            let instance = &self.program.instances[*id];
-            let module = &self.program.modules[instance.module];
-            !instance.is_extension && !module.declarations.is_empty()
-        });
+    fn instantiations(&self, mut entity: EntityId) -> Vec<InstanceId> {
+        let mut path = Vec::new();
+        while let Some((instance, inner)) = self.program.imported(self.program.source(entity)) {
+            path.push(instance);
+            entity = inner;
+        }
         path
     }
 
