@@ -776,3 +776,49 @@ EXTENDS TLC, M89
     let output = project.expect("verify A.tla", 0, "2 distinct");
     assert!(!output.contains("duplicate-name"), "{output}");
 }
+
+#[test]
+fn nested_uses_of_a_let_instance_do_not_grow_exponentially() {
+    let mut values = "7".to_owned();
+    let mut operators = "7".to_owned();
+    let mut chain = "I0 == INSTANCE Pair WITH a <- n, b <- n, F <- Same".to_owned();
+    for level in 1..=24 {
+        values = format!("I({values})!First");
+        operators = format!("I(LAMBDA x{level} : {operators})!First");
+
+        let inner = format!("I{}!First", level - 1);
+        chain += &format!(" I{level} == INSTANCE Pair WITH a <- n, b <- n,");
+        chain += &format!(" F <- LAMBDA x : IF x = n THEN {inner} ELSE {inner}");
+    }
+
+    let nested = format!(
+        "---- MODULE Nested ----
+Same(x) == x
+Values == LET I(n) == INSTANCE Pair WITH a <- n, b <- n, F <- Same IN {values}
+Operators == LET I(G(_)) == INSTANCE Pair WITH a <- G(1), b <- G(2), F <- Same IN {operators}
+Chain(n) == LET {chain} IN I2!First
+===="
+    );
+    let pair = "---- MODULE Pair ----\nCONSTANTS a, b, F(_)\nFirst == F(a)\n====";
+    let model = "---- MODULE A ----
+EXTENDS Nested
+(* --mpcal A { { l: skip } } *)
+====";
+    let plain = "---- MODULE Plain ----
+EXTENDS Nested
+VARIABLE v
+Init == v = <<Values, Chain(7)>>
+Next == UNCHANGED v
+Inv == v = <<7, 7>>
+====";
+    let project = Project::new(&[
+        ("Nested.tla", &nested),
+        ("Pair.tla", pair),
+        ("A.tla", model),
+        ("Plain.tla", plain),
+        ("Plain.cfg", "INIT Init NEXT Next INVARIANT Inv"),
+    ]);
+
+    project.expect("verify A.tla", 0, "2 distinct");
+    project.expect("verify Plain.tla", 0, "checked: Inv");
+}

@@ -7,6 +7,10 @@
 //! LET I(a) == INSTANCE M WITH c <- e IN I(1)!Op
 //!   ⇒  LET I_c(a) == e  I(c_) == INSTANCE M WITH c <- c_ IN I(I_c(1))!Op
 //! ```
+//!
+//! Each use copies the instance's arguments and its operator substitutions, so nested uses would grow exponentially. The
+//! strict rules give such an operand a definition of its own. Generated code and `MODEL_HASH` depend on the copies, so the
+//! lenient rules make them, but only in the terms that a model uses.
 
 use std::rc::Rc;
 
@@ -17,7 +21,6 @@ use super::program::{
 use super::reference::{canonical, Target};
 use super::Resolver;
 use crate::base::diagnostic::Diagnostic;
-use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition};
 use crate::syntax::ast;
@@ -247,9 +250,12 @@ impl Resolver<'_> {
                 known.unwrap_or_else(|| self.program.local(name, declared_at, vec![0; arity]));
             if known.is_none() {
                 passed.push(parameter);
+                let body = value.body.clone();
+                let is_shared = self.is_strict() && self.program.uses_let_instance(&body);
                 lifted.push(match arity {
-                    0 => self.define_value(instance, name, value.body.clone()),
-                    _ => value.body.clone(),
+                    0 => self.define_value(instance, name, Definition::new(Vec::new(), body)),
+                    _ if is_shared => self.define_value(instance, name, as_definition(body)),
+                    _ => body,
                 });
             }
 
@@ -262,16 +268,24 @@ impl Resolver<'_> {
         instance.lifted = Some(lifted);
     }
 
-    /// Generates the definition `I_c(a) == value` for the constant `c`, and returns the call `I_c(a)`.
-    fn define_value(&mut self, instance: InstanceId, constant: Symbol, value: Expr) -> Expr {
-        let span = value.span;
-        let parameters = self.program.instances[instance].parameters.clone();
+    /// Generates the definition `I_c(a) == value` for the constant `c`, and returns the call `I_c(a)`. If `value` has
+    /// parameters, the result is an operator that takes them.
+    fn define_value(&mut self, instance: InstanceId, constant: Symbol, value: Definition) -> Expr {
+        let span = value.body.span;
+        let mut parameters = self.program.instances[instance].parameters.clone();
         let arguments = parameters
             .iter()
             .map(|id| self.forward(*id, span))
             .collect();
-        let bound = self.generate(instance, &format!("_{constant}"), parameters, value);
-        self.call(Target::Local(bound), arguments, 0, span)
+
+        parameters.extend(&value.parameters);
+        let bound = self.generate(instance, &format!("_{constant}"), parameters, value.body);
+        self.call(
+            Target::Local(bound),
+            arguments,
+            value.parameters.len(),
+            span,
+        )
     }
 
     /// Adds a definition to the current `LET`, whose name is that of `instance` followed by `suffix`.
@@ -293,28 +307,67 @@ impl Resolver<'_> {
         bound
     }
 
-    /// Replaces the leading `arguments`, which are those of `instance`, by its lifted substitutions if it is in a `LET`.
-    pub(super) fn pass_lifted(
-        &mut self,
-        instance: InstanceId,
-        arguments: &mut Vec<Expr>,
-        span: Span,
-    ) {
-        let instance = &self.program.instances[instance];
-        let Some(mut lifted) = instance.lifted.clone() else {
+    /// Passes the lifted substitutions to each use of an instance in a `LET` in `e`, a term of the lenient rules.
+    pub(crate) fn expand_instances(&mut self, e: &mut Expr) {
+        e.each_child_mut(&mut |child| self.expand_instances(child));
+        self.pass_lifted(e);
+    }
+
+    /// Replaces the instance's arguments by its lifted substitutions, if `call` is a use of an instance in a `LET`.
+    pub(super) fn pass_lifted(&mut self, call: &mut Expr) {
+        let Some(instance) = self.program.called_let_instance(call) else {
+            return;
+        };
+        let ExprKind::Call(_, arguments) = &mut call.kind else {
             return;
         };
 
+        let instance = &self.program.instances[instance];
+        let mut lifted = instance.lifted.clone().unwrap_or_default();
         let given = arguments.drain(..instance.parameters.len());
-        let given: Vec<_> = instance.parameters.iter().copied().zip(given).collect();
+        let mut given: Vec<_> = instance.parameters.iter().copied().zip(given).collect();
+
+        let mut shared = Vec::new();
+        if self.is_strict() {
+            shared.extend(given.iter_mut().filter_map(|(_, value)| self.share(value)));
+        } else {
+            lifted
+                .iter_mut()
+                .for_each(|value| self.expand_instances(value));
+        }
+
         for value in &mut lifted {
             // The call of a generated definition has no text, so it is located at the use of the instance.
             if self.program.calls_generated(value) {
-                value.span = span;
+                value.span = call.span;
             }
             self.substitute(value, &given);
         }
         arguments.splice(0..0, lifted);
+
+        if !shared.is_empty() {
+            call.kind = ExprKind::Let(shared, Box::new(call.clone()));
+        }
+    }
+
+    /// Moves `argument` into a definition without a name, if it uses an instance in a `LET`. Returns that definition.
+    fn share(&mut self, argument: &mut Expr) -> Option<LetDefinition> {
+        if !self.program.uses_let_instance(argument) {
+            return None;
+        }
+
+        let Definition {
+            parameters, body, ..
+        } = as_definition(argument.clone());
+        let arities = self.program.arities(&parameters);
+        let bound = self.program.local("", argument.span, arities);
+
+        *argument = self.forward(bound, argument.span);
+        Some(LetDefinition {
+            bound,
+            parameters,
+            body,
+        })
     }
 
     /// Replaces each use of a parameter in `e` by the argument that is `given` for it.
@@ -330,5 +383,13 @@ impl Resolver<'_> {
             }
             _ => {}
         }
+    }
+}
+
+/// Converts an argument to a definition, which has parameters if the argument is a lambda.
+fn as_definition(argument: Expr) -> Definition {
+    match argument.kind {
+        ExprKind::Lambda(parameters, body) => Definition::new(parameters, *body),
+        _ => Definition::new(Vec::new(), argument),
     }
 }

@@ -8,6 +8,8 @@
 //! * An `Opaque` holds the evaluator's error message, and the reason why the term cannot be compiled.
 //! * A labelled expression is a `LET` without definitions, whose span is a key of [`Program::labels`].
 //! * An operator argument is a `Lambda`. Under the lenient rules, it may be a use without the operator's own arguments.
+//! * Under the lenient rules, a use of an instance in a `LET` has its written arguments until the term is
+//!   [expanded](super::Resolver::expand_instances).
 //! * `DefaultInit` stands in for an invalid expression.
 
 use std::collections::{HashMap, HashSet};
@@ -264,6 +266,20 @@ impl<'a> Program<'a> {
             return false;
         };
         self.locals[id.index()].instance.is_some()
+    }
+
+    /// Returns `true` if `e` contains a use of an instance in a `LET`.
+    pub(super) fn uses_let_instance(&self, e: &Expr) -> bool {
+        e.any(&mut |part| self.called_let_instance(part).is_some())
+    }
+
+    /// Returns the instance `I` if `e` is a call `I!Op` and `I` is defined in a `LET`.
+    pub(super) fn called_let_instance(&self, e: &Expr) -> Option<InstanceId> {
+        let ExprKind::Call(entity, _) = e.kind else {
+            return None;
+        };
+        let (instance, _) = self.imported(entity)?;
+        self.instances[instance].lifted.as_ref().map(|_| instance)
     }
 
     /// Returns the form of `e` if it is a formula with a subscript.

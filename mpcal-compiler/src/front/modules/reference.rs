@@ -353,18 +353,17 @@ impl Resolver<'_> {
                 let help = format!("name one of its definitions, as in `{name}!Op`");
                 return self.invalid(Diagnostic::error("unknown-name", span, message).help(help));
             }
-            Target::Entity(entity) => {
-                if let Some((instance, _)) = self.program.imported(entity) {
-                    self.pass_lifted(instance, &mut arguments, span);
-                }
-                ExprKind::Call(entity, arguments)
-            }
+            Target::Entity(entity) => ExprKind::Call(entity, arguments),
             Target::Local(id) if arities.is_empty() => ExprKind::Bound(id),
             Target::Local(id) => ExprKind::CallBound(id, arguments),
             Target::Builtin(op) => builtin(op, arguments),
         };
 
-        let call = term(kind, span);
+        let mut call = term(kind, span);
+        if self.is_strict() {
+            self.pass_lifted(&mut call);
+        }
+
         if names.is_empty() {
             return call;
         }

@@ -168,6 +168,17 @@ impl<'t> Cursor<'t> {
         ) {
             self.term = body;
         }
+
+        // The `LET` that shares the arguments of an instance is not in the source.
+        if let ExprKind::Let(definitions, body) = &self.term.kind {
+            let is_unnamed =
+                |own: &LetDefinition| program.locals[own.bound.index()].name.is_empty();
+            if definitions.iter().any(is_unnamed) {
+                self.lets.push(definitions);
+                self.term = body;
+            }
+        }
+
         if is_name {
             return self.enter_definition(program, selector);
         }

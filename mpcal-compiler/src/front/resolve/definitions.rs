@@ -89,8 +89,10 @@ impl ModelBuilder<'_, '_> {
         mut arguments: Vec<Expr>,
         span: Span,
     ) -> ExprKind {
-        let instance = &self.program().instances[substitution.instance];
         let mut value = substitution.value.body.clone();
+        self.modules.expand_instances(&mut value);
+
+        let instance = &self.program().instances[substitution.instance];
         if value.span == instance.span {
             // An implicit substitution has no text of its own, so its errors belong to the use.
             value.span = span;
@@ -264,6 +266,7 @@ impl ModelBuilder<'_, '_> {
             Some(_) | None => {
                 self.out.append(&definition.problems);
                 let mut body = definition.body.clone();
+                self.modules.expand_instances(&mut body);
                 self.adopt(&mut body);
                 body
             }

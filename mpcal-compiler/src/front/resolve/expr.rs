@@ -33,6 +33,7 @@ impl ModelBuilder<'_, '_> {
             hides_module: self.macros.in_standard.is_some(),
         };
         let mut term = self.modules.expression(e, site, self.out);
+        self.modules.expand_instances(&mut term);
         self.adopt(&mut term);
         term
     }
