@@ -822,3 +822,33 @@ Inv == v = <<7, 7>>
     project.expect("verify A.tla", 0, "2 distinct");
     project.expect("verify Plain.tla", 0, "checked: Inv");
 }
+
+#[test]
+fn an_instance_does_not_replace_an_imported_name() {
+    let libraries = [
+        ("Sized", "CONSTANT n Size == n"),
+        ("Outer", "CONSTANT m I == INSTANCE Sized WITH n <- m"),
+        ("One", "I == INSTANCE Sized WITH n <- 1"),
+        ("Two", "I == INSTANCE Sized WITH n <- 2"),
+        ("Private", "EXTENDS Sized LOCAL INSTANCE Sized"),
+    ];
+
+    for (imports, size) in [
+        ("EXTENDS Sized INSTANCE Sized WITH n <- 2", "Size"),
+        (
+            "INSTANCE Outer WITH m <- 1 INSTANCE Outer WITH m <- 2",
+            "I!Size",
+        ),
+        ("EXTENDS One, Two", "I!Size"),
+        ("EXTENDS Private", "Size"),
+    ] {
+        let model = format!("{imports}\n(* --mpcal A {{ {{ a: await {size} = 1 }} }} *)");
+        let project = Project::new(&[("A.cfg", "SPECIFICATION Spec CONSTANT n = 1")]);
+        for (name, units) in libraries.into_iter().chain([("A", &*model)]) {
+            let text = format!("---- MODULE {name} ----\n{units}\n====");
+            std::fs::write(project.path(&format!("{name}.tla")), text).unwrap();
+        }
+
+        project.expect("verify A.tla", 0, "2 distinct");
+    }
+}

@@ -4,12 +4,13 @@
 
 use std::collections::HashSet;
 
-use super::program::{EntityId, EntityKind, Instance, InstanceId, Member, ModuleId};
-use super::reference::built_in;
+use super::program::{Entity, EntityId, EntityKind, Instance, InstanceId, Member, ModuleId};
+use super::reference::{built_in, canonical};
 use super::{Resolver, MAX_DIAGNOSTICS};
 use crate::base::diagnostic::Diagnostic;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
+use crate::syntax::ast;
 
 /// Returns the error for a second definition of `name` at `span`.
 pub(crate) fn defined_twice(name: Symbol, span: Span, first: Span) -> Diagnostic {
@@ -65,7 +66,7 @@ impl Resolver<'_> {
     }
 
     /// Adds the definitions of an instance without a name to the current module.
-    pub(super) fn import_all(&mut self, instance: InstanceId, is_local: bool) {
+    pub(super) fn import_all(&mut self, instance: InstanceId, text: &ast::ModuleInstance) {
         let Instance { module, span, .. } = self.program.instances[instance];
         if self.program.modules[module].lacks_text {
             return self.extend(module, span);
@@ -77,12 +78,16 @@ impl Resolver<'_> {
             }
 
             // Under the lenient rules, a nested module may hide the names of the enclosing one.
-            let is_own = self.program.modules[self.site.module]
+            let own = self.program.modules[self.site.module]
                 .names
-                .contains_key(&name);
-            if let Some(known) = self.global(name).filter(|_| is_own || self.is_strict()) {
+                .get(&name)
+                .copied();
+            if let Some(known) = self
+                .global(name)
+                .filter(|_| own.is_some() || self.is_strict())
+            {
                 // A `LOCAL INSTANCE` must not hide a standard operator that the module already exports.
-                if is_local && known == inner {
+                if text.local && known == inner {
                     continue;
                 }
 
@@ -91,6 +96,15 @@ impl Resolver<'_> {
                 if !self.prevails(inner, known, span, is_error) {
                     continue;
                 }
+
+                // `inner` does not have this instance's substitutions yet, and they can give it a second meaning.
+                let is_same = self.program.source(known) == self.program.source(inner);
+                if is_same && self.is_substituted(inner, text) {
+                    let imported = self.program.import(instance, inner);
+                    if !self.prevails(imported, known, span, is_error) {
+                        continue;
+                    }
+                }
             }
 
             // The identity of an entity determines the reach of an override, so entities are shared exactly if SANY
@@ -98,7 +112,7 @@ impl Resolver<'_> {
             let origin = self.program.entity(self.program.source(inner)).module;
             let is_closed = |id: ModuleId| self.program.modules[id].declarations.is_empty();
             let is_shared = if self.is_strict() {
-                !is_local && (is_closed(origin) || is_closed(module))
+                !text.local && (is_closed(origin) || is_closed(module))
             } else {
                 self.program.is_native(inner)
             };
@@ -107,8 +121,24 @@ impl Resolver<'_> {
             } else {
                 self.program.import(instance, inner)
             };
-            self.insert(name, entity, is_local);
+
+            // A `LOCAL INSTANCE` does not withdraw a definition that the module already exports.
+            let is_exported = own.is_some_and(|own| !own.is_local && !self.gives_way(own.entity));
+            self.insert(name, entity, text.local && !is_exported);
         }
+    }
+
+    /// Returns `true` if the `WITH` of `text` changes a constant or variable on which `entity` may depend.
+    fn is_substituted(&self, entity: EntityId, text: &ast::ModuleInstance) -> bool {
+        let source = self.program.entity(self.program.source(entity));
+        let declarations = &self.program.modules[source.module].declarations;
+
+        text.with.iter().any(|(target, value)| {
+            let is_identity =
+                matches!(value.kind, ast::ExprKind::Name(name) if name == target.text);
+            let is_target = |id: &EntityId| self.program.entity(*id).name == canonical(target.text);
+            !is_identity && declarations.iter().any(is_target)
+        })
     }
 
     /// Returns `true` if `new`, from the module that is named at `span`, takes over the name of `known`. Reports a clash,
@@ -124,7 +154,10 @@ impl Resolver<'_> {
 
         let first = self.program.original(known);
         let second = self.program.original(new);
-        if first.syntax.is_none() || second.syntax.is_none() {
+        let is_instance = |entity: &Entity<'_>| matches!(entity.kind, EntityKind::Instance(_));
+        let are_instances = is_instance(first) && is_instance(second);
+        let are_definitions = first.syntax.is_some() && second.syntax.is_some();
+        if !are_instances && !are_definitions {
             return true;
         }
 
@@ -138,8 +171,16 @@ impl Resolver<'_> {
             return false;
         }
 
-        // The model may not even use a dependency, so SANY's rule applies there.
-        if !self.is_in_root() {
+        // Two instances of a module with nothing to substitute are interchangeable.
+        if let Some(module) = self.program.instantiated(known) {
+            let is_closed = self.program.modules[module].declarations.is_empty();
+            if is_closed && self.program.instantiated(new) == Some(module) {
+                return true;
+            }
+        }
+
+        // The model may not even use a dependency, so SANY's rule applies there, as it does to instances.
+        if are_instances || !self.is_in_root() {
             self.ambiguous(known, new, span, is_error);
             return false;
         }

@@ -295,7 +295,7 @@ impl<'a> Resolver<'a> {
         }
 
         let Some(name) = &text.name else {
-            return self.import_all(instance, text.local);
+            return self.import_all(instance, text);
         };
         let parameters = arities(&text.parameters);
         let kind = EntityKind::Instance(instance);
