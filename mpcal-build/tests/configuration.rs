@@ -679,6 +679,29 @@ INSTANCE Sized WITH n <- 2
 }
 
 #[test]
+fn an_error_in_a_constraint_shows_the_failing_state() {
+    let module = r"---- MODULE A ----
+EXTENDS Integers
+CONSTANT Pole
+(* --mpcal A { variables x = 0; { a: while (TRUE) { x := x + 1 } } } *)
+Bound == 6 \div (Pole - x) > 0
+Parity == x % 2
+Small == x' < 2
+====";
+
+    for pole in [0, 2] {
+        for entry in ["", "VIEW Parity", "ACTION_CONSTRAINT Small"] {
+            let configuration =
+                format!("SPECIFICATION Spec CONSTANT Pole = {pole} CONSTRAINT Bound {entry}");
+            let project = Project::new(&[("A.tla", module), ("A.cfg", &configuration)]);
+
+            let output = project.expect("verify A.tla", 1, "Bound has no value");
+            assert!(output.contains(&format!("x = {pole}")), "{output}");
+        }
+    }
+}
+
+#[test]
 fn a_huge_value_does_not_hide_the_rest_of_its_frame() {
     let module = "---- MODULE A ----
 EXTENDS Integers, Sequences

@@ -69,9 +69,11 @@ impl SpecificationContext {
         }
 
         let constraints = &self.program.checks().constraints;
-        let is_excluded = self
-            .first_false(constraints, |predicate| evaluator.holds(predicate))?
-            .is_some();
+        let holds = |predicate| match evaluator.holds(predicate) {
+            Err(error) if self.defers(&error) => Ok(false),
+            result => result,
+        };
+        let is_excluded = self.first_false(constraints, holds)?.is_some();
         known.extend(self.program.is_stateful().then_some(is_excluded));
         Ok(is_excluded)
     }

@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering;
 use std::sync::Arc;
 
 use mpcal_compiler::eval::State;
-use mpcal_eval::{Check, Error, Evaluator, Temporal};
+use mpcal_eval::{Check, Error, ErrorKind, Evaluator, Temporal};
 use mpcal_values::EvalError;
 
 use super::coverage::BatchRecord;
@@ -161,15 +161,18 @@ impl SpecificationContext {
             self.admit(evaluator, state, level)?;
         }
 
-        let is_excluded = if self.marks_excluded {
-            self.is_excluded(state)
+        // With archetypes, the search may have come here only to report the error of a constraint.
+        let is_marked = self.is_excluded(state);
+        let needs_constraints = if self.marks_excluded {
+            is_marked && self.archetypes.is_some()
         } else {
-            (level == 1 || self.is_batched)
-                && self
-                    .first_false(&checks.constraints, |predicate| evaluator.holds(predicate))?
-                    .is_some()
+            level == 1 || self.archetypes.is_some()
         };
-        if is_excluded {
+        let is_outside = needs_constraints
+            && self
+                .first_false(&checks.constraints, |predicate| evaluator.holds(predicate))?
+                .is_some();
+        if is_marked || is_outside {
             return Ok(false);
         }
 
@@ -177,6 +180,12 @@ impl SpecificationContext {
             self.count_witnesses(false, 1, |predicate| evaluator.holds(predicate))?;
         }
         Ok(true)
+    }
+
+    /// Returns `true` if the `error` of a constraint is left to [`enter`](Self::enter), so that the trace ends in the
+    /// failing state. Plain TLA+ follows TLC, whose trace ends before that state.
+    pub(super) fn defers(&self, error: &Error) -> bool {
+        self.archetypes.is_some() && error.kind != ErrorKind::Stopped
     }
 
     /// Returns the failure for an error in a predicate of a temporal formula.
@@ -243,11 +252,17 @@ impl SpecificationContext {
         fairness_actions: &[usize],
     ) -> Result<(Admission, Violation<'_>), Failure> {
         let checks = self.program.checks();
-        let is_inside = self
-            .first_false(&checks.constraints, |predicate| {
-                evaluator.holds_next(predicate)
-            })?
-            .is_none();
+        let mut is_inside = true;
+        for check in &checks.constraints {
+            match evaluator.holds_next(check.predicate) {
+                Ok(true) => continue,
+                Ok(false) => is_inside = false,
+                Err(error) if self.defers(&error) => return Ok((Admission::Reported, Ok(None))),
+                Err(error) => return Err(self.failure(&check.name, &error)),
+            }
+            break;
+        }
+
         let is_allowed = is_inside
             && self
                 .first_false(&checks.action_constraints, |predicate| {
