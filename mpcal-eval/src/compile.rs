@@ -25,6 +25,8 @@ mod member;
 mod path;
 mod probes;
 mod scope;
+mod selection;
+mod signature;
 mod solutions;
 mod statements;
 mod steps;
@@ -42,7 +44,8 @@ pub use self::explain::explain;
 pub use self::path::{Decision, Path, PathFinder};
 pub(crate) use self::scope::Scoped;
 use self::scope::{Scope, Scopes};
-pub(crate) use self::solutions::{Solution, COLLECT};
+pub(crate) use self::signature::Observer;
+pub(crate) use self::solutions::{accept, Solution, COLLECT};
 pub(crate) use self::statements::ProcessCode;
 use self::subactions::Subactions;
 pub use self::temporal::Temporal;
@@ -77,6 +80,8 @@ pub(crate) struct Compiler<'s> {
     pub(crate) is_stateful: bool,
     /// `true` if the code has an operator with a side effect or a random result.
     pub(crate) is_impure: bool,
+    /// `true` if the code may use a file, a command or the clock.
+    pub(crate) uses_host: bool,
     /// `true` if the code so far may run a command.
     has_commands: bool,
     /// `true` if the initial predicate may run a command.
@@ -137,6 +142,7 @@ impl<'s> Compiler<'s> {
             update_depths: vec![0; spec.variables.len()],
             is_stateful: false,
             is_impure: false,
+            uses_host: false,
             has_commands: false,
             starts_with_commands: false,
             fairness_checks: None,

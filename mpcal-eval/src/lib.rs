@@ -41,6 +41,8 @@ mod probe;
 #[doc(hidden)]
 pub mod processes;
 mod program;
+#[doc(hidden)]
+pub mod sampling;
 pub mod spec;
 mod value;
 

@@ -15,6 +15,7 @@ mod sequences;
 mod sequences_ext;
 mod tlc;
 
+pub(crate) use self::random::element as random_element;
 pub(crate) use self::sequences::units;
 pub(crate) use self::tlc::CACHE;
 use crate::machine::{Eval, Machine, Operator};
@@ -131,6 +132,12 @@ impl Native {
 
     pub(crate) fn runs_command(&self) -> bool {
         self.module == "IOUtils" && self.name.contains("Exec")
+    }
+
+    /// Returns `true` if the operator uses a file, a command or the clock.
+    pub(crate) fn uses_host(&self) -> bool {
+        let is_internal = matches!(self.module, "TLC" | "TLCExt" | "Randomization");
+        self.effect == Effect::Impure && (!is_internal || self.name == "JavaTime")
     }
 
     const fn passing(self, passing: Passing) -> Self {

@@ -14,6 +14,8 @@ mod membership;
 mod memo;
 mod region;
 mod run;
+mod sampler;
+mod selection;
 mod sets;
 mod state;
 mod symbolic;
@@ -27,9 +29,12 @@ pub(crate) use self::code::{Closure, Code, Frame, LazyCell, Operator, Pattern};
 pub(crate) use self::layout::{Layout, Shape};
 pub(crate) use self::laziness::Laziness;
 pub(crate) use self::memo::{MemoTables, Site};
-use self::region::Region;
+pub(crate) use self::region::Region;
 use self::run::Run;
 pub use self::run::{Options, Statistics};
+pub(crate) use self::sampler::choice_site;
+use self::sampler::Sampler;
+pub(crate) use self::selection::{Column, Comparison, Selection, SelectionCache};
 pub(crate) use self::sets::Operation;
 use self::sets::OperationCache;
 pub(crate) use self::state::{ReadSet, Registers, NEXT, NOW};
@@ -112,9 +117,13 @@ pub(crate) struct Machine {
     spare_states: Vec<Registers>,
     pub(crate) memo: MemoTables,
     operations: OperationCache,
+    pub(crate) selections: Vec<SelectionCache>,
     /// The explicit sets `a..b` for small bounds, or [`ValueId::NONE`] where they have not been built.
     intervals: Vec<ValueId>,
     pub(crate) shared: SharedValues,
+    /// `true` if state vectors hold the ids of `store`, and not shared ones.
+    pub(crate) is_private: bool,
+    pub(crate) sampler: Sampler,
     pub(crate) run: Arc<Run>,
     pub(crate) random: fastrand::Rng,
     /// The environment variables that this thread has read by name. Strings are never reclaimed.
@@ -178,9 +187,12 @@ impl Machine {
             spare_states: Vec::new(),
             memo: MemoTables::default(),
             operations: OperationCache::default(),
+            selections: Vec::new(),
             intervals: Vec::new(),
             shared: SharedValues::new(Arc::new(SharedStore::new())),
             random: fastrand::Rng::with_seed(run.options.seed),
+            is_private: false,
+            sampler: Sampler::default(),
             run,
             environment: HashMap::default(),
             level: 0,

@@ -13,11 +13,11 @@ use std::sync::Arc;
 use mpcal_values::Value;
 
 use self::digests::Permutations;
-pub use self::evaluator::{Evaluator, Successor};
+pub use self::evaluator::{Abstraction, Evaluator, Successor};
 use self::view::View;
 use crate::compile::{
-    Action, Compiler, FairnessChecks, Goal, Label, Obligation, Predicate, ProcessCode, Scoped,
-    Temporal,
+    Action, Compiler, FairnessChecks, Goal, Label, Obligation, Observer, Predicate, ProcessCode,
+    Scoped, Temporal,
 };
 use crate::difference::Difference;
 use crate::machine::{Code, Error, Machine, Options, Statistics};
@@ -97,9 +97,13 @@ pub struct Program {
     predicates: Vec<Predicate>,
     checks: Checks,
     view: Option<View>,
+    /// The slots that a digest covers, or `None` if the view must be evaluated.
+    digested_slots: Option<Vec<u32>>,
     alias: Option<Code>,
     permutations: Permutations,
     probes: Probes,
+    observers: Vec<Observer>,
+    uses_host: bool,
     is_stateful: bool,
     is_impure: bool,
 }
@@ -371,6 +375,14 @@ impl Program {
                 None,
             ));
         }
+
+        // A program of processes is compiled before its search is chosen.
+        let may_simulate = processes.is_some() || compiler.machine.run.options.is_simulation;
+        let observed = spec.invariants.iter().filter(|_| may_simulate);
+        let observers = observed
+            .filter_map(|invariant| compiler.observer(&invariant.term))
+            .collect();
+
         let Compiler {
             mut machine,
             labels,
@@ -421,7 +433,13 @@ impl Program {
             machine.state.commit();
         }
 
+        let layout = &machine.state.layout;
+        let digested_slots = view
+            .as_ref()
+            .map_or_else(|| Some(layout.slots.clone()), |view| view.slots(layout));
+
         Ok(Self {
+            digested_slots,
             prototype: machine,
             processes: process_code,
             encoding: None,
@@ -433,6 +451,8 @@ impl Program {
             alias,
             permutations,
             probes,
+            observers,
+            uses_host: compiler.uses_host,
             is_stateful,
             is_impure,
         })
@@ -477,6 +497,13 @@ impl Program {
     #[must_use]
     pub fn is_stateful(&self) -> bool {
         self.is_stateful
+    }
+
+    /// Returns `true` if the steps from a state depend on nothing else but random operators.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_repeatable(&self) -> bool {
+        !self.is_stateful && !self.uses_host
     }
 
     /// Returns `true` if a `VIEW` or `SYMMETRY` identifies different states. Only [`Evaluator::digest`] respects them.

@@ -5,10 +5,12 @@
 //! memo table.
 
 mod comparable;
+mod copy;
 mod exchange;
 mod heap;
 mod names;
 mod order;
+mod outline;
 mod reclaim;
 mod shared;
 mod store;

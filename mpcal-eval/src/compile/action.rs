@@ -12,7 +12,7 @@ use super::analysis::{address, Level};
 use super::builtins::junction;
 use super::scope::emptying;
 use super::{solutions, Compiler, Scoped, NO_CASE};
-use crate::machine::{Code, Eval, Machine};
+use crate::machine::{choice_site, Code, Eval, Machine};
 use crate::probe::Flag;
 use crate::spec::{Binder, Builtin, Definition, Location, Term, TermKind};
 use crate::value::ValueId;
@@ -50,6 +50,8 @@ pub(super) struct Mode {
     is_unwritten: bool,
     /// `true` if only choices and calls enclose the term, so that a call here names the action.
     is_outermost: bool,
+    /// `true` if TLC splits every enclosing term into separate actions.
+    is_split: bool,
     /// `true` if a later conjunct has an output.
     pub(super) precedes_output: bool,
 }
@@ -64,6 +66,12 @@ pub(crate) struct Label {
 }
 
 impl Goal {
+    /// Returns `true` if the choices of an action with this goal must go through the sampler.
+    #[inline(always)]
+    pub(super) fn is_sampled(self, m: &Machine) -> bool {
+        m.sampler.is_active && self == Self::Successors
+    }
+
     /// Returns the lowest level of a formula that can assign a variable.
     pub(super) fn level(self) -> Level {
         match self {
@@ -79,6 +87,7 @@ impl Mode {
             goal,
             is_unwritten: goal == Goal::Successors,
             is_outermost: goal == Goal::Successors,
+            is_split: goal == Goal::Successors,
             precedes_output: false,
         }
     }
@@ -88,6 +97,7 @@ impl Mode {
         Self {
             is_unwritten: false,
             is_outermost: false,
+            is_split: false,
             ..self
         }
     }
@@ -163,7 +173,11 @@ fn choice(
     Action::branch(location, move |m, next| {
         if goal != Goal::Enabled && m.state.is_complete() {
             flags.iter().for_each(Flag::set);
-            return Ok(enumerate(m, &|_| Ok(true))? && next(m)?);
+
+            let was_sampling = std::mem::replace(&mut m.sampler.is_active, false);
+            let holds = enumerate(m, &|_| Ok(true));
+            m.sampler.is_active = was_sampling;
+            return Ok(holds? && next(m)?);
         }
         enumerate(m, next)
     })
@@ -224,6 +238,19 @@ impl<'s> Compiler<'s> {
     }
 
     pub(super) fn action(&mut self, t: Scoped<'s>, mode: Mode) -> Action {
+        if mode.is_split && self.machine.run.options.is_simulation && !self.is_split_by_tlc(t) {
+            let action = self.action(
+                t,
+                Mode {
+                    is_split: false,
+                    ..mode
+                },
+            );
+            return Action::Branch(Box::new(move |m, next| match m.sampler.is_listing {
+                true => m.list_action().map(|()| false),
+                false => action.run(m, next),
+            }));
+        }
         if let Err(code) = self.count_term(t) {
             return Action::Test(code);
         }
@@ -247,9 +274,22 @@ impl<'s> Compiler<'s> {
                 self.builtin_action(t, *builtin, operands, mode)
             }
             TermKind::Exists(binders, body) => {
-                let (bounds, body) = self.bounds(t, binders, body);
-                let body = self.alternative(body, mode);
+                let (bounds, scoped) = self.bounds(t, binders, body);
+                let body = self.alternative(scoped, mode);
+                let set = binders
+                    .first()
+                    .filter(|_| mode.goal == Goal::Successors)
+                    .map(|first| t.with(&first.set));
+                let selection = set.and_then(|set| self.selection(&bounds, set, scoped));
+
+                let site = choice_site(location);
                 choice(location, mode.goal, Arc::default(), move |m, next| {
+                    if let Some(selection) = &selection {
+                        return bounds.any_selected(m, selection, site, &|m| body.run(m, next));
+                    }
+                    if mode.goal.is_sampled(m) {
+                        return bounds.sample(m, site, &|m| body.run(m, next));
+                    }
                     bounds.any_reclaiming(m, |m| body.run(m, next))
                 })
             }
@@ -279,6 +319,26 @@ impl<'s> Compiler<'s> {
         }
     }
 
+    /// Returns `true` if TLC looks for separate actions inside `t`. Its simulation chooses evenly among those.
+    fn is_split_by_tlc(&mut self, t: Scoped<'s>) -> bool {
+        if self.level(t) < Level::Action {
+            return false;
+        }
+
+        let call = self.callee(t);
+        let mut is_constant = |term| self.level(t.with(term)) == Level::Constant;
+        match (&t.term.kind, call) {
+            (TermKind::Builtin(Builtin::Or, _) | TermKind::Let(..), _) => true,
+            (TermKind::Exists(binders, _), _) => {
+                binders.iter().all(|binder| is_constant(&binder.set))
+            }
+            (_, Some((callee, arguments))) => {
+                !callee.is_recursive && arguments.iter().all(is_constant)
+            }
+            (kind, None) => matches!(kind, TermKind::Local(..)),
+        }
+    }
+
     fn builtin_action(
         &mut self,
         t: Scoped<'s>,
@@ -303,7 +363,13 @@ impl<'s> Compiler<'s> {
         {
             return match builtin {
                 Builtin::Equal => Action::Test(self.assignment(t, variable, operand(1), mode.goal)),
-                _ => self.choice(t, variable, operand(1), builtin == Builtin::SubsetOrEqual),
+                _ => self.choice(
+                    t,
+                    variable,
+                    operand(1),
+                    builtin == Builtin::SubsetOrEqual,
+                    mode.goal,
+                ),
             };
         }
         match builtin {
@@ -397,7 +463,7 @@ impl<'s> Compiler<'s> {
                     Action::Test(self.changed(operand(1))),
                 ],
             ),
-            Builtin::Compose => self.composition(location, operand(0), operand(1)),
+            Builtin::Compose => self.composition(location, operand(0), operand(1), mode.goal),
             _ => Action::Test(self.value(t)),
         }
     }
@@ -554,7 +620,12 @@ impl<'s> Compiler<'s> {
 }
 
 fn disjunction(location: Location, goal: Goal, flags: Arc<[Flag]>, parts: Vec<Action>) -> Action {
+    let site = choice_site(location);
     choice(location, goal, flags, move |m, next| {
+        if goal.is_sampled(m) {
+            return m.sample_arms(site, parts.len(), &mut |m, at, _| parts[at].run(m, next));
+        }
+
         for part in &parts {
             m.work += 1;
             if part.run(m, next)? {

@@ -6,7 +6,7 @@ use super::action::{Action, Goal};
 use super::builtins::push_forced;
 use super::scope::{emptying, MAX_UNFOLDED_CELLS};
 use super::{Compiler, Scoped};
-use crate::machine::{Code, Eval, Machine, NEXT};
+use crate::machine::{choice_site, Code, Eval, Machine, NEXT};
 use crate::spec::{Builtin, TermKind};
 use crate::value::{Symbolic, ValueId};
 
@@ -158,7 +158,9 @@ impl<'s> Compiler<'s> {
         variable: usize,
         set: Scoped<'s>,
         is_subset: bool,
+        goal: Goal,
     ) -> Action {
+        let site = choice_site(t.term.location);
         let test = self.value(t);
         let set = self.value(set);
         Action::branch(t.term.location, move |m, next| {
@@ -172,14 +174,18 @@ impl<'s> Compiler<'s> {
                 set
             };
             let mark = m.state.mark();
-            m.any_reclaiming(set, |m, element| {
+            let assign = |m: &mut Machine, element| {
                 let is_done = m.write_node(variable, element).and_then(|()| {
                     mark_assigned(m, variable);
                     next(m)
                 });
                 m.state.undo(mark);
                 is_done
-            })
+            };
+            if goal.is_sampled(m) {
+                return m.sample_elements(site, set, &mut |m, _, element| assign(m, element));
+            }
+            m.any_reclaiming(set, assign)
         })
     }
 }

@@ -1,5 +1,6 @@
 //! [`Bounds`], the enumeration of the combinations of elements that the names of a quantifier range over.
 
+use super::action::Continuation;
 use crate::machine::{Code, Eval, Machine, Pattern};
 use crate::spec::Dialect;
 use crate::value::ValueId;
@@ -11,7 +12,7 @@ const MAX_CONJUNCTS: u64 = 1 << 12;
 pub(super) struct Bounds(pub(super) Vec<(Pattern, Code)>);
 
 #[inline(always)]
-fn any_element<const RECLAIMS: bool>(
+pub(super) fn any_element<const RECLAIMS: bool>(
     m: &mut Machine,
     set: ValueId,
     visit: impl FnMut(&mut Machine, ValueId) -> Eval<bool>,
@@ -47,6 +48,27 @@ impl Bounds {
         visit: impl FnMut(&mut Machine) -> Eval<bool>,
     ) -> Eval<bool> {
         self.enumerate::<true>(m, visit)
+    }
+
+    /// Enumerates like [`any`](Self::any), in the order of the sampler. Each name is a choice point.
+    pub(super) fn sample(&self, m: &mut Machine, site: u32, visit: Continuation<'_>) -> Eval<bool> {
+        self.with_sets(m, |m, sets| self.sample_nested(m, site, sets, visit))
+    }
+
+    fn sample_nested(
+        &self,
+        m: &mut Machine,
+        site: u32,
+        sets: &[ValueId],
+        visit: Continuation<'_>,
+    ) -> Eval<bool> {
+        let Some((last, others)) = sets.split_last() else {
+            return visit(m);
+        };
+        m.sample_elements(site, *last, &mut |m, _, element| {
+            self.0[others.len()].0.bind(m, element)?;
+            self.sample_nested(m, site.wrapping_add(1), others, visit)
+        })
     }
 
     /// Enumerates the instances of a `\A` that is a conjunct of an action. Until every variable is assigned, TLC takes the

@@ -398,6 +398,7 @@ impl<'s> Compiler<'s> {
         if native.name == library::CACHE {
             return self.cached(t.with(&operands[0]), t.with(&operands[1]));
         }
+        self.uses_host |= native.uses_host();
         self.has_commands |= native.runs_command();
         self.is_stateful |= native.effect == Effect::Stateful;
         self.is_impure |= matches!(native.effect, Effect::Stateful | Effect::Impure);

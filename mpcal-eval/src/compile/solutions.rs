@@ -62,6 +62,15 @@ pub(crate) static COLLECT: fn(&mut Machine) -> Eval<bool> = |m| {
     check_pending(m)
 };
 
+/// The continuation of a sampled step. It collects the solution, unless the request skips it.
+pub(crate) fn accept(m: &mut Machine) -> Eval<bool> {
+    if !m.accept_solution() {
+        return Ok(false);
+    }
+    COLLECT(m)?;
+    Ok(!m.sampler.request.is_exhaustive)
+}
+
 /// The largest number of words in the solutions for one state.
 const MAX_PENDING: usize = 1 << 27;
 
@@ -84,6 +93,10 @@ pub(super) fn memoized(
     if m.skips(site) || !m.state.trail.is_empty() || m.memo.is_tracing {
         return action.run(m, next);
     }
+    if m.sampler.is_active {
+        return sampled(m, site, action, next);
+    }
+
     let is_collecting = std::ptr::addr_eq(next, &COLLECT) && m.state.weight == 1;
     let offset = m
         .look_up(site, true)
@@ -97,6 +110,16 @@ pub(super) fn memoized(
         return check_pending(m);
     }
     replay(m, words, next)
+}
+
+#[inline(never)]
+fn sampled(m: &mut Machine, site: &Site, action: &Action, next: Continuation<'_>) -> Eval<bool> {
+    m.unless_disabled(site, true, |m| {
+        action.run(m, &|m| {
+            m.reach_solution();
+            next(m)
+        })
+    })
 }
 
 /// Appends the solutions that `collect` would append, from the memo table of `site` if possible. Every variable must be

@@ -11,8 +11,9 @@ use foldhash::HashMap;
 
 use super::assign::CompiledUpdate;
 use super::{solutions, Compiler, Scoped, COLLECT};
-use crate::machine::{Code, Eval, Machine, Site, NEXT, NOW};
+use crate::machine::{choice_site, Code, Eval, Machine, Site, NEXT, NOW};
 use crate::processes::{Event, Part, Processes, Statement};
+use crate::sampling::combine;
 use crate::spec::{LocalId, Location, Term, Update};
 use crate::value::ValueId;
 
@@ -26,6 +27,8 @@ pub(crate) struct ProcessCode {
     instructions: Vec<(Instruction, usize)>,
     /// The identifier of each process, and the index of its body.
     instances: Vec<(ValueId, usize)>,
+    /// The sequence of those identifiers.
+    ids: ValueId,
     /// For each body and label, the index of the section and that of its first instruction.
     bodies: Vec<HashMap<ValueId, (usize, usize)>>,
     self_local: u32,
@@ -42,7 +45,8 @@ enum Instruction {
     Test(Code, Option<Event>),
     /// Jumps to this instruction if the code returns `TRUE`.
     JumpIf(Code, usize),
-    Pick(u32, Code, Option<Event>),
+    /// Binds a local to each element of a set. The last field is the site of the choice point.
+    Pick(u32, Code, Option<Event>, u32),
     Either(Vec<usize>),
     Mark(Event),
     /// Looks up the solutions in the site at the running process's index, modulo the number of sites.
@@ -76,7 +80,9 @@ impl<'s> Compiler<'s> {
             .as_ref()
             .map(|idle| self.predicate(Scoped::closed(idle)));
         let intern = |(id, body): &(_, usize)| (self.machine.store.intern_value(id), *body);
-        let instances = processes.instances.iter().map(intern).collect();
+        let instances: Vec<_> = processes.instances.iter().map(intern).collect();
+        let ids: Vec<_> = instances.iter().map(|(id, _)| *id).collect();
+        let ids = self.machine.store.sequence(&ids);
 
         self.machine.is_strict = true;
         let mut own = StatementCompiler {
@@ -110,6 +116,7 @@ impl<'s> Compiler<'s> {
         ProcessCode {
             instructions,
             instances,
+            ids,
             bodies,
             self_local,
             counter,
@@ -260,7 +267,12 @@ impl<'s> StatementCompiler<'_, 's> {
             Statement::Pick(name, set, on_block) => {
                 tail = self.memoized(tail);
                 let local = self.bind(*name, &mut tail);
-                Instruction::Pick(local, self.value(set, &mut tail), on_block.clone())
+                Instruction::Pick(
+                    local,
+                    self.value(set, &mut tail),
+                    on_block.clone(),
+                    choice_site(set.location),
+                )
             }
             Statement::Await(condition, on_block) => {
                 let scoped = self.scoped(condition, &mut tail);
@@ -323,6 +335,24 @@ impl ProcessCode {
         sections.into_iter().map(|(label, _)| *label).collect()
     }
 
+    /// Samples a step of any process. Returns `true` to end the sampling.
+    pub(crate) fn sample(&self, m: &mut Machine) -> Eval<bool> {
+        m.sample_items(0, self.ids, &mut |m, process, _| {
+            let Some((_, start)) = self.schedule(m, process)? else {
+                return Ok(false);
+            };
+            // A choice point with one arm gives the section its own penalty.
+            m.sample_arms(combine(start as u64, 0) as u32, 1, &mut |m, _, _| {
+                self.sample_from(m, process, start)
+            })
+        })
+    }
+
+    fn sample_from(&self, m: &mut Machine, process: usize, start: usize) -> Eval<bool> {
+        self.explore(m, process, start)?;
+        Ok(!m.memo.pending.is_empty() && !m.sampler.request.is_exhaustive)
+    }
+
     /// Collects the solutions of `process` from the instruction `start` on, and undoes its assignments.
     #[inline]
     pub(crate) fn explore(&self, m: &mut Machine, process: usize, start: usize) -> Eval<()> {
@@ -366,7 +396,18 @@ impl ProcessCode {
                         at = *target;
                     }
                 }
-                Instruction::Pick(local, set, on_block) => {
+                Instruction::Pick(local, set, on_block, site) if m.sampler.is_active => {
+                    let set = set.run(m)?;
+                    let is_done = m.sample_elements(*site, set, &mut |m, _, element| {
+                        m.locals[*local as usize] = element;
+                        self.sample_from(m, process, at)
+                    })?;
+                    if !is_done && on_block.is_some() && m.is_empty(set)? {
+                        signal(on_block.as_ref());
+                    }
+                    return Ok(());
+                }
+                Instruction::Pick(local, set, on_block, _) => {
                     let set = set.run(m)?;
                     let mut on_block = on_block.as_ref();
                     m.any_reclaiming(set, |m, element| {
@@ -375,6 +416,13 @@ impl ProcessCode {
                         self.explore(m, process, at).map(|()| false)
                     })?;
                     signal(on_block);
+                    return Ok(());
+                }
+                Instruction::Either(arms) if m.sampler.is_active => {
+                    let site = combine(arms.first().map_or(0, |start| *start as u64), 1) as u32;
+                    m.sample_arms(site, arms.len(), &mut |m, arm, _| {
+                        self.sample_from(m, process, arms[arm])
+                    })?;
                     return Ok(());
                 }
                 Instruction::Either(arms) => {
@@ -394,11 +442,17 @@ impl ProcessCode {
                     let site = &sites[process % sites.len()];
                     // A key covers only the state from before the step.
                     if m.state.trail.is_empty() && !m.skips(site) {
+                        if m.sampler.is_active {
+                            return m
+                                .unless_disabled(site, false, |m| self.sample_from(m, process, at))
+                                .map(drop);
+                        }
                         return solutions::collect_memoized(m, site, |m| {
                             self.explore(m, process, at)
                         });
                     }
                 }
+                Instruction::End if m.sampler.is_active => return solutions::accept(m).map(drop),
                 Instruction::End => return COLLECT(m).map(drop),
             }
         }

@@ -6,7 +6,7 @@ use super::action::{Action, Goal, Mode};
 use super::analysis::substitutions_of;
 use super::builtins::junction;
 use super::{Compiler, Scoped};
-use crate::machine::{Code, Eval, Machine, ReadSet, Registers, NEXT, NOW};
+use crate::machine::{choice_site, Code, Eval, Machine, ReadSet, Registers, NEXT, NOW};
 use crate::spec::{Builtin, Location, TermKind};
 use crate::value::ValueId;
 
@@ -261,6 +261,7 @@ impl<'s> Compiler<'s> {
         location: Location,
         first: Scoped<'s>,
         second: Scoped<'s>,
+        goal: Goal,
     ) -> Action {
         let mode = Mode::new(Goal::Enabled);
         let [first, second] =
@@ -275,19 +276,33 @@ impl<'s> Compiler<'s> {
                 .iter()
                 .map(|slot| m.state.values[2 * *slot as usize])
                 .collect::<Vec<_>>();
-            for (middle, _) in successors_of(m, &start, &first)? {
-                for (end, unassigned) in successors_of(m, &middle, &second)? {
-                    let mark = m.state.mark();
-                    let is_done = adopt(&mut m.state, &end, &unassigned)
-                        .then(|| next(m))
-                        .transpose();
-                    m.state.undo(mark);
-                    if is_done? == Some(true) {
+
+            let any = |m: &mut Machine,
+                       count,
+                       visit: &dyn Fn(&mut Machine, usize) -> Eval<bool>| {
+                if goal.is_sampled(m) {
+                    return m
+                        .sample_arms(choice_site(location), count, &mut |m, at, _| visit(m, at));
+                }
+                for at in 0..count {
+                    if visit(m, at)? {
                         return Ok(true);
                     }
                 }
-            }
-            Ok(false)
+                Ok(false)
+            };
+
+            let middles = successors_of(m, &start, &first)?;
+            any(m, middles.len(), &|m, at| {
+                let ends = successors_of(m, &middles[at].0, &second)?;
+                any(m, ends.len(), &|m, at| {
+                    let (end, unassigned) = &ends[at];
+                    let mark = m.state.mark();
+                    let is_done = adopt(&mut m.state, end, unassigned).then(|| next(m));
+                    m.state.undo(mark);
+                    is_done.unwrap_or(Ok(false))
+                })
+            })
         })
     }
 }

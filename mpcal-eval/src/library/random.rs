@@ -35,7 +35,7 @@ fn drawing(m: &mut Machine) -> &mut Machine {
 }
 
 /// Returns a uniformly distributed element of a finite set.
-fn element(m: &mut Machine, value: ValueId) -> Eval {
+pub(crate) fn element(m: &mut Machine, value: ValueId) -> Eval {
     m.tick()?;
     let set = m.as_set(value)?;
     match m.store.form(set) {

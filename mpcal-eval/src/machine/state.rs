@@ -210,6 +210,12 @@ impl Registers {
         }
     }
 
+    /// Returns a number that changes whenever a register of `side` does, or values are renumbered.
+    #[inline]
+    pub(super) fn version(&self, side: usize) -> u64 {
+        self.versions[side]
+    }
+
     /// Forgets the functions that have been built from the slots.
     pub(super) fn forget_built(&mut self) {
         self.versions = self.versions.map(|version| version + 1);
@@ -309,7 +315,7 @@ impl Machine {
     }
 
     #[inline(always)]
-    fn read(&mut self, slot: u32, side: usize) -> ValueId {
+    pub(super) fn read(&mut self, slot: u32, side: usize) -> ValueId {
         let register = 2 * slot as usize + side;
         self.state.reads.insert(register);
         self.state.values[register]

@@ -4,8 +4,11 @@
 //! hash of a permuted value can therefore be computed without building that value. A state's digest is the least of its
 //! hashes under all permutations. Each is a sum over the slots, so a step updates it for the slots that it writes.
 
+mod large;
+
 use foldhash::{HashMap, HashSet};
 
+use self::large::is_large;
 use super::view::View;
 use crate::machine::{Code, Eval, Machine, NEXT};
 use crate::value::{Kind, Store, ValueId};
@@ -32,6 +35,8 @@ pub(super) struct Digests {
     values: HashMap<ValueId, u32>,
     /// The contributions of values in slots to the hash of a state, keyed by the slot and the value.
     contributions: HashMap<u64, u32>,
+    /// The hashes of the entries of large functions, by key and value.
+    entries: HashMap<(ValueId, ValueId), u32>,
     /// For each slot, its value in `current` and the offset of that value's contribution.
     loaded: Vec<(ValueId, u32)>,
     /// The images of collections, keyed by the index of the permutation and the collection.
@@ -250,10 +255,29 @@ impl Digests {
         row
     }
 
-    /// Updates the hashes of the current state for the slots that have changed since the last call.
-    pub(super) fn load(&mut self, group: &Permutations, m: &Machine) {
+    /// Updates the hashes in `scratch` for a new value of a loaded slot. Returns the offset of the value's contribution.
+    #[inline(always)]
+    fn replace(&mut self, group: &Permutations, m: &Machine, slot: usize, value: ValueId) -> u32 {
+        let (known, old) = self.loaded[slot];
+        let new = match is_large(&m.store, value) {
+            true => 0,
+            false => self.contribution(group, m, slot, value),
+        };
+
+        if new != old as usize {
+            exchange(&mut self.scratch, &self.hashes, old as usize, new);
+        }
+        if new == 0 || old == 0 {
+            self.exchange_entries(group, m, slot, [known, value]);
+        }
+        new as u32
+    }
+
+    /// Updates the hashes of the current state for those of `slots` that have changed since the last call. All calls must
+    /// pass the same slots, and the digests ignore any other.
+    pub(super) fn load(&mut self, group: &Permutations, m: &Machine, slots: &[u32]) {
         if self.hashes.len() > MAX_CACHED || self.loaded.is_empty() {
-            // Row 0 is all zeros: the contribution of a slot that has not been loaded.
+            // Row 0 is all zeros: the contribution of a slot that has not been loaded, or that has a large value.
             let zeros = vec![0; group.len()];
             let loaded = vec![(ValueId::NONE, 0); m.state.layout.slot_count];
             *self = Self {
@@ -264,15 +288,15 @@ impl Digests {
                 ..Self::default()
             };
         }
-        for slot in m.state.layout.slots.iter().map(|slot| *slot as usize) {
+
+        std::mem::swap(&mut self.scratch, &mut self.current);
+        for slot in slots.iter().map(|slot| *slot as usize) {
             let value = m.state.values[2 * slot];
-            let (known, old) = self.loaded[slot];
-            if value != known {
-                let new = self.contribution(group, m, slot, value);
-                exchange(&mut self.current, &self.hashes, old as usize, new);
-                self.loaded[slot] = (value, new as u32);
+            if value != self.loaded[slot].0 {
+                self.loaded[slot] = (value, self.replace(group, m, slot, value));
             }
         }
+        std::mem::swap(&mut self.scratch, &mut self.current);
     }
 
     /// Returns the digest of the state that differs from the [loaded](Self::load) one by `changes` to its slots.
@@ -284,33 +308,21 @@ impl Digests {
         changes: impl Iterator<Item = (u32, ValueId)>,
     ) -> u128 {
         // A distributed search gets here for every successor, and usually has no symmetry.
-        if group.len() == 1 {
-            let mut sum = self.current[0];
-            for (slot, value) in changes {
-                let new = self.contribution(group, m, slot as usize, value);
-                let old = self.loaded[slot as usize].1 as usize;
-                sum = sum
-                    .wrapping_sub(self.hashes[old])
-                    .wrapping_add(self.hashes[new]);
-            }
-            return mix(sum);
+        match self.current[..] {
+            [only] => self.scratch[0] = only,
+            _ => self.scratch.copy_from_slice(&self.current),
         }
-        self.scratch.copy_from_slice(&self.current);
         for (slot, value) in changes {
-            let new = self.contribution(group, m, slot as usize, value);
-            exchange(
-                &mut self.scratch,
-                &self.hashes,
-                self.loaded[slot as usize].1 as usize,
-                new,
-            );
+            if self.loaded[slot as usize].0 != ValueId::NONE {
+                self.replace(group, m, slot as usize, value);
+            }
         }
         mix(self.scratch.iter().copied().min().unwrap_or_default())
     }
 
     /// Returns the digest of the current state.
     pub(super) fn of_state(&mut self, group: &Permutations, m: &Machine) -> u128 {
-        self.load(group, m);
+        self.load(group, m, &m.state.layout.slots);
         self.of_changes(group, m, std::iter::empty())
     }
 

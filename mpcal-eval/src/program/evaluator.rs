@@ -1,7 +1,9 @@
 //! [`Evaluator`], which computes states, successors and predicates of a [`Program`] on one thread.
 
+mod abstraction;
 mod decoding;
 mod processes;
+mod walks;
 
 use std::cell::RefCell;
 use std::hash::BuildHasher;
@@ -10,15 +12,19 @@ use std::sync::Arc;
 
 use mpcal_values::Value;
 
+pub use self::abstraction::Abstraction;
 use self::decoding::Decoding;
 use super::digests::{Digests, Permutations};
 use super::Program;
 use crate::compile::{Label, Solution, COLLECT};
 use crate::machine::{Error, Eval, Failed, Machine, NEXT, NOW};
-use crate::value::{Store, Unstorable, ValueId, MAX_DEPTH};
+use crate::value::{Store, Symbolic, Unstorable, ValueId, MAX_DEPTH};
 
 /// The growth in bytes after which a thread discards its values and memo tables, and starts again from the constants.
 const MAX_GROWTH: u64 = 600 << 20;
+
+/// The number of parts of a variable that are inspected for its size.
+const MAX_MEASURED_PARTS: usize = 2000;
 
 /// One thread's handle for evaluating a [`Program`].
 ///
@@ -64,15 +70,25 @@ struct Successors {
 
 #[inline(always)]
 fn export(m: &mut Machine, value: ValueId) -> Eval<u32> {
-    m.shared
-        .export(&mut m.store, value)
-        .map_err(|reason| match reason {
-            Unstorable::Incomparable(one, other) => m.incomparable(one, other),
-            Unstorable::Symbolic(part) => m.unstorable(part),
-            Unstorable::TooDeep => m.fail(format!(
-                "a variable's value is nested more than {MAX_DEPTH} levels deep"
-            )),
-        })
+    let id = match m.is_private {
+        true => m.store.outline(value, &m.sampler.actors).map(|_| value.0),
+        false => m.shared.export(&mut m.store, value),
+    };
+    id.map_err(|reason| match reason {
+        Unstorable::Incomparable(one, other) => m.incomparable(one, other),
+        Unstorable::Symbolic(part) => m.unstorable(part),
+        Unstorable::TooDeep => m.fail(format!(
+            "a variable's value is nested more than {MAX_DEPTH} levels deep"
+        )),
+    })
+}
+
+#[inline(always)]
+fn import(m: &mut Machine, id: u32) -> ValueId {
+    match m.is_private {
+        true => ValueId(id),
+        false => m.shared.import(&mut m.store, id),
+    }
 }
 
 /// Records that the formula called `name` has left a variable without a value.
@@ -231,7 +247,7 @@ impl Evaluator {
         for (at, (old, new)) in self.loaded.iter_mut().zip(state).enumerate() {
             if old != new {
                 *old = *new;
-                let value = m.shared.import(&mut m.store, *new);
+                let value = import(m, *new);
                 m.state.load(m.state.layout.slots[at] as usize, value);
             }
         }
@@ -407,7 +423,7 @@ impl Evaluator {
             .enumerate()
             .filter(|(_, (old, new))| old != new)
         {
-            let value = m.shared.import(&mut m.store, *new);
+            let value = import(m, *new);
             m.state.write(m.state.layout.slots[at] as usize, value);
         }
         m.state.complete();
@@ -440,18 +456,12 @@ impl Evaluator {
     /// Fails if the view cannot be evaluated.
     #[inline]
     pub fn digest(&mut self, successor: Option<usize>) -> Result<u128, Error> {
-        if let Some(at) = successor.filter(|_| self.program.view.is_some()) {
-            self.select(at);
-        }
-        if let Some(view) = &self.program.view {
-            let side = successor.map_or(NOW, |_| NEXT);
-            return self.machine.enter(|m| {
-                self.digests
-                    .of_view(&self.program.permutations, m, view, side)
-            });
-        }
+        let Some(slots) = &self.program.digested_slots else {
+            return self.digest_of_view(successor);
+        };
         if !std::mem::replace(&mut self.has_digests, true) {
-            self.digests.load(&self.program.permutations, &self.machine);
+            self.digests
+                .load(&self.program.permutations, &self.machine, slots);
         }
         let Range { start, end } = successor.map_or(0..0, |at| self.found.list[at].writes.clone());
         let writes = self.found.writes[start as usize..end as usize]
@@ -462,17 +472,70 @@ impl Evaluator {
             .of_changes(&self.program.permutations, &self.machine, writes))
     }
 
+    fn digest_of_view(&mut self, successor: Option<usize>) -> Result<u128, Error> {
+        if let Some(at) = successor {
+            self.select(at);
+        }
+
+        let view = self
+            .program
+            .view
+            .as_ref()
+            .expect("without a view, a digest covers all slots");
+        let side = successor.map_or(NOW, |_| NEXT);
+        self.machine.enter(|m| {
+            self.digests
+                .of_view(&self.program.permutations, m, view, side)
+        })
+    }
+
     /// Returns a hash like [`digest`](Self::digest), but without regard to the `VIEW` and the `SYMMETRY`.
     #[doc(hidden)]
     pub fn exact_digest(&mut self, successor: Option<usize>) -> u128 {
         let identity = Permutations::identity();
-        self.seeds.load(&identity, &self.machine);
+        self.seeds
+            .load(&identity, &self.machine, &self.machine.state.layout.slots);
 
         let Range { start, end } = successor.map_or(0..0, |at| self.found.list[at].writes.clone());
         let writes = self.found.writes[start as usize..end as usize]
             .iter()
             .copied();
         self.seeds.of_changes(&identity, &self.machine, writes)
+    }
+
+    /// Returns the size of each variable in the current state: the number of its parts, plus its largest number.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn sizes(&self) -> Vec<u64> {
+        let Machine { state, store, .. } = &self.machine;
+        let mut sizes = Vec::new();
+        for node in &state.layout.nodes[..state.layout.state_count] {
+            let mut pending: Vec<_> = node
+                .slots
+                .clone()
+                .map(|slot| state.values[2 * slot as usize])
+                .collect();
+            let mut part_count = 0;
+            let mut largest = 0;
+
+            while let Some(value) = pending.pop() {
+                largest = largest.max(store.as_integer(value).map_or(0, i64::unsigned_abs));
+                if value.is_collection() {
+                    pending.extend(
+                        store
+                            .items(value)
+                            .iter()
+                            .take(MAX_MEASURED_PARTS.saturating_sub(part_count)),
+                    );
+                    part_count += store.len(value);
+                } else if store.form(value) == Some(Symbolic::Unsplit) {
+                    pending.retain(|other| *other != value);
+                    pending.push(store.item(value, 1));
+                }
+            }
+            sizes.push(largest + part_count as u64);
+        }
+        sizes
     }
 
     /// Returns the name and value of each variable in the current state.

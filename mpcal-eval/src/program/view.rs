@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use super::digests::Permutations;
 use crate::library;
-use crate::machine::Code;
+use crate::machine::{Code, Layout};
 use crate::spec::{Builtin, Spec, TermKind};
 use crate::value::Store;
 
@@ -20,6 +20,18 @@ pub(super) struct View {
 }
 
 impl View {
+    /// Returns the slots that the view consists of, if it is a tuple of variables. Its digests are then incremental.
+    pub(super) fn slots(&self, layout: &Layout) -> Option<Vec<u32>> {
+        let mut slots = BTreeSet::new();
+        for component in &self.components {
+            let Code::Variable(variable) = component else {
+                return None;
+            };
+            slots.extend(layout.nodes[*variable as usize].slots.clone());
+        }
+        Some(slots.into_iter().collect())
+    }
+
     /// Creates the view of `spec` from its compiled `components`.
     pub(super) fn new(
         components: Vec<Code>,

@@ -164,6 +164,20 @@ fn remember(local: &mut Vec<ValueId>, store: &mut Store, shared: ValueId, value:
     store.heap.set_link(value, shared);
 }
 
+/// Fails if `value` is a set that TLC cannot sort, as it does when it fingerprints a state.
+pub(super) fn check_elements(store: &Store, value: ValueId) -> Result<(), Unstorable> {
+    if value.tag() != SET || store.dialect != Dialect::Tlc {
+        return Ok(());
+    }
+
+    // If any two elements are incomparable, two neighbours are.
+    let mut pairs = store.items(value).windows(2);
+    let parts = pairs.find_map(|pair| store.incomparable_parts(pair[0], pair[1]));
+    parts.map_or(Ok(()), |(one, other)| {
+        Err(Unstorable::Incomparable(one, other))
+    })
+}
+
 fn export(
     heap: &mut SharedHeap,
     local: &mut Vec<ValueId>,
@@ -184,15 +198,8 @@ fn export(
     if depth > MAX_DEPTH {
         return Err(Unstorable::TooDeep);
     }
-    if value.tag() == SET && store.dialect == Dialect::Tlc {
-        // TLC sorts a set when it fingerprints a state. If any two elements are incomparable, two neighbours are.
-        let mut pairs = store.items(value).windows(2);
-        if let Some((one, other)) =
-            pairs.find_map(|pair| store.incomparable_parts(pair[0], pair[1]))
-        {
-            return Err(Unstorable::Incomparable(one, other));
-        }
-    }
+    check_elements(store, value)?;
+
     let start = scratch.len();
     let mut shape = store.heap.shape(value);
     if value.kind() == Kind::Function {

@@ -1,0 +1,429 @@
+//! The choice points of a [sampled](crate::sampling) step.
+//!
+//! The order of the alternatives is a hash of the seed and the path. A generator's state would depend on the
+//! alternatives that memo tables skip.
+
+mod penalties;
+
+use super::{Eval, Machine, Region, Site, Size, NEXT};
+use crate::library::random_element;
+use crate::sampling::{
+    combine, shuffled, ArmRecord, Choice, ChoicePath, Guide, Request, Sample, SITE_COUNT,
+};
+use crate::spec::Location;
+use crate::value::{Symbolic, ValueId};
+
+/// The largest choice whose alternatives have penalties. In a larger one, skipping them would take too long.
+const MAX_PENALIZED: u64 = 1 << 10;
+
+/// The number of random draws from a large symbolic set, after which the set is enumerated.
+const DRAW_COUNT: u64 = 1 << 10;
+
+/// The bit of a [`Choice::index`] that marks it as the seed of such a draw.
+const DRAWN: u64 = 1 << 63;
+
+/// The largest number of actions into which a next-state relation is split.
+const MAX_ACTIONS: usize = 1 << 20;
+
+/// The number of entries in the cache of failed subtrees.
+const FAILURE_COUNT: usize = 1 << 10;
+
+const NO_EXCESS: u32 = u32::MAX;
+
+/// The rest of a step after an alternative, whose index and element it receives. It returns `true` to end the sampling.
+type Visitor<'v> = &'v mut dyn FnMut(&mut Machine, usize, ValueId) -> Eval<bool>;
+
+/// The state of the sampling of one step.
+#[derive(Clone, Default)]
+pub(crate) struct Sampler {
+    /// `true` while choice points sample instead of enumerating.
+    pub(crate) is_active: bool,
+    /// `true` to record the path to each of TLC's actions instead of running it.
+    pub(crate) is_listing: bool,
+    pub(crate) request: Request,
+    pub(crate) sample: Sample,
+    pub(crate) actors: Vec<ValueId>,
+    pub(crate) arm_records: Vec<ArmRecord>,
+    /// The current path, with the element of each choice. The sketches are filled in only for a solution.
+    path: Vec<(Choice, ValueId)>,
+    cursor: Cursor,
+    budget: u32,
+    /// The least total penalty that has exceeded the budget, or [`NO_EXCESS`].
+    least_excess: u32,
+    /// A counter that advances whenever an alternative is pruned or a solution is reached.
+    open_count: u64,
+    /// A direct-mapped cache of the subtrees in which a lower budget has found no step.
+    failures: Vec<Failure>,
+    /// The number of the current sample, which is part of the keys of `failures`.
+    sample_count: u64,
+}
+
+/// A path below which a budget has found no step.
+#[derive(Clone, Copy, Default)]
+struct Failure {
+    key: u64,
+    /// The least total penalty that has exceeded the budget there.
+    least_excess: u32,
+}
+
+/// The summary of the current path.
+#[derive(Clone, Copy, Default)]
+struct Cursor {
+    id: u64,
+    branches: u32,
+    penalty: u32,
+    actors: u16,
+    /// The number of imitated choices that have been passed.
+    imitated_count: usize,
+}
+
+/// Returns the identifier of the choice point at `location`.
+pub(crate) fn choice_site(location: Location) -> u32 {
+    combine(location.start.into(), location.end.into()) as u32
+}
+
+fn arm_entry(site: u32, index: u64) -> usize {
+    (site as usize).wrapping_add(index as usize) % SITE_COUNT
+}
+
+impl Machine {
+    /// Runs `relation` with growing budgets, until it returns `true` or every alternative has been tried.
+    pub(crate) fn sample(&mut self, relation: &dyn Fn(&mut Self) -> Eval<bool>) -> Eval<()> {
+        let sampler = &mut self.sampler;
+        sampler.sample.paths.clear();
+        sampler.sample.arguments.clear();
+        sampler.sample.stuttering = None;
+        sampler.path.clear();
+        sampler.cursor = Cursor::default();
+        sampler.arm_records.resize(SITE_COUNT, ArmRecord::default());
+        sampler.failures.resize(FAILURE_COUNT, Failure::default());
+        sampler.sample_count += 1;
+
+        sampler.is_active = true;
+        let result = self.deepen(relation);
+        self.sampler.is_active = false;
+
+        if result.is_err() {
+            self.record_path();
+        }
+        result
+    }
+
+    fn deepen(&mut self, relation: &dyn Fn(&mut Self) -> Eval<bool>) -> Eval<()> {
+        let mut least = 0;
+        loop {
+            let request = &self.sampler.request;
+            self.sampler.budget = match request.guide {
+                Guide::Imitating(_, tolerance) if least > tolerance => return Ok(()),
+                Guide::Imitating(..) | Guide::Uniform => least,
+                Guide::Biased(_) => {
+                    // The budgets are the positions of the ones in a random word, so their gaps are geometric.
+                    let word = combine(request.seed, 0);
+                    least + word.rotate_right(least).trailing_zeros()
+                }
+            };
+
+            self.sampler.least_excess = NO_EXCESS;
+            self.tick()?;
+            if relation(self)? || self.sampler.least_excess == NO_EXCESS {
+                return Ok(());
+            }
+            least = self.sampler.least_excess;
+        }
+    }
+
+    /// Tries the `count` disjuncts at `site`, until `visit` returns `true`.
+    pub(crate) fn sample_arms(
+        &mut self,
+        site: u32,
+        count: usize,
+        visit: Visitor<'_>,
+    ) -> Eval<bool> {
+        self.sample_alternatives(site, count as u64, |_, _| ValueId::NONE, visit)
+    }
+
+    /// Tries the items of an explicit set or sequence, until `visit` returns `true`.
+    pub(crate) fn sample_items(
+        &mut self,
+        site: u32,
+        items: ValueId,
+        visit: Visitor<'_>,
+    ) -> Eval<bool> {
+        let count = self.store.len(items) as u64;
+        self.sample_alternatives(site, count, |m, at| m.store.item(items, at as usize), visit)
+    }
+
+    /// Tries the elements of any finite set, until `visit` returns `true`. A large set is not built.
+    pub(crate) fn sample_elements(
+        &mut self,
+        site: u32,
+        set: ValueId,
+        visit: Visitor<'_>,
+    ) -> Eval<bool> {
+        let set = self.as_set(set)?;
+        match (self.store.form(set), self.size(set)) {
+            (Some(Symbolic::Interval), Size::Exactly(count)) => {
+                let low = self.as_integer(self.store.item(set, 0))?;
+                let element = |m: &mut Self, at| m.store.integer(low.wrapping_add_unsigned(at));
+                self.sample_alternatives(site, count, element, visit)
+            }
+            (Some(Symbolic::PowerSet | Symbolic::FunctionSet | Symbolic::Product), size)
+                if size != Size::Infinite && self.has_many_combinations(set)? =>
+            {
+                self.sample_large_set(site, set, visit)
+            }
+            _ => {
+                let set = self.explicit_set(set)?;
+                self.check_sortable(set)?;
+                self.sample_items(site, set, visit)
+            }
+        }
+    }
+
+    fn has_many_combinations(&mut self, set: ValueId) -> Eval<bool> {
+        // The size of a filter is exact only once it is built, and the answer must not depend on that cache.
+        let is_many = |count| count > MAX_PENALIZED;
+        if let Size::Exactly(count) = self.size(set) {
+            return Ok(is_many(count));
+        }
+
+        let mut count = 0;
+        self.any(set, |_, _| {
+            count += 1;
+            Ok(is_many(count))
+        })
+    }
+
+    /// Tries random elements of a symbolic set, and then all of its elements in order.
+    #[cold]
+    fn sample_large_set(&mut self, site: u32, set: ValueId, visit: Visitor<'_>) -> Eval<bool> {
+        let forced = self.forced_index();
+        let imitated = self.imitated_choice(site).map(|(_, choice)| choice.index);
+        let seed = self.order_seed(site);
+
+        let may_draw = forced.is_none() && !self.sampler.request.is_exhaustive;
+        let draws =
+            (0..if may_draw { DRAW_COUNT } else { 0 }).map(|turn| combine(seed, turn) | DRAWN);
+        let first = forced.or(imitated).filter(|index| index & DRAWN != 0);
+        for index in first.into_iter().chain(draws) {
+            let outer = std::mem::replace(&mut self.random, fastrand::Rng::with_seed(index));
+            let element = random_element(self, set);
+            self.random = outer;
+
+            if self.take_alternative(site, [index, u64::MAX], element?, visit)? {
+                return Ok(true);
+            }
+        }
+        if forced.is_some() && first.is_some() {
+            return Ok(false);
+        }
+
+        let mut count = 0;
+        self.any_reclaiming(set, |m, element| {
+            let index = count;
+            count += 1;
+            let is_wanted = forced.is_none_or(|forced| forced == index);
+            Ok(is_wanted && m.take_alternative(site, [index, u64::MAX], element, visit)?)
+        })
+    }
+
+    /// Returns the index that the request's prefix prescribes for the current choice point.
+    #[inline]
+    fn forced_index(&mut self) -> Option<u64> {
+        let sampler = &mut self.sampler;
+        let choice = sampler.request.prefix.as_ref()?.get(sampler.path.len())?;
+        sampler.open_count += 1;
+        Some(choice.index)
+    }
+
+    fn order_seed(&self, site: u32) -> u64 {
+        combine(
+            self.sampler.request.seed,
+            self.sampler.cursor.id ^ u64::from(site),
+        )
+    }
+
+    /// Tries `count` alternatives, until `visit` returns `true`.
+    #[inline]
+    pub(crate) fn sample_alternatives(
+        &mut self,
+        site: u32,
+        count: u64,
+        element_at: impl Fn(&mut Self, u64) -> ValueId,
+        visit: Visitor<'_>,
+    ) -> Eval<bool> {
+        let mut take = |m: &mut Self, index| {
+            let element = element_at(m, index);
+            m.take_alternative(site, [index, count], element, visit)
+        };
+        if let Some(index) = self.forced_index() {
+            return Ok(index < count && take(self, index)?);
+        }
+
+        if count > MAX_PENALIZED {
+            if let Some((_, Choice { index, .. })) = self.imitated_choice(site) {
+                if index < count && take(self, index)? {
+                    return Ok(true);
+                }
+            }
+        }
+
+        let is_ordered = self.sampler.request.is_exhaustive;
+        let mut region = Region::new(self);
+        for (turn, index) in (0..).zip(shuffled(count, self.order_seed(site))) {
+            if take(self, if is_ordered { turn } else { index })? {
+                return Ok(true);
+            }
+            region.end_iteration(self);
+        }
+        Ok(false)
+    }
+
+    /// Extends the path by one of `count` alternatives and calls `visit`, unless that exceeds the budget.
+    fn take_alternative(
+        &mut self,
+        site: u32,
+        [index, count]: [u64; 2],
+        element: ValueId,
+        visit: Visitor<'_>,
+    ) -> Eval<bool> {
+        self.tick()?;
+        let sampler = &mut self.sampler;
+        let id = combine(sampler.cursor.id, index);
+        let key = id.wrapping_add(sampler.sample_count);
+        let known = sampler.failures[id as usize % FAILURE_COUNT];
+        if known.key == key && known.least_excess > sampler.budget {
+            sampler.least_excess = sampler.least_excess.min(known.least_excess);
+
+            // The reads of the subtree are not repeated, so no memo table may store this result.
+            sampler.open_count += 1;
+            return Ok(false);
+        }
+
+        let mut cursor = self.penalized(site, [index, count], element);
+        let sampler = &mut self.sampler;
+        if cursor.penalty > sampler.budget {
+            sampler.least_excess = sampler.least_excess.min(cursor.penalty);
+            sampler.open_count += 1;
+            return Ok(false);
+        }
+
+        let is_arm = element == ValueId::NONE;
+        cursor.id = id;
+        if is_arm {
+            cursor.branches = combine((cursor.branches ^ site).into(), index) as u32;
+        }
+        let choice = Choice {
+            site,
+            actors: cursor.actors,
+            index,
+            sketch: 0,
+        };
+
+        // After an error, the path stays as that of the failed step.
+        let outer = std::mem::replace(&mut sampler.cursor, cursor);
+        let open_count = sampler.open_count;
+        let outer_excess = std::mem::replace(&mut sampler.least_excess, NO_EXCESS);
+        sampler.path.push((choice, element));
+        let is_done = visit(self, index as usize, element)?;
+        let sampler = &mut self.sampler;
+        sampler.path.pop();
+        sampler.cursor = outer;
+
+        let is_open = sampler.open_count != open_count;
+        sampler.failures[id as usize % FAILURE_COUNT] = Failure {
+            key,
+            least_excess: sampler.least_excess,
+        };
+        sampler.least_excess = sampler.least_excess.min(outer_excess);
+        if is_arm && count > 1 && (is_done || !is_open) {
+            sampler.arm_records[arm_entry(site, index)].count(is_done);
+        }
+        Ok(is_done)
+    }
+
+    /// Runs `action`, unless the memo table of `site` knows that it is disabled. Sampling does not see all solutions,
+    /// so it can memoize only that there are none. `action` must [report](Self::reach_solution) each one.
+    #[inline]
+    pub(crate) fn unless_disabled(
+        &mut self,
+        site: &Site,
+        is_action: bool,
+        action: impl FnOnce(&mut Self) -> Eval<bool>,
+    ) -> Eval<bool> {
+        let hash = match self.look_up(site, is_action) {
+            Ok(0) => return Ok(false),
+            Ok(_) => return action(self),
+            Err(hash) => hash,
+        };
+
+        let lookup = self.begin(hash);
+        let open_count = self.sampler.open_count;
+        let result = action(self);
+        let is_disabled = result.is_ok() && self.sampler.open_count == open_count;
+        self.end(site, lookup, is_disabled.then_some(0), true);
+        result
+    }
+
+    /// Records that the enclosing actions have a solution, even if a later conjunct rejects it.
+    #[inline]
+    pub(crate) fn reach_solution(&mut self) {
+        self.sampler.open_count += 1;
+    }
+
+    /// Records the current solution as a step and returns `true`, unless the request skips it.
+    pub(crate) fn accept_solution(&mut self) -> bool {
+        self.reach_solution();
+        let request = &self.sampler.request;
+        if request.rejected.contains(&self.sampler.cursor.id) {
+            return false;
+        }
+
+        let values = &self.state.values;
+        let is_unchanged =
+            |slot: &u32| values[2 * *slot as usize] == values[2 * *slot as usize + NEXT];
+        if request.skips_stuttering
+            && self.state.is_complete()
+            && self.state.trail.iter().all(is_unchanged)
+        {
+            self.sampler.sample.stuttering = Some((self.state.label, self.current_path()));
+            return false;
+        }
+
+        if request.keeps_arguments {
+            self.sampler
+                .sample
+                .arguments
+                .push(self.traced_arguments.clone());
+        }
+        self.record_path();
+        true
+    }
+
+    /// Records the current path as that of one of TLC's actions.
+    pub(crate) fn list_action(&mut self) -> Eval<()> {
+        if self.sampler.sample.paths.len() == MAX_ACTIONS {
+            return Err(self.fail("the next-state relation has too many actions to list"));
+        }
+        self.reach_solution();
+        self.record_path();
+        Ok(())
+    }
+
+    fn record_path(&mut self) {
+        let path = self.current_path();
+        self.sampler.sample.paths.push(path);
+    }
+
+    fn current_path(&self) -> ChoicePath {
+        let sketched = |(choice, element): &(Choice, ValueId)| Choice {
+            sketch: self.sketch(*element),
+            ..*choice
+        };
+        ChoicePath {
+            choices: self.sampler.path.iter().map(sketched).collect(),
+            branches: self.sampler.cursor.branches,
+            id: self.sampler.cursor.id,
+        }
+    }
+}
