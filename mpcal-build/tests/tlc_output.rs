@@ -3,6 +3,7 @@
 
 mod drop_in;
 mod project;
+mod walks;
 
 use project::Project;
 

@@ -138,7 +138,8 @@ impl Spill {
 /// ```
 #[derive(Clone, Debug)]
 pub struct SearchOptions {
-    /// The number of threads for breadth-first search, at most 256. The other strategies use one thread. Default: 1.
+    /// The number of threads for breadth-first search and for the random walks of a specification, at most 256. Other
+    /// searches use one thread. Default: 1.
     pub threads: usize,
     /// The limits at which the search stops early.
     pub limits: Limits,

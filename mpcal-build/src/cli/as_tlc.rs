@@ -13,6 +13,7 @@ mod messages;
 mod properties;
 mod snapshot;
 mod verdict;
+mod walk_files;
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -33,6 +34,7 @@ use self::flags::Flags;
 use self::messages::{location, now, Code, Printer, Status};
 use self::snapshot::Snapshots;
 use self::verdict::{Outcome, TracePrinter};
+use self::walk_files::WalkFiles;
 use super::host::ProcessHost;
 use super::{limits, report, route, MessageFormat};
 use crate::{destinations, Config};
@@ -165,9 +167,6 @@ impl Run<'_> {
 
         let system = self.set_up(&compilation, &search)?;
         search.limits.time = flags.stop_after.map(limits::time_left);
-        if flags.walks.is_some() && !system.properties().is_empty() {
-            out.warning("Simulation does not check liveness properties. It checks invariants and action properties.");
-        }
         if let Some(risk) =
             route::liveness_risk(&system, &compilation).filter(|_| flags.walks.is_none())
         {
@@ -232,10 +231,24 @@ impl Run<'_> {
             }
         };
 
-        let report = match flags.continues {
-            true => system.check_continuing(&search, &on_progress, &on_violation),
-            false => system.check(&search, &on_progress),
+        let walk_files = flags
+            .walk_prefix
+            .as_deref()
+            .map(|prefix| WalkFiles::new(prefix, &printer));
+        let report = match search.way {
+            Strategy::Walks(walks) => {
+                let write = walk_files
+                    .as_ref()
+                    .map(|files| |thread, states: &[State]| files.write(thread, states));
+                let on_walk = write.as_ref().map(|write| write as _);
+                system.simulate_as_tlc(&search, walks, flags.is_generating, on_walk, &on_progress)
+            }
+            _ if flags.continues => system.check_continuing(&search, &on_progress, &on_violation),
+            _ => system.check(&search, &on_progress),
         };
+        if let Some((path, error)) = walk_files.and_then(|files| files.failure.into_inner()) {
+            failed_write.get_or_init(|| self.fail_to_write(&path, error));
+        }
         let report = report.map_err(|error| match error {
             mpcal_check::Error::Evaluation(error) => {
                 out.error(Code::General, &error.to_string());
@@ -282,7 +295,7 @@ impl Run<'_> {
                 "breadth-first search Model-Checking",
             ),
         };
-        let workers = if code == Code::ModeBreadthFirst {
+        let workers = if code != Code::ModeDepthFirst {
             *workers
         } else {
             1

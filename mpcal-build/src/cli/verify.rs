@@ -39,6 +39,12 @@ const OUTPUT: &str = "Reports and files";
 const WALKS: &str = "Random walks";
 const DISTRIBUTED: &str = "Distributed search";
 
+/// The default number of random walks without a time limit.
+const WALK_COUNT: u64 = 10_000;
+
+/// The default depth of guided walks. Most of them are much shorter.
+const GUIDED_DEPTH: u64 = 1000;
+
 /// Model-check the invariants and liveness properties that the configuration lists.
 ///
 /// Explores every reachable state, breadth-first by default, and also checks assertions and the absence of deadlock. It
@@ -75,7 +81,7 @@ Examples:
   mpcal-build verify --max-time 1min --memory 8GB lock.tla
 
   # Take random walks through a state space that is too large to explore
-  mpcal-build verify --simulate lock.tla
+  mpcal-build verify --simulate --max-time 10m lock.tla
 
   # Draw the state graph
   mpcal-build verify --graph lock.svg lock.tla
@@ -194,28 +200,17 @@ pub(super) struct Verify {
     #[arg(long, value_name = "FILE", conflicts_with = "simulate")]
     #[arg(help_heading = OUTPUT)]
     graph: Option<PathBuf>,
-    /// Take random walks instead of exploring every state. Liveness properties are not checked.
+    /// Search for bugs with guided random walks instead of exploring every state, and shrink the counterexample.
     #[arg(long, help_heading = WALKS)]
     simulate: bool,
-    /// The number of random walks for `--simulate`.
-    #[arg(
-        long,
-        value_name = "N",
-        default_value_t = 10_000,
-        requires = "simulate"
-    )]
-    #[arg(help_heading = WALKS)]
-    walks: u64,
-    /// The maximum number of steps in each random walk.
-    #[arg(
-        long,
-        value_name = "STEPS",
-        default_value_t = 100,
-        requires = "simulate"
-    )]
-    #[arg(help_heading = WALKS)]
-    depth: u64,
-    /// The random seed for `--simulate` and for operators such as `RandomElement`. The same seed gives the same run.
+    /// The number of random walks for `--simulate`. The default is 10000, or no limit with `--max-time`.
+    #[arg(long, value_name = "N", requires = "simulate", help_heading = WALKS)]
+    walks: Option<u64>,
+    /// The maximum number of steps from an initial state. The default is 1000, or 100 if the walks cannot be guided.
+    #[arg(long, value_name = "STEPS", requires = "simulate", help_heading = WALKS)]
+    depth: Option<u64>,
+    /// The random seed for `--simulate` and for operators such as `RandomElement`. The same seed and number of threads
+    /// give the same result.
     #[arg(long, value_name = "N", default_value_t = 0, help_heading = WALKS)]
     seed: u64,
     #[command(flatten, next_help_heading = DISTRIBUTED)]
@@ -406,6 +401,13 @@ impl Verify {
         beside.unwrap_or(Path::new(".")).to_owned()
     }
 
+    /// Gives `search` the default depth of guided walks, unless `--depth` is set.
+    fn deepen_walks(&self, search: &mut SearchOptions) {
+        if let (Strategy::Walks(walks), None) = (&mut search.way, self.depth) {
+            walks.depth = GUIDED_DEPTH;
+        }
+    }
+
     /// Returns the search options that the flags select. `check_deadlock` is the setting in the configuration.
     fn search_options(&self, check_deadlock: Option<bool>) -> SearchOptions {
         let share_count = self.cluster.local_count();
@@ -414,8 +416,10 @@ impl Verify {
         };
         let walks = Walks {
             seed: self.seed,
-            depth: self.depth,
-            count: self.walks,
+            depth: self.depth.unwrap_or(Walks::default().depth),
+            count: self
+                .walks
+                .unwrap_or(self.max_time.map_or(WALK_COUNT, |_| u64::MAX)),
         };
         let divisor = if self.memory.is_some() {
             1

@@ -274,6 +274,20 @@ impl Interpreted {
         self.specification().properties()
     }
 
+    /// Returns `true` if random walks are guided by coverage, and check the liveness properties too.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn guides_walks(&self) -> bool {
+        self.specification().guides_walks()
+    }
+
+    /// Returns the [growing variables](Specification::growing_variables) of the latest search.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn growing_variables(&self) -> Vec<(String, [u64; 2])> {
+        self.specification().growing_variables()
+    }
+
     fn specification(&self) -> &Specification {
         self.specification
             .as_ref()

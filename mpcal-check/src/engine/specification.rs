@@ -13,6 +13,7 @@ mod diagnosis;
 #[cfg(feature = "distributed")]
 mod distribution;
 mod exclusion;
+mod growth;
 mod history;
 mod inputs;
 mod queue;
@@ -20,6 +21,7 @@ mod records;
 mod repetition;
 mod stack;
 mod terms;
+mod walks;
 pub(crate) mod worker;
 
 use std::collections::BTreeMap;
@@ -38,6 +40,7 @@ use parking_lot::Mutex;
 
 use self::coverage::ActionCounters;
 use self::exclusion::EXCLUDED;
+use self::growth::Growth;
 use self::history::SearchTree;
 use self::inputs::RecordingHost;
 use self::queue::QueueTracker;
@@ -208,6 +211,7 @@ pub(crate) struct SpecificationContext {
     history: Option<Arc<SearchTree>>,
     /// The counters of each label. There are none unless they were requested.
     coverage: Vec<ActionCounters>,
+    growth: Mutex<Growth>,
     /// The location of each evaluation error so far, by its message.
     errors: Mutex<BTreeMap<String, Location>>,
 }
@@ -457,6 +461,7 @@ impl Specification {
                 .filter(|_| options.counts_actions)
                 .map(|_| ActionCounters::default())
                 .collect(),
+            growth: Mutex::default(),
             errors: Mutex::default(),
             program,
         };
@@ -556,6 +561,11 @@ impl Specification {
             Ordering::Relaxed,
         );
         self.context.expanded.lock().clear();
+        *self.context.growth.lock() = Growth::default();
+
+        if let (Strategy::Walks(walks), true) = (search.way, self.samples_steps()) {
+            return self.simulate(search, walks, on_progress);
+        }
 
         let search = SearchOptions {
             threads,

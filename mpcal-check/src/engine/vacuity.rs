@@ -69,11 +69,18 @@ impl fmt::Display for VacuityFinding {
 }
 
 impl Vacuity {
-    /// Returns an empty list if `report` is that of a search that has explored every state, at least one, and has found
-    /// no violation.
-    pub(crate) fn after(report: &Report) -> Option<Self> {
-        (report.is_exhaustive() && report.distinct > 0 && matches!(report.verdict, Verdict::Holds))
-            .then(Self::default)
+    /// Returns `true` if the search of `report` has explored every state, at least one, and has found no violation.
+    pub(crate) fn is_decided_by(report: &Report) -> bool {
+        report.is_exhaustive() && report.distinct > 0 && matches!(report.verdict, Verdict::Holds)
+    }
+
+    /// Returns the most that the search of `report` can say of an action without a step.
+    pub(crate) fn absence(report: &Report) -> &'static str {
+        if report.is_exhaustive() {
+            "never enabled"
+        } else {
+            "never taken"
+        }
     }
 
     pub(crate) fn add(&mut self, kind: VacuityKind, name: &str, excerpt: Excerpt, message: String) {

@@ -187,8 +187,8 @@ impl<'t> ProgressReporter<'t> {
 pub enum Phase {
     /// The search is exploring states.
     States,
-    /// The search is taking random walks. [`Progress::left`] counts the remaining walks, and distinct states are not
-    /// counted.
+    /// The search is taking random walks. [`Progress::left`] counts the remaining walks, and [`Progress::distinct`]
+    /// the coverage points of guided walks: kinds of steps, and combinations of an invariant's subformulas.
     Walks,
     /// The search is checking liveness properties on the states that it has found, either periodically or at its end.
     /// [`Progress::left`] counts the states that are not yet in the state graph.

@@ -1,4 +1,5 @@
-//! Random walks, like TLC's simulation mode, for state spaces that are too large to explore exhaustively.
+//! Random walks through any [`System`]. They compute every successor of each state, so a specification has faster walks of
+//! its own, in `engine/specification/walks`.
 
 use std::ops::ControlFlow;
 
@@ -12,7 +13,7 @@ use crate::search::limits::{Deadline, Limits, Phase, Progress, ProgressReporter}
 /// The number of ids in the initial states from which walks start. A system with more contributes a uniform sample.
 const MAX_SAMPLE_IDS: usize = 1 << 24;
 
-/// The options of a search by random walks. Equal options produce the same walks.
+/// The options of a search by random walks. Equal options produce the same walks on the same number of threads.
 #[derive(Clone, Copy, Debug)]
 pub struct Walks {
     /// The seed of the random number generator. Default: 0.
@@ -30,6 +31,51 @@ impl Default for Walks {
             depth: 100,
             count: 1000,
         }
+    }
+}
+
+/// The initial states from which walks start, or a uniform sample of them if there are very many.
+pub(crate) struct InitialSample {
+    ids: Vec<u32>,
+    width: usize,
+    /// The number of states that have been added.
+    count: usize,
+    rng: Rng,
+}
+
+impl InitialSample {
+    pub(crate) fn new(width: usize, seed: u64) -> Self {
+        Self {
+            ids: Vec::new(),
+            width: width.max(1),
+            count: 0,
+            rng: Rng::with_seed(!seed),
+        }
+    }
+
+    pub(crate) fn add(&mut self, state: &[u32]) {
+        self.count += 1;
+        if self.ids.len() < MAX_SAMPLE_IDS {
+            return self.ids.extend_from_slice(state);
+        }
+
+        let position = self.rng.usize(..self.count);
+        if let Some(replaced) = self.ids.chunks_exact_mut(self.width).nth(position) {
+            replaced.copy_from_slice(state);
+        }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.ids.is_empty()
+    }
+
+    #[cfg(feature = "interpret")]
+    pub(crate) fn first(&self) -> &[u32] {
+        &self.ids[..self.width]
+    }
+
+    pub(crate) fn choose(&self, rng: &mut Rng) -> &[u32] {
+        &self.ids[rng.usize(..self.ids.len() / self.width) * self.width..][..self.width]
     }
 }
 
@@ -58,10 +104,8 @@ pub(crate) fn random_walks_until<S: System>(
     on_progress: &dyn Fn(Progress),
 ) -> Result<SearchResult, EvalError> {
     let mut worker = system.worker()?;
-    let width = system.width().max(1);
-    let mut initial = Vec::new();
-    let mut failure = match sample_initial(system, &mut worker, walks.seed, deadline, &mut initial)
-    {
+    let mut initial = InitialSample::new(system.width(), walks.seed);
+    let mut failure = match sample_initial(system, &mut worker, deadline, &mut initial) {
         _ if deadline.is_abandoned(system) => None,
         sampled => sampled?,
     };
@@ -85,7 +129,7 @@ pub(crate) fn random_walks_until<S: System>(
         });
         // Each walk has its own seed, so it can be repeated without the walks before it.
         let mut rng = Rng::with_seed(walks.seed.wrapping_add(walk));
-        let first = &initial[rng.usize(..initial.len() / width) * width..][..width];
+        let first = initial.choose(&mut rng);
         let (found, seen) = take_walk(&mut worker, first, walks.depth, limits, deadline, &mut rng);
         generated += seen;
         depth = depth.max(seen);
@@ -107,26 +151,16 @@ pub(crate) fn random_walks_until<S: System>(
     })
 }
 
-/// Fills `sample` with the initial states, or with a uniform sample of them if there are very many. Returns the first
-/// invalid initial state, if the system checks states on discovery.
+/// Fills `sample` with the initial states. Returns the first invalid one, if the system checks states on discovery.
 fn sample_initial<S: System>(
     system: &S,
     worker: &mut S::Worker,
-    seed: u64,
     deadline: &Deadline,
-    sample: &mut Vec<u32>,
+    sample: &mut InitialSample,
 ) -> Result<Option<Counterexample>, EvalError> {
-    let mut rng = Rng::with_seed(!seed);
-    let mut count = 0_usize;
     let mut invalid = None;
     system.each_initial(&mut |state| {
-        count += 1;
-        if sample.len() < MAX_SAMPLE_IDS {
-            sample.extend_from_slice(state);
-        } else if let Some(replaced) = sample.chunks_exact_mut(state.len()).nth(rng.usize(..count))
-        {
-            replaced.copy_from_slice(state);
-        }
+        sample.add(state);
         if system.checks_states_on_discovery() {
             let failure = worker.check_state(state).err();
             invalid = failure.is_some().then(|| Counterexample {
@@ -135,7 +169,7 @@ fn sample_initial<S: System>(
                 steps: Vec::new(),
             });
         }
-        if invalid.is_some() || (count.is_multiple_of(64) && deadline.stops(system)) {
+        if invalid.is_some() || (sample.count.is_multiple_of(64) && deadline.stops(system)) {
             return ControlFlow::Break(());
         }
         ControlFlow::Continue(())

@@ -70,7 +70,11 @@ impl Compilation {
     }
 
     fn add_environment_steps(&self, model: &mut Model, normal: &mut Normal) -> Option<()> {
-        crate::middle::environment::add_steps(model, normal, &self.scenario, &self.free_names()?);
+        // Random walks check liveness too, which assumes that the faults end.
+        let mut scenario = self.scenario.clone();
+        scenario.has_endless_faults &= self.configuration().is_none_or(|own| !own.has_property());
+
+        crate::middle::environment::add_steps(model, normal, &scenario, &self.free_names()?);
         Some(())
     }
 

@@ -75,6 +75,15 @@ pub(crate) struct SectionEntry {
     pub(crate) span: Span,
 }
 
+impl Configuration {
+    /// Returns `true` if an operator is listed under `PROPERTY`.
+    pub(crate) fn has_property(&self) -> bool {
+        let is_property =
+            |entry: &SectionEntry| matches!(entry.section, SectionSupport::Checked(Role::Property));
+        self.named.iter().any(is_property)
+    }
+}
+
 #[cfg(feature = "interpret")]
 impl Configuration {
     /// Adds the entries that an algorithm's configuration may omit: `SPECIFICATION Spec`, and the model value

@@ -30,7 +30,8 @@ pub struct Scenario {
     pub nodes: Option<Vec<Vec<String>>>,
     /// The number of messages that a link holds for each sender and receiver, by the name of the link's variable.
     pub capacities: BTreeMap<String, usize>,
-    /// `true` to leave out the step that ends all faults, in the interpreter too. A random walk would take it early.
+    /// `true` to leave out the step that ends all faults, in the interpreter too, unless the configuration has a
+    /// `PROPERTY`. A random walk would take it early.
     pub has_endless_faults: bool,
     /// `true` to leave out all environment steps and their variables.
     pub(crate) omits_environment: bool,

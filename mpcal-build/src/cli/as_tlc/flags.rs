@@ -22,7 +22,8 @@ Usage: mpcal-build as-tlc [FLAGS] MODULE[.tla]
   -inv EXPR             also check this expression as an invariant
   -invlevel N           report the first behaviour of N states as a violation
   -continue             report every violation of an invariant or an action property, and go on
-  -simulate [num=N]     take random walks, N for each worker; -generate is the same
+  -simulate [num=N]     take random walks, N for each worker; with file=F,num=N, write them to F_0_0, …
+  -generate [num=N]     like -simulate, but compute only the successor that is taken
   -depth N              end each walk after N steps (default: 100)
   -seed N               seed the walks and the random operators
   -dfid N               search depth-first, up to N states deep
@@ -114,7 +115,9 @@ pub(super) struct Flags {
     pub(super) continues: bool,
     /// The number of random walks for each worker, or `None` for an exhaustive search.
     pub(super) walks: Option<u64>,
-    /// `true` if the walks were requested with `-generate`, which only `TLCGet("config")` reveals.
+    /// The start of the names of the files to which the walks are written.
+    pub(super) walk_prefix: Option<String>,
+    /// `true` if the walks were requested with `-generate`.
     pub(super) is_generating: bool,
     /// The maximum number of steps in a walk.
     pub(super) depth: u64,
@@ -402,6 +405,11 @@ impl Flags {
             .into_iter()
             .flat_map(|options| options.split(','))
         {
+            if let Some(prefix) = option.strip_prefix("file=") {
+                self.walk_prefix = Some(prefix.to_owned());
+                continue;
+            }
+
             let count = option
                 .strip_prefix("num=")
                 .ok_or(format!("-simulate {option} is not implemented."))?;

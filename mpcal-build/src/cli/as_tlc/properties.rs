@@ -8,7 +8,7 @@ const REFUSED_SWITCHES: [(&str, &str); 7] = [
         "tlc2.tool.impl.ModelConfig.nosymmetry",
         "remove SYMMETRY from the configuration",
     ),
-    ("tlc2.tool.impl.Tool.probabilistic", "use -simulate"),
+    ("tlc2.tool.impl.Tool.probabilistic", "use -generate"),
     ("tlc2.tool.Simulator.rl", "run TLC itself"),
     ("tlc2.tool.Simulator.rlaction", "run TLC itself"),
     ("tlc2.tool.Simulator.experimentalLiveness", "run TLC itself"),

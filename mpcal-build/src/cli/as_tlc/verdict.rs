@@ -70,7 +70,7 @@ impl<'o> Outcome<'o> {
                     self.out
                         .state(Code::Stuttering, states.len() + 1, "Stuttering");
                 }
-                if self.system.is_safety_property(name) {
+                if self.system.is_safety_property(name) && !self.report.is_by_walks {
                     Status::Safety
                 } else {
                     Status::Liveness
@@ -381,6 +381,20 @@ impl<'o> TracePrinter<'o> {
         )
     }
 
+    /// Describes the step to `state` like [`action`](Self::action), but names the initial predicate too.
+    pub(super) fn walk_action(&self, state: &State) -> String {
+        match self
+            .system
+            .initial_predicate()
+            .filter(|_| state.step.is_none())
+        {
+            Some((name, span)) => {
+                format!("<{name} {}>", location(self.compilation.sources(), span))
+            }
+            None => self.action(state),
+        }
+    }
+
     /// Returns the body of the action's definition, which is the location that TLC gives for the step `label`.
     fn action_span(&self, label: &str) -> Option<Span> {
         let span = self.system.action_span(label)?;
@@ -409,7 +423,7 @@ impl<'o> TracePrinter<'o> {
 }
 
 /// Formats a state as a conjunction with one line per variable. Variables that equal those of `earlier` are left out.
-fn variables(state: &State, earlier: Option<&State>) -> String {
+pub(super) fn variables(state: &State, earlier: Option<&State>) -> String {
     let bullet = if state.components.len() == 1 {
         ""
     } else {

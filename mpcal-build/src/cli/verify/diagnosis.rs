@@ -15,10 +15,11 @@ pub(super) fn vacuity_text(
         undecided,
         ..
     }: &Vacuity,
+    noun: &str,
 ) -> String {
     let mut text = String::new();
     if !findings.is_empty() {
-        text += &format!("{}:\n", count_of(findings.len(), "vacuity finding"));
+        text += &format!("{}:\n", count_of(findings.len(), noun));
     }
     for alike in findings.chunk_by(|one, other| one.kind == other.kind) {
         text.extend(
@@ -84,4 +85,15 @@ fn named(values: &[(String, Value)]) -> Json {
         .iter()
         .map(|(name, value)| json!({ "name": name, "value": value.to_string() }))
         .collect()
+}
+
+/// Returns the line that names the fastest-growing variables, if there are any.
+pub(super) fn growth_text(growing: &[(String, [u64; 2])]) -> String {
+    let describe =
+        |(name, [early, latest]): &(String, [u64; 2])| format!("{name} (size {early} to {latest})");
+    let listed: Vec<_> = growing.iter().take(MAX_LISTED).map(describe).collect();
+    match listed.is_empty() {
+        true => String::new(),
+        false => format!("still growing: {}\n", listed.join(", ")),
+    }
 }

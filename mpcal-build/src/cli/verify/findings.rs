@@ -9,7 +9,7 @@ use mpcal_compiler::Sources;
 use serde_json::json;
 
 use super::assumptions::{self, Assumption};
-use super::diagnosis;
+use super::{diagnosis, progress};
 use crate::cli::report;
 
 /// The report of a search, with the properties that it has and has not decided.
@@ -32,6 +32,10 @@ pub(super) struct Findings {
     pub(super) explanation: Option<Explanation>,
     /// The parts of the model that were not put to the test, if the search was exhaustive and found no violation.
     pub(super) vacuity: Option<Vacuity>,
+    /// The parts of the model that random walks without a violation have not reached.
+    pub(super) unreached: Option<Vacuity>,
+    /// The variables that were still growing when the search reached a limit, each with an earlier and its latest size.
+    pub(super) growing: Vec<(String, [u64; 2])>,
     /// The conditions of a passing result that production does not enforce.
     pub(super) assumptions: Vec<Assumption>,
     /// The variables of environment steps, if `--test` needs them.
@@ -68,6 +72,8 @@ impl Findings {
             is_plain: false,
             explanation: None,
             vacuity: None,
+            unreached: None,
+            growing: Vec::new(),
             assumptions: Vec::new(),
             environment_variables: Vec::new(),
             dot: None,
@@ -110,12 +116,29 @@ impl Findings {
         findings
     }
 
+    /// Records what random walks have not reached, unless they have found a violation.
+    pub(super) fn add_walks(&mut self, unreached: Option<Vacuity>) {
+        self.unreached = unreached.filter(|_| matches!(self.report.verdict, Verdict::Holds));
+    }
+
+    /// Records the growing variables, if the search has reached a limit.
+    pub(super) fn add_growth(&mut self, growing: Vec<(String, [u64; 2])>) {
+        if self.report.incomplete && matches!(self.report.verdict, Verdict::Holds) {
+            self.growing = growing;
+        }
+    }
+
     /// Returns the human-readable report.
     pub(super) fn text(&self) -> String {
-        let report = match (&self.vacuity, &self.explanation) {
-            (Some(vacuity), _) => {
-                format!("{:#}\n{}", self.report, diagnosis::vacuity_text(vacuity))
-            }
+        let gaps = match (&self.vacuity, &self.unreached) {
+            (Some(vacuity), _) => Some(diagnosis::vacuity_text(vacuity, "vacuity finding")),
+            (None, Some(unreached)) => Some(
+                progress::coverage_summary() + &diagnosis::vacuity_text(unreached, "coverage gap"),
+            ),
+            (None, None) => None,
+        };
+        let report = match (gaps, &self.explanation) {
+            (Some(gaps), _) => format!("{:#}\n{gaps}", self.report),
             (None, Some(explanation)) => format!(
                 "{}\nthe last state violates it here:\n{explanation}",
                 self.report
@@ -123,7 +146,11 @@ impl Findings {
             (None, None) => format!("{}\n", self.report),
         };
         let caveat = caveat(self.shown_warnings.len() + self.warnings.len());
-        report + &self.outcome() + &caveat + &assumptions::text(&self.assumptions)
+        report
+            + &diagnosis::growth_text(&self.growing)
+            + &self.outcome()
+            + &caveat
+            + &assumptions::text(&self.assumptions)
     }
 
     /// Returns the report as the JSON object of `--message-format json`.
@@ -135,6 +162,12 @@ impl Findings {
             .map(diagnosis::explanation_json)
             .into();
         json["vacuity"] = self.vacuity.as_ref().map(diagnosis::vacuity_json).into();
+        if let Some(unreached) = &self.unreached {
+            json["unreached"] = diagnosis::vacuity_json(unreached);
+        }
+        if !self.growing.is_empty() {
+            json["growing"] = json!(self.growing);
+        }
         json["assumptions"] = assumptions::json(&self.assumptions);
         if let Some(cluster) = &self.cluster {
             json["cluster"] = cluster.clone();

@@ -98,7 +98,7 @@ pub(super) fn page(
     let notes = findings
         .vacuity
         .as_ref()
-        .map(super::diagnosis::vacuity_text)
+        .map(|vacuity| super::diagnosis::vacuity_text(vacuity, "vacuity finding"))
         .unwrap_or_default();
     let notes = notes + &super::assumptions::text(&findings.assumptions);
     let states = findings

@@ -4,9 +4,34 @@ use std::io::{self, IsTerminal, Write};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use mpcal_check::{Phase, Progress};
+use mpcal_compiler::diagnostic::count_of;
 use serde_json::json;
 
 use crate::cli::MessageFormat;
+
+/// The number of coverage points of the random walks, and the second in which it last grew.
+static COVERAGE: AtomicU64 = AtomicU64::new(0);
+static GROWN_AT: AtomicU64 = AtomicU64::new(0);
+
+/// The number of remaining walks beyond which only a time limit can end the search.
+const ENDLESS: u64 = 1 << 62;
+
+/// Describes the coverage of the random walks as of the latest progress report, if there was one.
+fn coverage() -> Option<String> {
+    let count = COVERAGE.load(Ordering::Relaxed);
+    let second = GROWN_AT.load(Ordering::Relaxed);
+    (count > 0).then(|| {
+        format!(
+            "{}, the latest found after {second} s",
+            count_of(count as usize, "coverage point")
+        )
+    })
+}
+
+/// Returns the line of the report that tells whether more walks are likely to reach anything new.
+pub(super) fn coverage_summary() -> String {
+    coverage().map(|text| text + "\n").unwrap_or_default()
+}
 
 /// Reports the search's progress on standard error.
 ///
@@ -22,6 +47,10 @@ pub(super) fn show(progress: Progress, format: MessageFormat) {
         left,
         elapsed,
     } = progress;
+    if phase == Phase::Walks && COVERAGE.swap(distinct, Ordering::Relaxed) < distinct {
+        GROWN_AT.store(elapsed.as_secs(), Ordering::Relaxed);
+    }
+
     if format == MessageFormat::Json {
         let phase = format!("{phase:?}").to_lowercase();
         let seconds = elapsed.as_secs_f64();
@@ -45,7 +74,10 @@ pub(super) fn show(progress: Progress, format: MessageFormat) {
                 format!("{generated} states generated, {distinct} distinct, {rate:.0} per second; {left} left at depth {depth}")
             }
             Phase::Walks => {
-                format!("{generated} states visited by random walks; {left} walks left")
+                let mut parts = vec![format!("{generated} states visited by random walks")];
+                parts.extend(coverage());
+                parts.extend((left < ENDLESS).then(|| format!("{left} walks left")));
+                parts.join("; ")
             }
             Phase::Behaviours => {
                 format!("{distinct} distinct states; checking liveness, {left} states left")

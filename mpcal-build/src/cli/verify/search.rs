@@ -110,8 +110,11 @@ impl<'r> Run<'r> {
             Err(message) => return Ok(self.model_error(&message)),
         };
         let mut system = system.find_vacuity();
-        let search =
+        let mut search =
             flags.search_options(compilation.configuration().and_then(|c| c.check_deadlock));
+        if system.guides_walks() {
+            flags.deepen_walks(&mut search);
+        }
         let (mut found, cluster) = match self.search(Checked::Archetypes(&system), &search) {
             Ok(found) => found,
             Err(exit) => return Ok(exit),
@@ -132,16 +135,22 @@ impl<'r> Run<'r> {
         }
 
         self.finish();
+        let is_sampled = flags.simulate && system.guides_walks();
+        let on_graph = if is_sampled { &[] } else { system.properties() };
         let mut findings = Findings {
             cluster,
-            ..Findings::new(found, &system.property_names(), system.properties())
+            ..Findings::new(found, &system.property_names(), on_graph)
         };
+        if is_sampled {
+            findings.add_walks(system.unreached(&findings.report));
+        }
         (findings.explanation, findings.vacuity) =
             (system.explanation(), system.vacuity(&findings.report));
         let skipped = system.skipped_assumptions().iter();
         findings
             .not_checked
             .extend(skipped.map(|location| format!("the ASSUME at {location}")));
+        findings.add_growth(system.growing_variables());
         findings.warnings = report::apply_deny(self.config, system.warnings());
         findings.dot = flags
             .graph
@@ -266,7 +275,7 @@ impl<'r> Run<'r> {
         ));
         options.alias = flags.shows_alias();
         options.is_simulation = flags.simulate;
-        options.finds_vacuity = !flags.simulate;
+        options.finds_vacuity = true;
         options.mutes_setup =
             flags.cluster.is_secondary() || search.keep.as_ref().is_some_and(|keep| keep.resume);
         let system = match Specification::new(compilation, options) {
@@ -293,10 +302,18 @@ impl<'r> Run<'r> {
             report::note(self.format, &risk);
         }
         search.limits.time = flags.max_time.map(limits::time_left);
+        if system.guides_walks() {
+            flags.deepen_walks(&mut search);
+        }
+        let on_graph = if flags.simulate {
+            &[]
+        } else {
+            system.properties()
+        };
         let mut findings = match self.search(Checked::Plain(&system), &search) {
             Ok((found, cluster)) => Findings {
                 cluster,
-                ..Findings::new(found, &system.property_names(), system.properties())
+                ..Findings::new(found, &system.property_names(), on_graph)
             },
             Err(exit) => return exit,
         };
@@ -315,7 +332,10 @@ impl<'r> Run<'r> {
         self.finish();
         (findings.explanation, findings.vacuity) =
             (system.explanation(), system.vacuity(&findings.report));
-        if let Some(vacuity) = &mut findings.vacuity {
+        if flags.simulate {
+            findings.add_walks(system.unreached(&findings.report));
+        }
+        for vacuity in findings.vacuity.iter_mut().chain(&mut findings.unreached) {
             let generated = compilation.generated_branches();
             vacuity
                 .findings
@@ -338,6 +358,7 @@ impl<'r> Run<'r> {
                 "there is no behaviour, so there is no state graph".to_owned()
             ));
         }
+        findings.add_growth(system.growing_variables());
         findings.warnings = report::apply_deny(self.config, system.warnings());
         findings.shown_warnings = compilation.diagnostics();
         findings

@@ -89,14 +89,25 @@ impl Interpreted {
     /// without a violation.
     #[must_use]
     pub fn vacuity(&self, report: &Report) -> Option<Vacuity> {
+        Vacuity::is_decided_by(report).then(|| self.unreached(report))?
+    }
+
+    /// Returns the [`vacuity`](Self::vacuity) of any search. A longer one may still reach these parts.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn unreached(&self, report: &Report) -> Option<Vacuity> {
+        let absence = Vacuity::absence(report);
         let ModelContext {
             program,
             sources,
             first,
             ..
         } = &*self.shared;
-        let mut vacuity = Vacuity::after(report)
-            .filter(|_| self.archetypes().finds_vacuity.load(Ordering::Relaxed))?;
+        let mut vacuity = self
+            .archetypes()
+            .finds_vacuity
+            .load(Ordering::Relaxed)
+            .then(Vacuity::default)?;
         for (archetype, label) in report.never_taken() {
             let mut processes = first
                 .iter()
@@ -106,7 +117,7 @@ impl Interpreted {
             else {
                 continue;
             };
-            let message = format!("the label {label} of {archetype} is never enabled");
+            let message = format!("the label {label} of {archetype} is {absence}");
             vacuity.add(
                 VacuityKind::Action,
                 label,
@@ -132,7 +143,7 @@ impl Interpreted {
                 .find(|process| program.label_span(process, &label) == Some(branch.at))
             {
                 let message = format!(
-                    "the label {label} of {} is never enabled",
+                    "the label {label} of {} is {absence}",
                     program.archetype(process)
                 );
                 vacuity.add(VacuityKind::Action, &label, excerpt, message);

@@ -59,6 +59,11 @@ impl Archetypes {
         self.generated.is_some()
     }
 
+    /// Returns `true` if a random walk can compute a single step, without the others.
+    pub(crate) fn can_sample(&self) -> bool {
+        !self.runs_generated_code() && !self.counts_branches.load(Ordering::Relaxed)
+    }
+
     pub(crate) fn fairness(&self) -> Vec<system::Fairness> {
         let names = self
             .model
@@ -79,7 +84,7 @@ impl Archetypes {
 
     /// Returns the failure for an error in the step of `process` from the evaluator's current state.
     #[cold]
-    pub(super) fn step_failure(
+    pub(crate) fn step_failure(
         &self,
         context: &SpecificationContext,
         evaluator: &mut Evaluator,
@@ -174,6 +179,13 @@ impl Engine {
             None => self.run_processes(context, evaluator)?,
         };
         self.shared.status(context, evaluator, status)
+    }
+
+    /// Counts a sampled step of `process` from the evaluator's current state.
+    pub(crate) fn count_step(&mut self, evaluator: &mut Evaluator, process: usize) {
+        if let Some(section) = evaluator.section(process) {
+            self.taken[process][section] += 1;
+        }
     }
 
     pub(super) fn counts_branches(&self) -> bool {

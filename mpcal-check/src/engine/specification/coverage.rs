@@ -14,6 +14,16 @@ pub(super) struct ActionCounters {
     distinct: AtomicU64,
 }
 
+impl ActionCounters {
+    /// Counts a step of a random walk. As in TLC, it counts as distinct if the constraints allow it.
+    pub(super) fn count_sampled(&self, weight: u32, is_allowed: bool) {
+        self.generated.fetch_add(weight.into(), Ordering::Relaxed);
+        if is_allowed {
+            self.distinct.fetch_add(weight.into(), Ordering::Relaxed);
+        }
+    }
+}
+
 /// One worker's record of the batch that it has expanded last.
 pub(super) struct BatchRecord {
     /// For each transition, the index of its successor and its label.

@@ -107,9 +107,17 @@ impl Specification {
     /// explored every state without a violation.
     #[must_use]
     pub fn vacuity(&self, report: &Report) -> Option<Vacuity> {
+        Vacuity::is_decided_by(report).then(|| self.unreached(report))?
+    }
+
+    /// Returns the [`vacuity`](Self::vacuity) of any search. A longer one may still reach these parts.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn unreached(&self, report: &Report) -> Option<Vacuity> {
+        let absence = Vacuity::absence(report);
         let program = &self.context.program;
         let sources = &self.context.sources;
-        let mut vacuity = Vacuity::after(report).filter(|_| self.finds_vacuity)?;
+        let mut vacuity = self.finds_vacuity.then(Vacuity::default)?;
         for (_, name) in report.never_taken() {
             let Some(span) = self
                 .context
@@ -119,7 +127,7 @@ impl Specification {
             else {
                 continue;
             };
-            let message = format!("the action {name} is never enabled");
+            let message = format!("the action {name} is {absence}");
             vacuity.add(
                 VacuityKind::Action,
                 name,
@@ -132,7 +140,7 @@ impl Specification {
             false => vacuity.add_probes(program.probes(), sources),
         }
         vacuity.findings.retain(|finding| !is_termination(finding));
-        if self.has_constrained_liveness() {
+        if self.has_constrained_liveness() && report.is_exhaustive() {
             self.add_cut_offs(&mut vacuity);
         }
         Some(vacuity)

@@ -105,6 +105,23 @@ impl SearchTree {
         computed
     }
 
+    /// Remembers the actions of the successors that `evaluator` has sampled, with their arguments.
+    #[cold]
+    pub(super) fn name_sampled(&self, evaluator: &Evaluator) {
+        let Some(records) = &self.records else { return };
+
+        let actions = &mut self.steps.lock().actions;
+        actions.clear();
+        for (step, arguments) in evaluator
+            .successors()
+            .iter()
+            .zip(&evaluator.sampled().arguments)
+        {
+            let values = arguments.iter().map(|(_, value)| value.clone());
+            actions.push(records.of_step(step.label as usize, values.collect()));
+        }
+    }
+
     #[cold]
     pub(super) fn select(&self, at: usize) {
         self.steps.lock().selected = at;

@@ -13,6 +13,7 @@ use mpcal_values::EvalError;
 
 use super::coverage::BatchRecord;
 use super::exclusion::{excluded_key, EXCLUDED};
+use super::growth::SAMPLING_RATE;
 use super::SpecificationContext;
 use crate::engine::interpreted::engine::Engine;
 use crate::model::expansion::{Expansion, ExpansionView};
@@ -24,20 +25,23 @@ use crate::model::system::{
 /// The [`Worker`] of a [`Specification`](super::Specification).
 pub struct SpecificationWorker {
     context: Arc<SpecificationContext>,
-    evaluator: Evaluator,
+    pub(super) evaluator: Evaluator,
     /// The source of the successors, unless that is the next-state relation.
-    engine: Option<Engine>,
+    pub(super) engine: Option<Engine>,
     /// The evaluator for the methods that display states, created on first use.
     display: RefCell<Option<Evaluator>>,
     /// The state whose fingerprint was computed last: each component with its part of the fingerprint.
     parts: Vec<(u32, Fingerprint)>,
     fingerprint: Fingerprint,
     /// The number of steps of each action.
-    taken: Vec<u64>,
+    pub(super) taken: Vec<u64>,
     /// The number of generated states that have not been reported as steps.
     uncounted: u64,
     /// The transitions of the latest batch, if coverage or the search needs them.
     batch: Option<BatchRecord>,
+    /// The number of states that have been expanded in batches, and the number at which the next is measured.
+    expanded_count: u64,
+    next_measured: u64,
 }
 
 /// The action property that a step violates, if any, or the error from evaluating one.
@@ -205,7 +209,7 @@ impl SpecificationContext {
     /// Counts the witnesses of the entries of `_POSSIBLE` that `holds` evaluates: the actions if `is_step` is `true`,
     /// and otherwise the state predicates. Only a stateful specification can read the counts, so for any other this
     /// stops at the first witness.
-    fn count_witnesses(
+    pub(super) fn count_witnesses(
         &self,
         is_step: bool,
         weight: u32,
@@ -352,6 +356,8 @@ impl SpecificationWorker {
             parts,
             taken,
             uncounted: 0,
+            expanded_count: 0,
+            next_measured: 0,
             batch: has_batch.then(|| BatchRecord::new(context.program.labels().len())),
             context,
         })
@@ -519,6 +525,19 @@ impl SpecificationWorker {
         Ok(status)
     }
 
+    fn measure_growth(&mut self, states: &[&StateVector]) {
+        while let Some(state) = states.get((self.next_measured - self.expanded_count) as usize) {
+            self.context.load(&mut self.evaluator, state);
+            let sizes = self.evaluator.sizes();
+            self.context
+                .growth
+                .lock()
+                .record(self.next_measured, &sizes);
+            self.next_measured += 1 + self.next_measured / SAMPLING_RATE;
+        }
+        self.expanded_count += states.len() as u64;
+    }
+
     /// Checks a state that the stack search has discovered.
     pub(super) fn discover(&mut self, state: &StateVector) -> Result<(), Failure> {
         let level = self.context.load(&mut self.evaluator, state);
@@ -677,6 +696,8 @@ impl Worker for SpecificationWorker {
         states: &[&StateVector],
         scratch: &'e mut Expansion,
     ) -> ExpansionView<'e> {
+        self.measure_growth(states);
+
         let needs_digests = self.context.program.needs_digests();
         let accepts_batch = |engine: &mut Engine| engine.accepts_batch(states.len());
         if self.context.is_batched

@@ -1,0 +1,257 @@
+//! Guided walks. Each follows a random [policy], and begins in one of three ways: in an initial state, in a state of the
+//! [`Archive`], or by imitating an edited [script] of such a state. The last also finds shorter ways into known cells.
+
+use std::rc::Rc;
+use std::sync::Arc;
+
+use mpcal_eval::sampling::{ChoicePath, Guide};
+
+use super::archive::{Archive, Origin, Trail};
+use super::session::Lane;
+use super::walker::{Fault, Finding, Walk};
+use super::{lasso, policy, script};
+
+/// The size of the archive's values at which it is emptied.
+const MAX_LIVE_BYTES: u64 = 96 << 20;
+
+/// The number of steps after which the first archive is emptied. Each later one lasts half as long again.
+const FIRST_EPOCH: u64 = 100_000;
+
+/// The usual length of a walk from an initial state.
+const FRESH_STEPS: u64 = 100;
+
+/// The least length of a walk from the archive, and the least mean length of a phase. Both go up to eight times that.
+const FEW_STEPS: u64 = 8;
+
+/// The share of walks that use the archive, without and with liveness properties, which need whole walks.
+const ARCHIVE_PERCENT: [u8; 2] = [85, 50];
+
+/// The share of those that edit a script.
+const EDIT_PERCENT: u8 = 40;
+
+/// The chance that a phase begins with a fault, and that another follows it.
+const FAULT_PERCENT: u8 = 30;
+
+/// A walk that is being taken.
+struct Run<'s> {
+    walk: Walk,
+    /// The way to the walk's last state.
+    origin: Origin<'s>,
+    /// The paths to imitate first.
+    script: Vec<ChoicePath>,
+    /// The distance from the initial state at which the walk ends.
+    max_depth: u64,
+    /// `true` while the origin's trail leads to the last state, so that the archive may keep it.
+    is_repeatable: bool,
+}
+
+struct GuidedSearch<'l, 's> {
+    lane: &'l mut Lane<'s>,
+    archive: Archive<'s>,
+    /// The number of walks that have not used the archive.
+    fresh_count: u64,
+}
+
+/// Takes the walks of one thread, and returns its first violation.
+pub(super) fn search(lane: &mut Lane<'_>) -> Option<Finding> {
+    let archive = Archive::new(&lane.walker, &mut lane.rng);
+    let mut search = GuidedSearch {
+        lane,
+        archive,
+        fresh_count: 0,
+    };
+    let constant_bytes = search.lane.walker.live_bytes;
+    let mut epoch_end = FIRST_EPOCH;
+
+    while search.lane.begin_walk() {
+        // Early luck decides what an archive holds, so starting again cuts the long tail of the search time.
+        let lane = &mut *search.lane;
+        if lane.step_count > epoch_end || lane.walker.live_bytes > constant_bytes + MAX_LIVE_BYTES {
+            search.archive = Archive::new(&lane.walker, &mut lane.rng);
+            lane.walker.live_bytes = constant_bytes;
+            epoch_end = lane.step_count + lane.step_count / 2 + FIRST_EPOCH;
+        }
+
+        let mut run = search.archived_run().unwrap_or_else(|| search.fresh_run());
+        let start = run.origin.clone();
+        let mut result = search.take_walk(&mut run);
+        if result.is_ok() && start.depth == 0 {
+            result = lasso::check(&mut search.lane.walker, &mut run.walk);
+        }
+
+        if let Err(fault) = result {
+            return Some(Finding {
+                walk: search.complete(&start, run.walk),
+                fault,
+            });
+        }
+    }
+    None
+}
+
+impl<'s> GuidedSearch<'_, 's> {
+    fn new_run(&self, state: Vec<u32>, origin: Origin<'s>, step_count: u64) -> Run<'s> {
+        let session = self.lane.session;
+        Run {
+            walk: Walk::new(state),
+            script: Vec::new(),
+            max_depth: session.walks.depth.min(origin.depth + step_count),
+            is_repeatable: session.system.guides_walks(),
+            origin,
+        }
+    }
+
+    fn fresh_run(&mut self) -> Run<'s> {
+        let lane = &mut *self.lane;
+        let initial = lane.initial_state();
+        let state = lane.walker.import(initial);
+        let bias = Arc::new(policy::fresh(
+            lane.walker.evaluator().arm_records(),
+            &mut lane.rng,
+        ));
+
+        // The first walk has the full depth. After that, walks of twice the length are a quarter as frequent.
+        let step_count = FRESH_STEPS << (self.fresh_count.trailing_zeros() / 2);
+        self.fresh_count += u64::from(lane.session.system.guides_walks());
+        self.new_run(
+            state,
+            Origin {
+                initial,
+                trail: None,
+                depth: 0,
+                bias,
+            },
+            step_count,
+        )
+    }
+
+    fn archived_run(&mut self) -> Option<Run<'s>> {
+        let has_liveness = !self.lane.session.system.properties().is_empty();
+        let rng = &mut self.lane.rng;
+        if rng.u8(..100) >= ARCHIVE_PERCENT[usize::from(has_liveness)] {
+            return None;
+        }
+
+        let (state, origin) = self.archive.choose(rng)?;
+        if rng.u8(..100) >= EDIT_PERCENT {
+            let step_count = FEW_STEPS << rng.u32(..4);
+            return Some(self.new_run(state, origin, step_count));
+        }
+
+        let mut script = origin.script();
+        for _ in 0..rng.u32(1..=3) {
+            let Some(start) = rng.choice(0..script.len()) else {
+                break;
+            };
+            let mut tail = script.split_off(start);
+            script::edit(&mut tail, rng);
+            script.extend(tail);
+        }
+
+        let step_count = origin.depth + FEW_STEPS;
+        let state = self.lane.walker.import(origin.initial);
+        let origin = Origin {
+            trail: None,
+            depth: 0,
+            ..origin
+        };
+        Some(Run {
+            script,
+            ..self.new_run(state, origin, step_count)
+        })
+    }
+
+    fn take_walk(&mut self, run: &mut Run<'s>) -> Result<(), Fault> {
+        for record in self.lane.walker.evaluator().arm_records() {
+            record.pending_count = 0;
+        }
+        if run.is_repeatable {
+            self.archive.begin(&mut self.lane.walker, &run.walk.first);
+        }
+
+        for path in std::mem::take(&mut run.script) {
+            self.take_step(run, &Guide::Imitating(path.choices, script::TOLERANCE))?;
+        }
+
+        let phase_steps = FEW_STEPS << self.lane.rng.u32(..4);
+        let mut begins_phase = run.origin.depth > 0;
+        let mut is_fault = false;
+        loop {
+            let rng = &mut self.lane.rng;
+            let records = self.lane.walker.evaluator().arm_records();
+            if begins_phase {
+                run.origin.bias = Arc::new(policy::mutated(&run.origin.bias, records, rng));
+            }
+            is_fault = (begins_phase || is_fault) && rng.u8(..100) < FAULT_PERCENT;
+            begins_phase = rng.u64(..phase_steps) == 0;
+
+            // A fault does the most harm to an actor that has just done something.
+            let bias = if is_fault {
+                let latest = run.origin.trail.as_ref().filter(|_| rng.bool());
+                let actors = latest.map_or(0, |step| script::actors(&step.path));
+                Arc::new(policy::faulty(records, actors))
+            } else {
+                run.origin.bias.clone()
+            };
+            if !self.take_step(run, &Guide::Biased(bias))? {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Extends the walk, and offers its new state to the archive. Returns `false` if there is no step, or no time for one.
+    fn take_step(&mut self, run: &mut Run<'s>, guide: &Guide) -> Result<bool, Fault> {
+        let Run { walk, origin, .. } = run;
+        let lane = &mut *self.lane;
+        if !lane.begin_step(origin.depth) {
+            return Ok(false);
+        }
+        lane.walker
+            .collect_garbage(self.archive.states_mut().chain(walk.states_mut()));
+
+        if origin.depth >= run.max_depth {
+            // A deadlock is within the depth limit even if no further step is.
+            if origin.depth == lane.session.walks.depth {
+                lane.walker.check_enabled(walk)?;
+            }
+            return Ok(false);
+        }
+        if !lane.walker.advance(walk, guide, lane.rng.u64(..))? {
+            return Ok(false);
+        }
+        origin.depth += 1;
+
+        // A trail does not record the results of random operators.
+        run.is_repeatable &= !lane.walker.evaluator().has_drawn();
+        if run.is_repeatable {
+            let previous = walk.steps.len() - 1;
+            let path = &walk.steps[previous].path;
+            origin.trail = Some(Rc::new(Trail {
+                path: path.clone(),
+                earlier: origin.trail.take(),
+            }));
+            self.archive.observe(
+                lane,
+                [walk.state(previous), walk.last()],
+                path.branches,
+                origin,
+            );
+        }
+        Ok(true)
+    }
+
+    /// Returns the walk that reaches `start` and goes on as `rest`, or `None` if a limit prevents its reconstruction.
+    fn complete(&mut self, start: &Origin<'_>, rest: Walk) -> Option<Walk> {
+        let walker = &mut self.lane.walker;
+        walker.evaluator().mute(true);
+
+        let mut walk = Walk::new(walker.import(start.initial));
+        for path in start.script() {
+            walker.repeat(&mut walk, &path).ok()?;
+        }
+
+        let is_joined = walk.last() == rest.first;
+        walk.steps.extend(rest.steps);
+        is_joined.then_some(walk)
+    }
+}

@@ -1,0 +1,234 @@
+//! The limits, counters and initial states of one search by random walks, and each thread's share of them.
+
+use std::ops::ControlFlow;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
+use fastrand::Rng;
+use foldhash::HashSet;
+use mpcal_eval::sampling::combine;
+use mpcal_eval::Evaluator;
+use mpcal_values::EvalError;
+use parking_lot::Mutex;
+
+use super::walker::{Fault, Finding, Walk, Walker};
+use crate::engine::specification::Specification;
+use crate::model::system::System;
+use crate::search::limits::{Deadline, Phase, Progress, ProgressReporter};
+use crate::search::walks::{InitialSample, Walks};
+use crate::search::SearchOptions;
+
+/// The number of steps between two checks of the limits.
+const CHECK_INTERVAL: u64 = 16;
+
+/// The largest number of coverage points that are counted.
+const MAX_COVERAGE: usize = 1 << 20;
+
+/// The number of steps at each label, as in [`Report::taken`](crate::Report::taken).
+type Coverage = Vec<(String, String, u64)>;
+
+/// The data that the threads share.
+pub(super) struct Session<'s> {
+    pub(super) system: &'s Specification,
+    pub(super) walks: Walks,
+    pub(super) checks_deadlock: bool,
+    pub(super) deadline: Deadline,
+    pub(super) initial: InitialSample,
+    pub(super) generated: AtomicU64,
+    pub(super) depth: AtomicU64,
+    on_progress: &'s (dyn Fn(Progress) + Sync),
+    walk_count: AtomicU64,
+    /// The kinds of steps and the signatures of invariants that any thread has seen.
+    coverage: Mutex<HashSet<u64>>,
+    /// The least number of steps after which a thread has found a violation.
+    first_finding: AtomicU64,
+}
+
+/// One thread's walks.
+pub(super) struct Lane<'s> {
+    pub(super) session: &'s Session<'s>,
+    pub(super) index: usize,
+    pub(super) walker: Walker<'s>,
+    pub(super) rng: Rng,
+    pub(super) step_count: u64,
+    walks_left: u64,
+    depth: u64,
+    is_stopped: bool,
+    reporter: ProgressReporter<'s>,
+}
+
+impl<'s> Session<'s> {
+    pub(super) fn new(
+        system: &'s Specification,
+        search: &SearchOptions,
+        walks: Walks,
+        on_progress: &'s (dyn Fn(Progress) + Sync),
+    ) -> Self {
+        Self {
+            system,
+            walks,
+            checks_deadlock: search.limits.deadlock,
+            deadline: search.deadline(),
+            initial: InitialSample::new(system.width(), walks.seed),
+            generated: AtomicU64::new(0),
+            depth: AtomicU64::new(0),
+            on_progress,
+            walk_count: AtomicU64::new(0),
+            coverage: Mutex::default(),
+            first_finding: AtomicU64::new(u64::MAX),
+        }
+    }
+
+    /// Checks every initial state, and samples those that the constraints allow. Returns the first violation.
+    pub(super) fn list_initial_states(&mut self) -> Result<Option<Finding>, EvalError> {
+        let context = &self.system.context;
+        let mut evaluator = Evaluator::new(context.program.clone());
+        let mut finding = None;
+
+        let listed = self.system.each_initial(&mut |state| {
+            *self.generated.get_mut() += 1;
+            *self.depth.get_mut() = 1;
+            match context.enter(&mut evaluator, state) {
+                Ok(true) => self.initial.add(state),
+                Ok(false) => {}
+                Err(failure) => {
+                    finding = Some(Finding::new(
+                        Walk::new(state.to_vec()),
+                        Fault::Check(failure),
+                    ))
+                }
+            }
+
+            let is_check_due = self.generated.get_mut().is_multiple_of(CHECK_INTERVAL);
+            match finding.is_some() || is_check_due && self.deadline.stops(self.system) {
+                true => ControlFlow::Break(()),
+                false => ControlFlow::Continue(()),
+            }
+        });
+        context
+            .program
+            .update_statistics(|statistics| statistics.walks = 0);
+
+        if self.deadline.is_abandoned(self.system) {
+            return Ok(None);
+        }
+        listed.map(|()| finding)
+    }
+
+    /// Counts a coverage point for the progress reports.
+    pub(super) fn cover(&self, point: u64) {
+        let mut coverage = self.coverage.lock();
+        if coverage.len() < MAX_COVERAGE {
+            coverage.insert(point);
+        }
+    }
+}
+
+impl<'s> Lane<'s> {
+    pub(super) fn new(
+        session: &'s Session<'s>,
+        index: usize,
+        lane_count: usize,
+    ) -> Result<Self, EvalError> {
+        let Walks { seed, count, .. } = session.walks;
+        let has_extra_walk = (index as u64) < count % lane_count as u64;
+        Ok(Self {
+            session,
+            index,
+            walker: Walker::new(
+                session.system,
+                session.initial.first(),
+                session.checks_deadlock,
+            )?,
+            rng: Rng::with_seed(combine(seed, index as u64)),
+            step_count: 0,
+            walks_left: count / lane_count as u64 + u64::from(has_extra_walk),
+            depth: 0,
+            is_stopped: false,
+            reporter: ProgressReporter::new(session.on_progress, &session.deadline),
+        })
+    }
+
+    /// Counts a walk. Returns `false` instead if this thread must stop.
+    pub(super) fn begin_walk(&mut self) -> bool {
+        self.check_limits();
+        if self.walks_left == 0 || !self.begin_step(0) {
+            return false;
+        }
+
+        self.walks_left -= 1;
+        self.session.walk_count.fetch_add(1, Relaxed);
+        self.session
+            .system
+            .program()
+            .update_statistics(|statistics| statistics.walks += 1);
+        true
+    }
+
+    /// Counts a step from a state at this depth. Returns `false` if this thread must stop.
+    pub(super) fn begin_step(&mut self, depth: u64) -> bool {
+        self.step_count += 1;
+        self.reach(depth);
+        if self.step_count.is_multiple_of(CHECK_INTERVAL)
+            || self.session.system.program().is_exiting()
+        {
+            self.check_limits();
+        }
+
+        let session = self.session;
+        if self.index == 0 {
+            self.reporter.tick(|elapsed| Progress {
+                phase: Phase::Walks,
+                generated: session.generated.load(Relaxed),
+                distinct: session.coverage.lock().len() as u64,
+                depth: session.depth.load(Relaxed),
+                left: session.walks.count - session.walk_count.load(Relaxed),
+                elapsed,
+            });
+        }
+        !self.is_stopped
+    }
+
+    /// Records that a walk has taken `depth` steps from its initial state.
+    pub(super) fn reach(&mut self, depth: u64) {
+        self.depth = self.depth.max(depth + 1);
+    }
+
+    fn check_limits(&mut self) {
+        let session = self.session;
+        session
+            .generated
+            .fetch_add(std::mem::take(&mut self.walker.generated), Relaxed);
+        session.depth.fetch_max(self.depth, Relaxed);
+
+        let is_beaten = self.step_count > session.first_finding.load(Relaxed);
+        self.is_stopped = is_beaten || session.deadline.stops(session.system);
+    }
+
+    /// Returns a random initial state, with shared ids.
+    pub(super) fn initial_state(&mut self) -> &'s [u32] {
+        self.session.initial.choose(&mut self.rng)
+    }
+
+    /// Ends the thread. Returns its finding with shared ids, after the number of steps that it took, and its coverage.
+    pub(super) fn finish(mut self, finding: Option<Finding>) -> (Option<(u64, Finding)>, Coverage) {
+        let context = &self.session.system.context;
+        let is_abandoned =
+            |finding: &Finding| context.stop_reason.get().is_some() && finding.fault.is_error();
+        let finding = finding
+            .filter(|finding| !is_abandoned(finding))
+            .map(|mut finding| {
+                self.session.deadline.watch.set();
+                self.session
+                    .first_finding
+                    .fetch_min(self.step_count, Relaxed);
+                if let Some(walk) = &mut finding.walk {
+                    self.reach(walk.steps.len() as u64);
+                    self.walker.export(walk);
+                }
+                (self.step_count, finding)
+            });
+
+        self.check_limits();
+        (finding, self.walker.into_coverage())
+    }
+}

@@ -1,0 +1,167 @@
+//! The shrinking of a counterexample, by delta debugging and then by local search on its [script](super::script).
+
+use fastrand::Rng;
+use mpcal_eval::sampling::{ChoicePath, Guide};
+use mpcal_values::EvalError;
+
+use super::lasso;
+use super::script::{edit, TOLERANCE};
+use super::session::Session;
+use super::walker::{Fault, Finding, Walk, Walker};
+
+/// The least and the largest number of steps that shrinking may take. In between, it gets as many as the search took.
+const MIN_BUDGET: u64 = 40_000;
+const MAX_BUDGET: u64 = 400_000;
+
+/// The number of fruitless edits for each step of the walk, after which the local search ends.
+const EDITS_PER_STEP: usize = 16;
+
+/// The distances up to which a step imitates a path: none, other numbers, and other actors.
+const TOLERANCES: [u32; 3] = [0, TOLERANCE, 9];
+
+struct Shrinker<'s> {
+    session: &'s Session<'s>,
+    walker: Walker<'s>,
+    rng: Rng,
+    walk: Walk,
+    fault: Fault,
+    /// The number of steps that remain.
+    budget: u64,
+}
+
+/// Returns a finding of the same kind with a walk that is no longer. Both have shared ids.
+pub(super) fn shrink(
+    session: &Session<'_>,
+    finding: Finding,
+    search_steps: u64,
+    rng: Rng,
+) -> Result<Finding, EvalError> {
+    let Finding {
+        walk: Some(mut walk),
+        fault,
+    } = finding
+    else {
+        return Ok(finding);
+    };
+
+    let mut walker = Walker::new(
+        session.system,
+        session.initial.first(),
+        session.checks_deadlock,
+    )?;
+    walker.evaluator().mute(true);
+    for state in walk.states_mut() {
+        let private = walker.import(state);
+        state.copy_from_slice(&private);
+    }
+
+    let budget = search_steps.clamp(MIN_BUDGET, MAX_BUDGET);
+    let mut shrinker = Shrinker {
+        session,
+        walker,
+        rng,
+        walk,
+        fault,
+        budget,
+    };
+    shrinker.delete_chunks();
+    shrinker.search_locally();
+
+    shrinker.walker.export(&mut shrinker.walk);
+    Ok(Finding::new(shrinker.walk, shrinker.fault))
+}
+
+impl Shrinker<'_> {
+    fn len(&self) -> usize {
+        self.walk.steps.len()
+    }
+
+    fn may_continue(&self) -> bool {
+        self.budget > 0 && self.len() > 0 && !self.session.deadline.stops(self.session.system)
+    }
+
+    /// Returns the paths from the step `start` on, including that of a failing step.
+    fn script(&self, start: usize) -> Vec<ChoicePath> {
+        let mut script: Vec<_> = self.walk.steps[start..]
+            .iter()
+            .map(|step| step.path.clone())
+            .collect();
+        if let Fault::Step(_, path) = &self.fault {
+            script.push(path.clone());
+        }
+        script
+    }
+
+    fn delete_chunks(&mut self) {
+        let mut size = self.len() / 2;
+        while size > 0 {
+            let mut end = self.len();
+            while end > 0 && self.may_continue() {
+                let start = end.saturating_sub(size);
+                self.try_script(start, &self.script(end), TOLERANCE);
+                end = start.min(self.len());
+            }
+            size /= 2;
+        }
+    }
+
+    /// Tries random edits. It keeps those that leave the length as it is too, because they enable others.
+    fn search_locally(&mut self) {
+        let mut failure_count = 0;
+        while failure_count < EDITS_PER_STEP * self.len() && self.may_continue() {
+            let len = self.len();
+            let start = self.rng.usize(..len);
+            let mut script = self.script(start);
+            edit(&mut script, &mut self.rng);
+
+            let tolerance = TOLERANCES[self.rng.usize(..TOLERANCES.len())];
+            self.try_script(start, &script, tolerance);
+            failure_count = if self.len() < len {
+                0
+            } else {
+                failure_count + 1
+            };
+        }
+    }
+
+    /// Imitates `script` after the first `start` steps, and keeps the result if it still has the fault.
+    fn try_script(&mut self, start: usize, script: &[ChoicePath], tolerance: u32) {
+        self.walker.collect_garbage(self.walk.states_mut());
+        let mut walk = Walk {
+            first: self.walk.first.clone(),
+            steps: self.walk.steps[..start].to_vec(),
+        };
+        self.budget = self
+            .budget
+            .saturating_sub((1 + script.len() + start / 16) as u64);
+
+        let Err(fault) = self.imitate(&mut walk, script, tolerance) else {
+            return;
+        };
+        let is_abandoned = self.session.deadline.is_abandoned(self.session.system);
+        if fault.is_like(&self.fault) && walk.steps.len() <= self.len() && !is_abandoned {
+            self.walk = walk;
+            self.fault = fault;
+        }
+    }
+
+    fn imitate(
+        &mut self,
+        walk: &mut Walk,
+        script: &[ChoicePath],
+        tolerance: u32,
+    ) -> Result<(), Fault> {
+        for path in script {
+            let guide = Guide::Imitating(path.choices.clone(), tolerance);
+            self.walker.advance(walk, &guide, self.rng.u64(..))?;
+        }
+
+        // One more step reveals a deadlock, and may complete another violation.
+        self.walker
+            .advance(walk, &Guide::Uniform, self.rng.u64(..))?;
+        if matches!(self.fault, Fault::Liveness(..)) {
+            lasso::check(&mut self.walker, walk)?;
+        }
+        Ok(())
+    }
+}
