@@ -216,6 +216,31 @@ fn a_property_over_an_empty_set_is_reported() {
 }
 
 #[test]
+fn a_symbolic_filter_fails_only_if_a_membership_test_consults_it() {
+    let model = |test: &str| {
+        let test = test.replace("Failing", r"{s \in SUBSET {1} : q[1]}");
+        Model::with_step(&format!("assert {test}"))
+    };
+
+    for test in [
+        r"(0 :> {}) \notin [{0, 1} -> Failing \cap SUBSET {}]",
+        r"<<{}>> \in Seq(SUBSET Failing)",
+    ] {
+        assert_eq!(model(test).report("")["error"], Value::Null, "{test}");
+    }
+
+    for test in [
+        r"(0 :> {}) \in [{0} -> Failing]",
+        r"<<>> \in Seq(Failing \cap SUBSET q[1])",
+        r"<<>> \in Seq(Failing \cap {{}})",
+        r"<<>> \in Seq({i \in {1} : q[1]})",
+    ] {
+        let error = model(test).report("")["error"].to_string();
+        assert!(error.contains("not in the domain"), "{test}: {error}");
+    }
+}
+
+#[test]
 fn an_operand_without_a_value_is_an_error_on_both_routes() {
     for expression in [
         r"x \in {0} \cup q[1]",

@@ -16,6 +16,7 @@ mod binders;
 mod bounds;
 mod builtins;
 mod calls;
+mod deferred;
 mod embedding;
 mod environment;
 mod explain;

@@ -24,7 +24,12 @@ pub(super) fn product(location: Location, shape: ValueId, sets: Vec<Code>) -> Co
     symbolic(location, Symbolic::Product, Some(shape), sets)
 }
 
-fn symbolic(location: Location, form: Symbolic, first: Option<ValueId>, sets: Vec<Code>) -> Code {
+pub(super) fn symbolic(
+    location: Location,
+    form: Symbolic,
+    first: Option<ValueId>,
+    sets: Vec<Code>,
+) -> Code {
     Code::at(location, move |m| {
         let start = m.stack.len();
         m.stack.extend(first);

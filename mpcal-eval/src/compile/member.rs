@@ -69,6 +69,10 @@ impl<'s> Compiler<'s> {
     ) -> Code {
         let location = t.term.location;
         let element = self.value(element);
+        if self.defers_filter(set) {
+            return self.deferred_membership(t, element, set, expected);
+        }
+
         let mut is_cheap = !self.summary(set).has_loop;
 
         let code = self.scoped(|own| {

@@ -43,6 +43,9 @@ const EDGES: &str = r#"
 1 \in [fa : {1}] ;; <<1>> \in [fa : {1}] ;; 1 \in Seq({1}) ;; {1} \in Seq({1}) ;; <<"xa">> \in Seq({1}) ;; (2 :> 1) \in Seq({1})
 1 \in {1} \X {1} ;; <<1>> \in {1} \X {1} ;; 1 \in [{1} -> {1}] ;; <<1>> \in [{2} -> {1}] ;; <<1>> \in [{1} -> {"xa"}]
 "xa" \in Nat \cup {"xa"} ;; {} \in SUBSET Head(<<>>) ;; <<>> \in Seq(Head(<<>>))
+(0 :> {}) \in [{0, 1} -> {s \in SUBSET {1} : Head(<<>>)} \cap SUBSET {}] ;; (0 :> {}) \in [{0} -> {s \in SUBSET {1} : Head(<<>>)}]
+<<{}>> \in Seq(SUBSET {s \in SUBSET {1} : Head(<<>>)}) ;; <<>> \in Seq({s \in SUBSET {1} : Head(<<>>)} \cap {{}})
+<<>> \in Seq({s \in SUBSET {1} : Head(<<>>)} \cap SUBSET Head(<<>>)) ;; <<>> \in Seq({x \in {1} : Head(<<>>)})
 0 ^ 0 ;; 2 ^ (-1) ;; (-1) ^ 2 ;; 7 % (-2) ;; 7 % 0 ;; 7 \div 0 ;; 7 \div (-2) ;; -7 \div 2 ;; (-7) \div 2 ;; (-7) % 2
 Head(<<>>) ;; Tail(<<>>) ;; SubSeq(<<1, 2>>, 0, 1) ;; SubSeq(<<1, 2>>, 2, 3) ;; SubSeq(<<1, 2>>, 5, 4) ;; SubSeq(<<1, 2>>, 0, 0)
 <<1>>[2] ;; (1 :> 2)[2] ;; [fa |-> 1].fb ;; [<<1>> EXCEPT ![3] = Head(<<>>)] ;; [<<1>> EXCEPT ![3] = @ + 1]
