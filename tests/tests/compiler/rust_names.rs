@@ -1,9 +1,9 @@
 //! Hygiene tests of the Rust back end: a name in a model never clashes with or shadows a name of Rust, its prelude or
 //! the generated code.
 //!
-//! The names are tried in every role that a name can have, and all resulting models are compiled in one crate.
+//! The names are tried in every role that a name can have, in batches. The models of one batch are compiled in one crate.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 use std::process::Command;
 
@@ -483,15 +483,54 @@ fn names_of(all: &[String], role: usize) -> Vec<&str> {
         .collect()
 }
 
+/// The number of names after which a batch ends. Some roles have a cost that is quadratic in the size of a batch.
+const BATCH_SIZE: usize = 100;
+
+/// Splits `names` into batches. Names that may get the same Rust spelling, such as `Item`, `item_` and `item2`, share a
+/// batch, so that their clashes with each other are tested too.
+fn batches(names: Vec<&str>) -> Vec<Vec<&str>> {
+    let mut by_stem: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+    for name in names {
+        let stem = name
+            .replace(|c: char| !c.is_alphabetic(), "")
+            .to_lowercase();
+        by_stem.entry(stem).or_default().push(name);
+    }
+
+    let mut batches: Vec<Vec<&str>> = Vec::new();
+    for similar in by_stem.into_values() {
+        match batches.last_mut() {
+            Some(batch) if batch.len() < BATCH_SIZE => batch.extend(similar),
+            _ => batches.push(similar),
+        }
+    }
+    batches
+}
+
 #[test]
 fn any_name_compiles_in_any_role() {
     let all = names();
     assert!(all.len() > 300, "only {} names", all.len());
+
+    let mut crates: BTreeMap<usize, Vec<_>> = BTreeMap::new();
+    for (n, role) in ROLES.iter().enumerate() {
+        for (index, batch) in batches(names_of(&all, n)).into_iter().enumerate() {
+            crates.entry(index).or_default().push((role, batch));
+        }
+    }
+
+    for models in crates.values() {
+        assert_compiles(models);
+    }
+}
+
+/// Builds a model for each role from its names, and type-checks the generated Rust of all in one crate.
+fn assert_compiles(models: &[(&Role, Vec<&str>)]) {
     let scratch = Scratch::new(env!("CARGO_TARGET_TMPDIR"), "names_of_all_kinds");
     let mut main = String::from("#![deny(warnings)]\n");
     let mut refused = String::new();
-    for (n, role) in ROLES.iter().enumerate() {
-        let text = (role.model)(&names_of(&all, n));
+    for (role, names) in models {
+        let text = (role.model)(names);
         match Config::new().compile_text(role.name, &text, None) {
             Ok(compiled) => {
                 scratch.write(&format!("src/{}.rs", role.name), &compiled.rust);
@@ -502,6 +541,7 @@ fn any_name_compiles_in_any_role() {
             }
         }
     }
+
     main.push_str("fn main() {}\n");
     scratch.write("src/main.rs", &main);
     let checked = scratch.check();
