@@ -12,6 +12,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use proc_macro2::Ident;
+use std::rc::Rc;
 
 use super::names::{ident, pascal, snake};
 use crate::base::fresh_name::{fresh_name, fresh_snake_name};
@@ -155,41 +156,52 @@ const ARCHETYPE_METHODS: &[&str] = &[
 
 /// A set of identifiers that are in use in one namespace.
 #[derive(Clone, Debug, Default)]
-pub(super) struct NameSet(HashSet<String>);
+pub(super) struct NameSet {
+    /// The names of the enclosing module, which clones share.
+    outer: Rc<HashSet<String>>,
+    own: HashSet<String>,
+}
 
 impl NameSet {
     /// Creates a set that contains every name in `lists`.
     pub(super) fn of(lists: &[&[&str]]) -> Self {
-        Self(
-            lists
-                .iter()
-                .flat_map(|list| list.iter().map(|n| (*n).to_owned()))
-                .collect(),
-        )
+        let names = lists.iter().copied().flatten();
+        Self {
+            outer: Rc::default(),
+            own: names.map(|name| (*name).to_owned()).collect(),
+        }
+    }
+
+    /// Returns a set with the same names for a nested module. Cloning it does not copy those names.
+    fn nested(&self) -> Self {
+        Self {
+            outer: Rc::new(self.outer.union(&self.own).cloned().collect()),
+            own: HashSet::new(),
+        }
     }
 
     pub(super) fn contains(&self, name: &str) -> bool {
-        self.0.contains(name)
+        self.own.contains(name) || self.outer.contains(name)
     }
 
     /// Reserves and returns the first free name among `name`, `name` with `suffix`, and `name` with `suffix` and a
     /// number.
     pub(super) fn take(&mut self, name: &str, suffix: &str) -> String {
-        if self.0.insert(name.to_owned()) {
-            return name.to_owned();
+        if !self.contains(name) {
+            return self.reserve(name.to_owned());
         }
         self.reserve(fresh_name(&format!("{name}{suffix}"), |n| {
-            !self.0.contains(n)
+            !self.contains(n)
         }))
     }
 
     /// Reserves and returns the snake-case `name`, with a number appended if it is already in use.
     fn take_snake(&mut self, name: &str) -> String {
-        self.reserve(fresh_snake_name(name, |n| !self.0.contains(n)))
+        self.reserve(fresh_snake_name(name, |n| !self.contains(n)))
     }
 
     fn reserve(&mut self, name: String) -> String {
-        self.0.insert(name.clone());
+        self.own.insert(name.clone());
         name
     }
 }
@@ -343,13 +355,15 @@ impl RustNames {
             environment: taken.take("in_memory", "_environment"),
             renamed: Vec::new(),
         };
+
+        let nested = taken.nested();
         for (n, ((name, module), parameters)) in archetypes
             .into_iter()
             .zip(modules)
             .zip(parameters)
             .enumerate()
         {
-            let taken = names.parameters(model, n, taken.clone());
+            let taken = names.parameters(model, n, nested.clone());
             names.archetypes.push(ArchetypeNames {
                 name,
                 module,
@@ -456,7 +470,7 @@ fn values(model: &Model) -> HashMap<Symbol, String> {
     let mut names = HashMap::new();
     for (text, reserved) in all {
         let name = fresh_snake_name(&snake(&text), |n| {
-            !reserved.contains(n) && !taken.0.contains(n)
+            !reserved.contains(n) && !taken.contains(n)
         });
         names.insert(text, taken.reserve(name));
     }
@@ -467,7 +481,7 @@ fn values(model: &Model) -> HashMap<Symbol, String> {
 /// `ref` parameter. It gets the parameter's name, prefixed with the process name if the plain name is already in use.
 fn own_variables(model: &Model, names: &RustNames) -> HashMap<(usize, VariableId), String> {
     let mut taken = NameSet::of(&[&["constants"]]);
-    taken.0.extend(
+    taken.own.extend(
         model
             .globals
             .iter()
@@ -486,7 +500,7 @@ fn own_variables(model: &Model, names: &RustNames) -> HashMap<(usize, VariableId
                 (Argument::Value(_), VariableKind::Ref(_))
             ) {
                 let name = names.value(&variable.name);
-                let own = if taken.0.contains(&name) {
+                let own = if taken.contains(&name) {
                     format!("{}_{name}", snake(&process.name))
                 } else {
                     name
@@ -512,9 +526,9 @@ fn getters(types: &Types) -> HashMap<Symbol, String> {
     let mut taken = NameSet::of(&[VALUE_METHODS]);
     let mut getter = |name: &str| {
         let free = fresh_snake_name(name, |n| {
-            !taken.0.contains(n) && !taken.0.contains(&format!("{n}_mut"))
+            !taken.contains(n) && !taken.contains(&format!("{n}_mut"))
         });
-        taken.0.extend([free.clone(), format!("{free}_mut")]);
+        taken.own.extend([free.clone(), format!("{free}_mut")]);
         free
     };
     fields_of(types, |record| record.shapes.len() != 1)
@@ -622,8 +636,8 @@ impl LabelNames {
     /// Returns the names that no further method may have.
     pub(super) fn into_reserved(mut self) -> NameSet {
         self.functions
-            .0
-            .extend(NameSet::of(&[ARC_METHODS, &["parameters", "labels", "run"]]).0);
+            .own
+            .extend(NameSet::of(&[ARC_METHODS, &["parameters", "labels", "run"]]).own);
         self.functions
     }
 }
