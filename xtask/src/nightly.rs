@@ -3,10 +3,12 @@
 //! First the whole suite runs at full size. Then the randomized tests run in rounds, each with the next seed and with
 //! larger workloads, until the time limit.
 
+use std::path::PathBuf;
 use std::process::Command;
 use std::time::{Duration, Instant, SystemTime};
 
 use anyhow::{bail, ensure, Context, Result};
+use clap::ValueEnum;
 
 use crate::fuzz::Deployments;
 use crate::repository::{copy_environment, root, suite_cargo};
@@ -44,7 +46,7 @@ const RANDOMIZED: [&str; 4] = [
     "--lib --bins",
     "--test library -- accounts:: schema_edits:: serializability:: wakeups::",
     "--test simulated --test etcd",
-    "--test runtime --test checker -- crashes:: members:: outbox:: durable:: reduced:: simulated::",
+    "--test runtime --test checker -- crashes:: members:: outbox:: durable:: reduced:: simulated:: raftkv::random_walks",
 ];
 
 /// The distance between the first seeds of two rounds, which exceeds the number of seeds that any test uses in one.
@@ -62,6 +64,8 @@ const NOT_FOUND: i32 = 127;
 /// The time after which one selection of a round is considered to hang.
 const HANG_LIMIT: Duration = Duration::from_secs(45 * 60);
 
+const OUT_OF_TIME: &str = "the time limit was reached first: raise `--minutes`";
+
 /// The arguments of `cargo xtask nightly`.
 #[derive(clap::Args)]
 pub(crate) struct Nightly {
@@ -71,74 +75,145 @@ pub(crate) struct Nightly {
     /// The time limit for all tests
     #[arg(long, default_value_t = 240)]
     minutes: u32,
-    /// Skip the full-size suite and run only the randomized rounds, for instance to repeat a failed round
-    #[arg(long)]
+    /// Run only these parts [default: all]
+    #[arg(conflicts_with = "rounds_only")]
+    parts: Vec<Part>,
+    /// The same as the part `rounds`
+    #[arg(long, hide = true)]
     rounds_only: bool,
 }
 
-impl Nightly {
-    /// Runs the full-size suite and then the rounds. Stops at the first failure.
-    pub(crate) fn run(&self) -> Result<()> {
-        let deadline = Instant::now() + Duration::from_secs(u64::from(self.minutes) * 60);
-        let first_seed = self.seed.unwrap_or_else(|| {
-            SystemTime::UNIX_EPOCH
-                .elapsed()
-                .unwrap_or_default()
-                .as_secs()
-        });
-        let jar = test::jar()?;
-        let tests = |selection: &str| {
-            let mut tests = suite_cargo(&format!("{} {selection}", test::ARGUMENTS));
-            tests.env("TLA2TOOLS_JAR", &jar).env(NIGHTLY, "1");
-            tests
-        };
-        if !self.rounds_only {
-            println!("== the suite at full size");
-            let has_finished = run_until(deadline, tests("").envs(FULL_SIZE))?
-                && run_until(deadline, &tests(SLOW))?;
-            ensure!(
-                has_finished,
-                "the suite did not finish in {} minutes: raise `--minutes`",
-                self.minutes
-            );
-            compat::run_examples()?;
-            ci::check(&[ci::Step::Light])?;
-            ci::workspace_docs()?;
-            install::check(&[])?;
+/// A part of the nightly run.
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum Part {
+    /// The test suite at full size
+    Suite,
+    /// The slow tests that build crates
+    Crates,
+    /// The examples of earlier releases
+    Frozen,
+    /// The step `light` of `cargo xtask ci`
+    Light,
+    /// The API documentation of the whole workspace
+    Docs,
+    /// `cargo xtask install`
+    Install,
+    /// The deployment fuzzer
+    Deployments,
+    /// The randomized tests, until the time limit
+    Rounds,
+}
 
-            println!("== generated deployments");
-            let seconds = deadline.saturating_duration_since(Instant::now()).as_secs() / 4;
-            Deployments {
-                seed: first_seed,
-                model_count: FUZZED_MODELS,
-                seconds,
+/// The settings that all parts share.
+struct Run {
+    deadline: Instant,
+    first_seed: u64,
+    jar: PathBuf,
+}
+
+impl Nightly {
+    /// Runs the parts in order. A failure does not stop the others, since a run takes hours.
+    pub(crate) fn run(&self) -> Result<()> {
+        let clock = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
+        let run = Run {
+            deadline: Instant::now() + Duration::from_secs(u64::from(self.minutes) * 60),
+            first_seed: self.seed.unwrap_or(clock.as_secs()),
+            jar: test::jar()?,
+        };
+        let parts = match &self.parts[..] {
+            [] if self.rounds_only => &[Part::Rounds],
+            [] => Part::value_variants(),
+            parts => parts,
+        };
+
+        let mut failed = Vec::new();
+        for part in parts {
+            let name = format!("{part:?}").to_lowercase();
+            let start = Instant::now();
+            println!("== {name}");
+            match run.part(*part) {
+                Ok(()) => println!("== {name} passed in {} s", start.elapsed().as_secs()),
+                Err(error) => {
+                    println!("== {name} FAILED: {error:#}");
+                    failed.push(name);
+                }
             }
-            .run()?;
         }
+
+        ensure!(
+            failed.is_empty(),
+            "to repeat the failed parts: cargo xtask nightly --seed {} {}",
+            run.first_seed,
+            failed.join(" ")
+        );
+        Ok(())
+    }
+}
+
+impl Run {
+    fn seconds_left(&self) -> u64 {
+        self.deadline
+            .saturating_duration_since(Instant::now())
+            .as_secs()
+    }
+
+    fn tests(&self, selection: &str) -> Command {
+        let mut tests = suite_cargo(&format!("{} {selection}", test::ARGUMENTS));
+        tests.env("TLA2TOOLS_JAR", &self.jar).env(NIGHTLY, "1");
+        tests
+    }
+
+    fn part(&self, part: Part) -> Result<()> {
+        ensure!(self.seconds_left() > 0, OUT_OF_TIME);
+        match part {
+            Part::Suite => self.finish(self.tests("").envs(FULL_SIZE)),
+            Part::Crates => self.finish(&self.tests(SLOW)),
+            Part::Frozen => compat::run_examples(),
+            Part::Light => ci::check(&[ci::Step::Light]),
+            Part::Docs => ci::workspace_docs(),
+            Part::Install => install::check(&[]),
+            Part::Deployments => {
+                let fuzzer = Deployments {
+                    seed: self.first_seed,
+                    model_count: FUZZED_MODELS,
+                    seconds: self.seconds_left() / 4,
+                };
+                fuzzer.run()
+            }
+            Part::Rounds => self.rounds(),
+        }
+    }
+
+    fn finish(&self, tests: &Command) -> Result<()> {
+        ensure!(run_until(self.deadline, tests)?, OUT_OF_TIME);
+        Ok(())
+    }
+
+    /// Runs rounds until the deadline or the first failure.
+    fn rounds(&self) -> Result<()> {
         for round in 0.. {
-            let seed = first_seed.wrapping_add(round * SEEDS_PER_ROUND);
-            let minutes_left = deadline.saturating_duration_since(Instant::now()).as_secs() / 60;
+            let seed = self.first_seed.wrapping_add(round * SEEDS_PER_ROUND);
+            let repeat = format!("to repeat this round: cargo xtask nightly rounds --seed {seed}");
             println!(
-                "== round {} with seed {seed}, {minutes_left} minutes left",
-                round + 1
+                "== round {} with seed {seed}, {} minutes left",
+                round + 1,
+                self.seconds_left() / 60
             );
+
             for selection in RANDOMIZED {
-                let mut tests = tests(selection);
+                let mut tests = self.tests(selection);
                 tests
                     .envs(WORKLOADS)
                     .envs(SEEDS.map(|name| (name, seed.to_string())));
-                let repeat = || {
-                    format!("to repeat this round: cargo xtask nightly --rounds-only --seed {seed}")
-                };
-                let limit = deadline.min(Instant::now() + HANG_LIMIT);
-                if !run_until(limit, &tests).with_context(repeat)? {
-                    ensure!(limit == deadline, "a test hangs; {}", repeat());
-                    ensure!(
-                        round > 0,
-                        "no round finished in {} minutes: raise `--minutes`",
-                        self.minutes
+
+                let limit = self.deadline.min(Instant::now() + HANG_LIMIT);
+                if !run_until(limit, &tests).with_context(|| repeat.clone())? {
+                    ensure!(limit == self.deadline, "a test hangs; {repeat}");
+                    ensure!(round > 0, OUT_OF_TIME);
+                    println!(
+                        "== time limit reached: {round} complete rounds from seed {}, no failure",
+                        self.first_seed
                     );
-                    println!("== time limit reached: {round} complete rounds from seed {first_seed}, no failure");
                     return Ok(());
                 }
             }
