@@ -156,7 +156,8 @@ async fn transfer_leadership(servers: &LiveServers) -> Result<i64> {
     let before = wait_for_leader(servers).await?;
     let transferred = async {
         loop {
-            servers[&before].handle.transfer.send(true).await;
+            // A server that has stepped down no longer empties this queue, so waiting for room could hang.
+            let _ = servers[&before].handle.transfer.try_send(true);
             tokio::time::sleep(Duration::from_millis(50)).await;
             let now = wait_for_leader(servers).await?;
             if now != before {
