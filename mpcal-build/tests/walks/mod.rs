@@ -264,3 +264,57 @@ fn as_tlc_checks_temporal_properties_on_walks() {
         );
     }
 }
+
+#[test]
+fn random_operators_and_registers_cause_no_false_findings() {
+    for next in [
+        r"\E r \in {RandomElement(1..2)} : (r = 1 /\ n' = n + 1) \/ (r = 2 /\ n' = n + 2)",
+        r"TLCSet(1, IF n = 0 THEN 1 ELSE TLCGet(1) + 1) /\ (n' = n + 1 \/ n' = 1 + n) /\ TLCGet(1) = n'",
+    ] {
+        let project = module(
+            &format!("VARIABLE n Init == n = 0 Inv == TRUE Next == {next}"),
+            PLAIN,
+        );
+        project.expect("verify --simulate --walks 50 M.tla", 0, "no error");
+        project.expect("as-tlc -simulate num=50 M.tla", 0, "");
+    }
+}
+
+#[test]
+fn a_walk_goes_on_after_an_unlucky_draw() {
+    for next in [
+        "n' = IF RandomElement(1..10) = 1 THEN n + 1 ELSE n",
+        r"\E i \in 1..100000000 : n' = IF i % 50 = 0 THEN n + 1 ELSE -1",
+    ] {
+        let body =
+            format!("VARIABLE n Init == n = 0 Inv == n < 8 Natural == n >= 0 Next == {next}");
+        module(&body, &format!("{PLAIN} CONSTRAINT Natural")).expect(
+            "verify --simulate --walks 1 M.tla",
+            1,
+            "Inv is violated",
+        );
+    }
+}
+
+#[test]
+fn only_verify_checks_the_initial_condition_of_a_property_on_walks() {
+    let project = module(
+        "VARIABLE n Init == n = 0 Next == n' = 1 - n P == n = 1",
+        "INIT Init NEXT Next PROPERTY P",
+    );
+    project.expect("verify --simulate M.tla", 1, "P is violated");
+    project.expect("as-tlc -simulate num=2 M.tla", 0, "");
+}
+
+/// The search has cached the elements of `F`, and the replay has not.
+#[test]
+fn a_path_through_a_symbolic_set_can_be_replayed() {
+    let body = r"VARIABLES last, n Init == last = [a |-> 1, b |-> 1] /\ n = 0 Inv == n < 5
+        F == {r \in [a : 1..300, b : 1..300] : r.a < 4 /\ r.b < 4}
+        Next == \/ \E m \in F \ {last} : m.a = 2 /\ last' = m /\ n' = n + 1
+                \/ \E m \in F : n < 0 /\ UNCHANGED <<last, n>>";
+    assert_eq!(
+        length(&verify(&module(body, PLAIN), "--simulate --threads 1")),
+        6
+    );
+}

@@ -206,6 +206,8 @@ pub(crate) struct SpecificationContext {
     /// `true` if violations of invariants and action properties go to `violations`, and do not stop the search.
     is_continuing: AtomicBool,
     violations: ViolationQueue,
+    /// `true` during walks that follow TLC's simulation, which skips the initial conditions of properties.
+    walks_as_tlc: AtomicBool,
     uses_stack: bool,
     /// The source of `Trace` and `TLCGet("action")`, if the specification may read one of them.
     history: Option<Arc<SearchTree>>,
@@ -454,6 +456,7 @@ impl Specification {
             stop_reason: OnceLock::new(),
             is_continuing: AtomicBool::new(false),
             violations: ViolationQueue::default(),
+            walks_as_tlc: AtomicBool::new(false),
             uses_stack: options.uses_stack,
             history,
             coverage: program

@@ -326,7 +326,10 @@ impl<'s> Compiler<'s> {
         }
 
         let call = self.callee(t);
-        let mut is_constant = |term| self.level(t.with(term)) == Level::Constant;
+        let mut is_constant = |term| {
+            let summary = self.summary(t.with(term));
+            summary.level == Level::Constant && !summary.is_impure
+        };
         match (&t.term.kind, call) {
             (TermKind::Builtin(Builtin::Or, _) | TermKind::Let(..), _) => true,
             (TermKind::Exists(binders, _), _) => {

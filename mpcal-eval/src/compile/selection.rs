@@ -137,7 +137,13 @@ impl Bounds {
         visit: Continuation<'_>,
     ) -> Eval<bool> {
         let (pattern, set) = &self.0[0];
-        let set = set.run(m)?;
+        let mut set = set.run(m)?;
+
+        // A path holds positions among the selected elements, which must not depend on whether a cache has built the set.
+        if m.sampler.is_active && !m.is_sampled_unbuilt(set)? {
+            set = m.explicit_set(set)?;
+        }
+
         let visit = |m: &mut Machine, element| {
             pattern.bind(m, element)?;
             visit(m)

@@ -129,7 +129,18 @@ impl Machine {
                 return Ok(());
             }
             least = self.sampler.least_excess;
+
+            // Each round draws other random values, so only a single complete round can show that there is no step.
+            if self.has_drawn() {
+                self.sampler.sample_count += 1;
+                least = NO_EXCESS / 2;
+            }
         }
+    }
+
+    /// Returns `true` if an operator has made a random choice since the latest sample began.
+    pub(crate) fn has_drawn(&self) -> bool {
+        self.random.get_seed() != self.sampler.request.seed
     }
 
     /// Tries the `count` disjuncts at `site`, until `visit` returns `true`.
@@ -161,26 +172,35 @@ impl Machine {
         visit: Visitor<'_>,
     ) -> Eval<bool> {
         let set = self.as_set(set)?;
-        match (self.store.form(set), self.size(set)) {
-            (Some(Symbolic::Interval), Size::Exactly(count)) => {
-                let low = self.as_integer(self.store.item(set, 0))?;
-                let element = |m: &mut Self, at| m.store.integer(low.wrapping_add_unsigned(at));
-                self.sample_alternatives(site, count, element, visit)
-            }
-            (Some(Symbolic::PowerSet | Symbolic::FunctionSet | Symbolic::Product), size)
-                if size != Size::Infinite && self.has_many_combinations(set)? =>
-            {
-                self.sample_large_set(site, set, visit)
-            }
-            _ => {
-                let set = self.explicit_set(set)?;
-                self.check_sortable(set)?;
-                self.sample_items(site, set, visit)
-            }
+        if !self.is_sampled_unbuilt(set)? {
+            let set = self.explicit_set(set)?;
+            self.check_sortable(set)?;
+            return self.sample_items(site, set, visit);
         }
+
+        let (Some(Symbolic::Interval), Size::Exactly(count)) =
+            (self.store.form(set), self.size(set))
+        else {
+            return self.sample_large_set(site, set, visit);
+        };
+        let low = self.as_integer(self.store.item(set, 0))?;
+        let element = |m: &mut Self, at| m.store.integer(low.wrapping_add_unsigned(at));
+        self.sample_alternatives(site, count, element, visit)
     }
 
-    fn has_many_combinations(&mut self, set: ValueId) -> Eval<bool> {
+    /// Returns `true` if `set` is a large, finite set whose form allows drawing an element.
+    #[inline]
+    pub(crate) fn is_sampled_unbuilt(&mut self, set: ValueId) -> Eval<bool> {
+        use Symbolic::{FunctionSet, Interval, PowerSet, Product};
+
+        let is_drawable = matches!(
+            self.store.form(set),
+            Some(Interval | PowerSet | FunctionSet | Product)
+        );
+        if !is_drawable || self.size(set) == Size::Infinite {
+            return Ok(false);
+        }
+
         // The size of a filter is exact only once it is built, and the answer must not depend on that cache.
         let is_many = |count| count > MAX_PENALIZED;
         if let Size::Exactly(count) = self.size(set) {
@@ -382,7 +402,10 @@ impl Machine {
         let values = &self.state.values;
         let is_unchanged =
             |slot: &u32| values[2 * *slot as usize] == values[2 * *slot as usize + NEXT];
+
+        // A step that stutters by chance may change the state next time.
         if request.skips_stuttering
+            && !self.has_drawn()
             && self.state.is_complete()
             && self.state.trail.iter().all(is_unchanged)
         {

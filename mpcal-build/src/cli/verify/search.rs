@@ -305,15 +305,14 @@ impl<'r> Run<'r> {
         if system.guides_walks() {
             flags.deepen_walks(&mut search);
         }
-        let on_graph = if flags.simulate {
-            &[]
-        } else {
-            system.properties()
+        let on_graph = || match flags.simulate && system.has_deterministic_walks() {
+            true => &[],
+            false => system.properties(),
         };
         let mut findings = match self.search(Checked::Plain(&system), &search) {
             Ok((found, cluster)) => Findings {
                 cluster,
-                ..Findings::new(found, &system.property_names(), on_graph)
+                ..Findings::new(found, &system.property_names(), on_graph())
             },
             Err(exit) => return exit,
         };

@@ -47,10 +47,14 @@ impl Specification {
         self.samples_steps() && self.program().is_repeatable()
     }
 
-    /// Returns `true` if random walks sample single steps, and check the liveness properties too.
+    /// Returns `true` if guided walks check liveness. A repeated state starts a cycle only if it determines its steps.
     #[doc(hidden)]
     #[must_use]
-    pub fn samples_steps(&self) -> bool {
+    pub fn has_deterministic_walks(&self) -> bool {
+        self.guides_walks() && self.program().used_seed().is_none()
+    }
+
+    pub(super) fn samples_steps(&self) -> bool {
         self.archetypes().is_none_or(|own| own.can_sample())
     }
 
@@ -73,7 +77,10 @@ impl Specification {
             is_generating,
             on_walk,
         };
-        self.take_walks(search, walks, Some(style), on_progress)
+        self.context.walks_as_tlc.store(true, Ordering::Relaxed);
+        let report = self.take_walks(search, walks, Some(style), on_progress);
+        self.context.walks_as_tlc.store(false, Ordering::Relaxed);
+        report
     }
 
     /// Takes guided walks.
@@ -83,7 +90,12 @@ impl Specification {
         walks: Walks,
         on_progress: &(dyn Fn(Progress) + Sync),
     ) -> Result<Report, Error> {
-        self.take_walks(search, walks, None, on_progress)
+        let mut report = self.take_walks(search, walks, None, on_progress)?;
+
+        // Walks can refute a liveness property, but cannot decide it.
+        report.incomplete |=
+            matches!(report.verdict, Verdict::Holds) && !self.properties.is_empty();
+        Ok(report)
     }
 
     fn take_walks(
@@ -165,9 +177,7 @@ impl Specification {
             let mut walker = Walker::new(self, &walk.first, session.checks_deadlock)?;
             walker.evaluator().mute(true);
 
-            let is_deterministic =
-                self.program().is_repeatable() && self.program().used_seed().is_none();
-            if is_deterministic
+            if self.has_deterministic_walks()
                 && !walker.confirms(walk, &finding.fault)
                 && self.stop_reason().is_none()
             {

@@ -116,10 +116,15 @@ impl SpecificationContext {
         {
             return Err(Failure::Invariant(check.name.clone()));
         }
+
+        let checks_initial = level == 1 && !self.walks_as_tlc.load(Ordering::Relaxed);
         for Check {
             name, predicate, ..
-        } in if level == 1 { &checks.initial[..] } else { &[] }
-        {
+        } in if checks_initial {
+            &checks.initial[..]
+        } else {
+            &[]
+        } {
             let failure = |error| self.failure(&format!("the initial condition of {name}"), &error);
             if !evaluator.holds(*predicate).map_err(failure)? {
                 return Err(Failure::Invariant(name.clone()));
@@ -142,7 +147,6 @@ impl SpecificationContext {
         } else if !evaluator.is_muted() {
             // An invariant may read the statistics or change a register, so it is not evaluated again for a trace.
             self.program.update_statistics(|statistics| {
-                statistics.walks += u64::from(level == 1);
                 statistics.distinct += 1;
                 statistics.generated += u64::from(level == 1);
                 statistics.diameter = statistics.diameter.max(level.into());
@@ -641,6 +645,11 @@ impl Worker for SpecificationWorker {
         let level = state
             .get(self.context.program.width())
             .and_then(|level| self.context.level_change(*level));
+        let program = &self.context.program;
+        if program.is_stateful() && state[program.width()] == 1 {
+            program.update_statistics(|statistics| statistics.walks += 1);
+        }
+
         let mut next = state.to_vec();
         self.evaluator
             .mute(self.context.is_breadth_first.load(Ordering::Relaxed));

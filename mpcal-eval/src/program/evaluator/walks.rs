@@ -109,7 +109,7 @@ impl Evaluator {
     /// Returns `true` if an operator has made a random choice since the latest [`sample`](Self::sample) began.
     #[must_use]
     pub fn has_drawn(&self) -> bool {
-        self.machine.random.get_seed() != self.machine.sampler.request.seed
+        self.machine.has_drawn()
     }
 
     /// Returns the path to each of the actions into which TLC splits the next-state relation of a simulation. The whole

@@ -20,6 +20,9 @@ const FIRST_EPOCH: u64 = 100_000;
 /// The usual length of a walk from an initial state.
 const FRESH_STEPS: u64 = 100;
 
+/// The length of the first walk. The last has the full depth, which could take all the time.
+const FIRST_STEPS: u64 = 10_000;
+
 /// The least length of a walk from the archive, and the least mean length of a phase. Both go up to eight times that.
 const FEW_STEPS: u64 = 8;
 
@@ -54,6 +57,7 @@ struct GuidedSearch<'l, 's> {
 
 /// Takes the walks of one thread, and returns its first violation.
 pub(super) fn search(lane: &mut Lane<'_>) -> Option<Finding> {
+    let system = lane.session.system;
     let archive = Archive::new(&lane.walker, &mut lane.rng);
     let mut search = GuidedSearch {
         lane,
@@ -75,8 +79,12 @@ pub(super) fn search(lane: &mut Lane<'_>) -> Option<Finding> {
         let mut run = search.archived_run().unwrap_or_else(|| search.fresh_run());
         let start = run.origin.clone();
         let mut result = search.take_walk(&mut run);
-        if result.is_ok() && start.depth == 0 {
-            result = lasso::check(&mut search.lane.walker, &mut run.walk);
+        if result.is_ok() && start.depth == 0 && system.has_deterministic_walks() {
+            // A fairness condition may be the first to evaluate a random operator.
+            let checked = lasso::check(&mut search.lane.walker, &mut run.walk);
+            if system.has_deterministic_walks() {
+                result = checked;
+            }
         }
 
         if let Err(fault) = result {
@@ -110,9 +118,13 @@ impl<'s> GuidedSearch<'_, 's> {
             &mut lane.rng,
         ));
 
-        // The first walk has the full depth. After that, walks of twice the length are a quarter as frequent.
-        let step_count = FRESH_STEPS << (self.fresh_count.trailing_zeros() / 2);
-        self.fresh_count += u64::from(lane.session.system.guides_walks());
+        // Walks of twice the length are a quarter as frequent.
+        let step_count = match self.fresh_count {
+            _ if lane.walks_left == 0 || !lane.session.system.guides_walks() => u64::MAX,
+            0 => FIRST_STEPS,
+            count => FRESH_STEPS << (count.trailing_zeros() / 2),
+        };
+        self.fresh_count += 1;
         self.new_run(
             state,
             Origin {
@@ -128,7 +140,8 @@ impl<'s> GuidedSearch<'_, 's> {
     fn archived_run(&mut self) -> Option<Run<'s>> {
         let has_liveness = !self.lane.session.system.properties().is_empty();
         let rng = &mut self.lane.rng;
-        if rng.u8(..100) >= ARCHIVE_PERCENT[usize::from(has_liveness)] {
+        if self.lane.walks_left == 0 || rng.u8(..100) >= ARCHIVE_PERCENT[usize::from(has_liveness)]
+        {
             return None;
         }
 

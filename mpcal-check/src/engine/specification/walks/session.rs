@@ -50,7 +50,7 @@ pub(super) struct Lane<'s> {
     pub(super) walker: Walker<'s>,
     pub(super) rng: Rng,
     pub(super) step_count: u64,
-    walks_left: u64,
+    pub(super) walks_left: u64,
     depth: u64,
     is_stopped: bool,
     reporter: ProgressReporter<'s>,
@@ -104,9 +104,6 @@ impl<'s> Session<'s> {
                 false => ControlFlow::Continue(()),
             }
         });
-        context
-            .program
-            .update_statistics(|statistics| statistics.walks = 0);
 
         if self.deadline.is_abandoned(self.system) {
             return Ok(None);

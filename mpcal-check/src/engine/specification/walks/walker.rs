@@ -1,6 +1,7 @@
 //! [`Walker`], which extends a walk by one sampled step and checks that step.
 
 use std::iter::once;
+use std::sync::atomic::Ordering;
 use std::sync::Arc;
 
 use mpcal_eval::sampling::{combine, Abstraction, ChoicePath, Guide, Request};
@@ -16,8 +17,10 @@ use crate::model::system::{Action, Failure, StateStatus, System, Worker};
 /// The number of bytes of values that a thread allocates between two compactions, unless more than that survive.
 const NURSERY_BYTES: u64 = 48 << 20;
 
-/// The number of sampled steps that the constraints may drop in one state before all steps are computed.
-const MAX_REJECTIONS: usize = 16;
+/// The numbers of sampled steps that the constraints may drop in one state before the guide is ignored, and before all
+/// steps are computed.
+const MAX_GUIDED_REJECTIONS: usize = 16;
+const MAX_REJECTIONS: usize = 2048;
 
 /// A finite behaviour.
 #[derive(Clone)]
@@ -221,11 +224,16 @@ impl<'s> Walker<'s> {
         guide: &Guide,
         seed: u64,
     ) -> Result<bool, Fault> {
+        // Penalties evaluate a step repeatedly, which would repeat its effects. With effects, stuttering matters too.
+        let is_repeatable = self.system.program().is_repeatable();
         let mut request = Request {
             seed,
-            guide: guide.clone(),
-            // A step that changes no variable can still advance the level or have an effect.
-            skips_stuttering: self.system.program().is_repeatable(),
+            guide: if is_repeatable {
+                guide.clone()
+            } else {
+                Guide::Uniform
+            },
+            skips_stuttering: is_repeatable,
             ..Request::default()
         };
         let outcome = self.persist(walk, &mut request)?;
@@ -253,9 +261,10 @@ impl<'s> Walker<'s> {
             request
                 .rejected
                 .push(self.evaluator().sampled().paths[0].id);
-            if request.rejected.len() == MAX_REJECTIONS {
+            request.seed = combine(request.seed, 1);
+            request.is_exhaustive = request.rejected.len() == MAX_REJECTIONS;
+            if request.rejected.len() == MAX_GUIDED_REJECTIONS {
                 request.guide = Guide::Uniform;
-                request.is_exhaustive = true;
             }
         }
     }
@@ -486,6 +495,7 @@ impl<'s> Walker<'s> {
                 };
                 match self.attempt(replayed, request)? {
                     Outcome::Moved => Ok(()),
+                    Outcome::Dropped if !context.walks_as_tlc.load(Ordering::Relaxed) => Ok(()),
                     Outcome::Dropped | Outcome::Disabled => self.check_deadlock(replayed),
                 }
             }
