@@ -54,5 +54,7 @@ pub use self::history::History;
 pub use self::host::Host;
 pub use self::machine::{Error, ErrorKind, Options, Statistics};
 pub use self::probe::{ProbeKind, Probes, Unreached};
+#[doc(hidden)]
+pub use self::program::Abstraction;
 pub use self::program::{Check, Checks, Evaluator, Program, SetupError, Successor};
 pub use self::value::ValueCodec;

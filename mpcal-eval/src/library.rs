@@ -15,7 +15,6 @@ mod sequences;
 mod sequences_ext;
 mod tlc;
 
-pub(crate) use self::random::element as random_element;
 pub(crate) use self::sequences::units;
 pub(crate) use self::tlc::CACHE;
 use crate::machine::{Eval, Machine, Operator};

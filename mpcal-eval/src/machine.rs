@@ -12,6 +12,7 @@ mod layout;
 mod laziness;
 mod membership;
 mod memo;
+mod random;
 mod region;
 mod run;
 mod sampler;

@@ -10,8 +10,6 @@
 
 use std::sync::Arc;
 
-pub use crate::program::Abstraction;
-
 /// The number of entries in the tables of a [`Bias`] that are indexed by a hash of a place in the source.
 pub const SITE_COUNT: usize = 512;
 
@@ -107,7 +105,7 @@ pub struct ArmRecord {
     /// The number of attempts that found none, before a later one in the same walk did. An action whose budget is spent
     /// therefore does not count as disabled.
     pub disabled_count: u32,
-    /// The number of attempts that have found no step since then. The caller resets it for each walk.
+    /// The number of attempts that have found no step after the latest that did. The caller resets it for each walk.
     pub pending_count: u32,
 }
 

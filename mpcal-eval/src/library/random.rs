@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 
 use foldhash::HashSet;
 
-use super::collections::{natural, tabulate};
+use super::collections::natural;
 use super::{Module, Native, Passing};
 use crate::machine::{Eval, Machine, Operator, Size};
 use crate::value::{Symbolic, ValueId};
@@ -13,7 +13,9 @@ const RANDOMIZATION: Module = Module::overrides("Randomization");
 
 pub(super) const TABLE: &[Native] = &[
     Module::overrides("TLC")
-        .impure("RandomElement", &[0], |m, a, _| element(drawing(m), a[0]))
+        .impure("RandomElement", &[0], |m, a, _| {
+            drawing(m).random_element(a[0])
+        })
         .passing(Passing::Symbolic),
     RANDOMIZATION
         .impure("RandomSubset", &[0, 0], |m, a, operators| {
@@ -34,49 +36,6 @@ fn drawing(m: &mut Machine) -> &mut Machine {
     m
 }
 
-/// Returns a uniformly distributed element of a finite set.
-pub(crate) fn element(m: &mut Machine, value: ValueId) -> Eval {
-    m.tick()?;
-    let set = m.as_set(value)?;
-    match m.store.form(set) {
-        Some(Symbolic::Interval) => {
-            let range = m.as_integer(m.store.item(set, 0))?..=m.as_integer(m.store.item(set, 1))?;
-            Ok(m.store.integer(m.random.i64(range)))
-        }
-        Some(Symbolic::FunctionSet) => tabulate(m, m.store.item(set, 0), |m, _| {
-            element(m, m.store.item(set, 1))
-        }),
-        Some(Symbolic::Product) => {
-            let start = m.stack.len();
-            for at in 1..m.store.len(set) {
-                let part = element(m, m.store.item(set, at))?;
-                m.stack.push(part);
-            }
-            Ok(m.finish_function(m.store.item(set, 0), start))
-        }
-        Some(Symbolic::PowerSet) => m
-            .explicit_set(m.store.item(set, 0))
-            .and_then(|base| toss_coins(m, base, 0.5)),
-        _ => match m.explicit_set(set).map(|set| (set, m.store.len(set)))? {
-            (set, 0) => Err(m.mismatch("a non-empty set", set)),
-            (set, len) => Ok(m.store.item(set, m.random.usize(..len))),
-        },
-    }
-}
-
-/// Returns a subset of an explicit set that has each element with the given probability.
-fn toss_coins(m: &mut Machine, set: ValueId, probability: f64) -> Eval {
-    m.tick()?;
-    let start = m.stack.len();
-    m.stack.extend(
-        m.store
-            .items(set)
-            .iter()
-            .filter(|_| m.random.f64() < probability),
-    );
-    Ok(m.finish_sorted_set(start))
-}
-
 fn subset(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     let start = m.stack.len();
     let count = natural(m, a[0])?;
@@ -86,7 +45,7 @@ fn subset(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
         m.check_size(count as u64)?;
         let mut drawn = HashSet::default();
         while drawn.len() < count {
-            drawn.insert(element(m, set)?);
+            drawn.insert(m.random_element(set)?);
         }
         m.stack.extend(drawn);
     } else {
@@ -131,7 +90,7 @@ fn set_of_subsets(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     }
     m.check_size(count as u64)?;
     for _ in 0..count {
-        let subset = toss_coins(m, set, mean as f64 / len as f64)?;
+        let subset = m.random_subset(set, mean as f64 / len as f64)?;
         m.stack.push(subset);
     }
     Ok(m.finish_set(start))

@@ -6,7 +6,6 @@
 mod penalties;
 
 use super::{Eval, Machine, Region, Site, Size, NEXT};
-use crate::library::random_element;
 use crate::sampling::{
     combine, shuffled, ArmRecord, Choice, ChoicePath, Guide, Request, Sample, SITE_COUNT,
 };
@@ -227,7 +226,7 @@ impl Machine {
         let first = forced.or(imitated).filter(|index| index & DRAWN != 0);
         for index in first.into_iter().chain(draws) {
             let outer = std::mem::replace(&mut self.random, fastrand::Rng::with_seed(index));
-            let element = random_element(self, set);
+            let element = self.random_element(set);
             self.random = outer;
 
             if self.take_alternative(site, [index, u64::MAX], element?, visit)? {

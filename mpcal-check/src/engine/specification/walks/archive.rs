@@ -9,7 +9,8 @@ use std::sync::Arc;
 
 use fastrand::Rng;
 use foldhash::HashMap;
-use mpcal_eval::sampling::{combine, Abstraction, Bias, ChoicePath};
+use mpcal_eval::sampling::{combine, Bias, ChoicePath};
+use mpcal_eval::Abstraction;
 
 use super::session::Lane;
 use super::walker::Walker;

@@ -4,7 +4,8 @@ use std::iter::once;
 use std::sync::atomic::Ordering;
 use std::sync::Arc;
 
-use mpcal_eval::sampling::{combine, Abstraction, ChoicePath, Guide, Request};
+use mpcal_eval::sampling::{combine, ChoicePath, Guide, Request};
+use mpcal_eval::Abstraction;
 use mpcal_eval::Evaluator;
 use mpcal_values::EvalError;
 
