@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Instant;
 
-use mpcal_tests::tier::is_nightly;
+use mpcal_tests::tier::{is_nightly, scale};
 use mpcal_tests::{copy_of_models, files, root, Tools};
 use serde_json::Value;
 
@@ -373,4 +373,23 @@ fn the_quick_configurations_hold() {
 #[cfg_attr(not(nightly), ignore = "slow: cargo xtask nightly")]
 fn the_slow_configurations_hold() {
     assert_configurations_hold(true);
+}
+
+#[test]
+fn random_walks_find_no_bug_with_all_features() {
+    let seed = std::env::var("SEED").unwrap_or_else(|_| "0".to_owned());
+    let walk_count = scale(100, 20_000);
+    let flags = format!("--simulate --threads 2 --seed {seed} --walks {walk_count} --config simulation/all-features.cfg");
+
+    let output = Command::new(env!("CARGO_BIN_EXE_mpcal"))
+        .args(["verify", "raftkv.tla"])
+        .args(flags.split(' '))
+        .current_dir(root().join("raftkv"))
+        .output()
+        .expect("the command runs");
+    let report = mpcal_tests::text(&output);
+    assert!(
+        output.status.success() && report.contains("partly checked: ElectionSafety"),
+        "{flags}\n{report}"
+    );
 }
