@@ -61,43 +61,6 @@ fn passes_run_only_on_demand() {
 }
 
 #[test]
-fn a_process_has_no_parameters_for_the_variables_of_others() {
-    let process = |n| format!("process (p{n} = {n}) variables x{n} = self; {{ l{n}: skip; }}");
-    let processes: Vec<_> = (0..200).map(process).collect();
-    let model = compilation(&processes.join("\n"));
-
-    assert_eq!(model.model().map(|m| m.variables.len()), Some(200));
-    let rust = model.rust().expect("the model compiles");
-    assert!(rust.contains("pub x199: i64"));
-}
-
-#[test]
-fn an_annotated_process_variable_keeps_its_released_structs() {
-    let model = compilation(
-        "process (p = 1) variables (* @type: { a: Int }; *) x = [a |-> 1]; { l: skip; }",
-    );
-
-    let rust = model.rust().expect("the model compiles");
-    assert!(rust.contains("pub struct XRecord {"), "{rust}");
-}
-
-/// The model needs more type variables than a small model may use.
-#[test]
-fn a_large_model_keeps_its_static_types() {
-    let sums = ["1 + 1"; 100].join(", ");
-    let steps: Vec<_> = (0..250)
-        .map(|n| format!("l{n}: print <<{sums}>>;"))
-        .collect();
-    let steps = steps.join("\n");
-    let model = compilation(&format!(
-        "process (p = 1) variables x = self; {{ {steps} }}"
-    ));
-
-    let rust = model.rust().expect("the model compiles");
-    assert!(rust.contains("pub x: i64"));
-}
-
-#[test]
 fn each_step_may_assign_a_variable() {
     let codes = |body: &str| {
         let options = Options {

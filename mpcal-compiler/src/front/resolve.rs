@@ -88,8 +88,6 @@ struct ModelBuilder<'a, 'd> {
     /// The variables that a procedure may use without declaring them: the global variables, and the local variables of
     /// plain PlusCal processes.
     capturable: Vec<CapturedVariable>,
-    /// The process variables that have a type annotation, as indices into `capturable`.
-    annotated_locals: Vec<usize>,
     /// For each procedure, the global and process variables that it uses, as sorted indices into `capturable`. The
     /// procedure receives these variables as hidden parameters.
     captures: Vec<Vec<usize>>,
@@ -180,7 +178,6 @@ pub(crate) fn resolve(
         procedures: HashMap::new(),
         globals: HashMap::new(),
         capturable: Vec::new(),
-        annotated_locals: Vec::new(),
         captures: Vec::new(),
         scope: Vec::new(),
         in_mapping: None,
@@ -331,7 +328,7 @@ impl<'a> ModelBuilder<'a, '_> {
         let hidden: Vec<_> = block
             .procedures
             .iter()
-            .map(|_| self.hidden_parameters(self.capturable.len()))
+            .map(|_| self.hidden_parameters())
             .collect();
         for (n, p) in block.procedures.iter().enumerate() {
             let parameters = self.model.procedures[n].parameters.clone();
@@ -563,18 +560,15 @@ impl<'a> ModelBuilder<'a, '_> {
         let globals = self.model.globals.clone();
         self.open(&globals, &locals);
         self.initials(variables, &locals);
-
-        // The process accesses its own variables directly, so it needs hidden parameters only for the globals.
-        let parameters = self.hidden_parameters(globals.len());
-        self.duplicate_annotated_locals();
-
-        self.open(&parameters, &locals);
+        let parameters = self.hidden_parameters();
+        // The process accesses its own variables directly, so only the hidden parameters for globals are in scope.
+        self.open(&parameters[..globals.len()], &locals);
         let mut body = self.stmts(body);
         let own = self.process_captures(&mut body, &parameters, &locals, p.name.span);
-        self.extend_calls(&mut body, |index| own[&index]);
+        self.extend_calls(&mut body, &own);
         self.scope.clear();
         self.replace_early();
-        let used = self.captured_by(&body, &[], &parameters);
+        let used = self.captured_by(&body, &[], &parameters[..globals.len()]);
         let (parameters, arguments): (Vec<_>, Vec<_>) = used
             .into_iter()
             .map(|n| (parameters[n], Argument::Ref(globals[n], 0, Span::default())))

@@ -12,9 +12,24 @@ use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Source, Sources, Span};
 use crate::ir::resolved::{Annotations, Model};
 use crate::middle::infer::check_annotation;
-use crate::syntax::annotations::{
-    annotation_above, strip_comment_markers, type_annotation, DECLARATION_PREFIXES, WORD,
-};
+
+/// The tokens that may stand between a `@type` comment and the name that it annotates, such as `VARIABLE` in
+/// `(* @type: Int; *) VARIABLE x`.
+const DECLARATION_PREFIXES: &[&str] = &[
+    "VARIABLE",
+    "VARIABLES",
+    "CONSTANT",
+    "CONSTANTS",
+    "LOCAL",
+    "RECURSIVE",
+    "variable",
+    "variables",
+    "ref",
+    ",",
+];
+
+/// The marker that starts a type annotation.
+const WORD: &str = "@type:";
 
 /// Collects the type aliases and the annotations of all declarations in `model`.
 ///
@@ -43,7 +58,7 @@ pub(crate) fn find(
     spans.dedup();
     for span in spans {
         let file = sources.file(span);
-        let Some((text, at)) = type_annotation(sources, span) else {
+        let Some((text, at)) = annotation_above(&file.text[..file.range(span).start], WORD) else {
             continue;
         };
         attached.insert(file.span(at..at + WORD.len()));
@@ -166,9 +181,81 @@ fn collect_aliases(file: &Source, found: &mut Annotations, out: &mut Diagnostics
     }
 }
 
+/// Finds the annotation in the comment directly above a declaration. `before` is the text up to the declared name.
+///
+/// Returns the text from the marker `word` to the next `;`, and the byte offset of the marker.
+fn annotation_above(before: &str, word: &str) -> Option<(String, usize)> {
+    let mut rest = before.trim_end();
+    while let Some(shorter) = DECLARATION_PREFIXES
+        .iter()
+        .find_map(|w| rest.strip_suffix(w))
+    {
+        rest = shorter.trim_end();
+    }
+    let start = if let Some(inside) = rest.strip_suffix("*)") {
+        let start = inside.rfind("(*")? + 2;
+        let comment = &inside[start..];
+        // The block is itself a TLA+ comment, but its annotations apply to the declarations inside it.
+        if ["--mpcal", "--algorithm", "--fair"]
+            .iter()
+            .any(|word| comment.contains(word))
+        {
+            return None;
+        }
+        start
+    } else {
+        let lines = rest
+            .split_inclusive('\n')
+            .rev()
+            .take_while(|l| l.trim_start().starts_with("\\*"));
+        rest.len() - lines.map(str::len).sum::<usize>()
+    };
+    let at = start + rest[start..].find(word)?;
+    let text = &rest[at + word.len()..];
+    let text = text.strip_suffix("*)").unwrap_or(text);
+    Some((
+        strip_comment_markers(text.split(';').next().unwrap_or(text)),
+        at,
+    ))
+}
+
+/// Joins the lines of a comment into one, removing the `\*` that starts each line.
+fn strip_comment_markers(text: &str) -> String {
+    let lines = text
+        .lines()
+        .map(|l| l.trim().trim_start_matches("\\*").trim());
+    lines.collect::<Vec<_>>().join(" ").trim().to_owned()
+}
+
 #[cfg(test)]
 mod tests {
-    use super::starts_with_declaration;
+    use super::{annotation_above, starts_with_declaration};
+
+    #[test]
+    fn finds_annotation_in_preceding_comment() {
+        let type_above = |text: &str| annotation_above(text, "@type:").map(|(text, _)| text);
+        assert_eq!(
+            type_above("\\* @type: Int;\nVARIABLE ").as_deref(),
+            Some("Int")
+        );
+        assert_eq!(
+            type_above("x = 1,\n  \\* @type: Int\n  \\*   -> Str;\n  ").as_deref(),
+            Some("Int -> Str")
+        );
+        assert_eq!(
+            type_above("(* @type: Set(Int); *)\nCONSTANTS ").as_deref(),
+            Some("Set(Int)")
+        );
+        assert_eq!(type_above("\\* @type: Int;\nx = 1,\n").as_deref(), None);
+        assert_eq!(
+            type_above("(*\n--mpcal A {\n \\* @type: Int;\n variable x;\n}\n*)\n").as_deref(),
+            None
+        );
+        assert_eq!(
+            annotation_above("\\* What it is.\n\\* @type: Int;\n", "@type:"),
+            Some(("Int".to_owned(), 18))
+        );
+    }
 
     #[test]
     fn recognizes_declarations_from_text_alone() {

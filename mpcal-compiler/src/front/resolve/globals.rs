@@ -5,14 +5,13 @@
 //! The hidden parameters follow the declared parameters. As a result, later passes treat a plain process like any other
 //! instance of an archetype.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::HashSet;
 
 use super::{stmt, ModelBuilder, ScopeEntry};
 use crate::base::diagnostic::Diagnostic;
 use crate::base::source::Span;
 use crate::ir::resolved::dependencies::referenced_operators;
 use crate::ir::resolved::{Argument, Initial, Stmt, StmtKind, VariableId, VariableKind};
-use crate::syntax::annotations::type_annotation;
 use crate::syntax::ast::{Block, Name, ProcessKind};
 
 /// A variable that a procedure or plain PlusCal process may use without declaring it. It is either a global variable or
@@ -39,17 +38,12 @@ impl ModelBuilder<'_, '_> {
                 global: Some(global),
             });
         }
-
-        let mut known: HashSet<_> = self.capturable.iter().map(|o| o.name.text).collect();
         let of_processes = block.processes.iter().flat_map(|p| match &p.kind {
             ProcessKind::Plain(variables, _) => &variables[..],
             ProcessKind::Instance(_) => &[],
         });
         for name in of_processes.map(|v| &v.name) {
-            if known.insert(name.text) {
-                if type_annotation(self.source, name.span).is_some() {
-                    self.annotated_locals.push(self.capturable.len());
-                }
+            if self.capturable.iter().all(|o| o.name.text != name.text) {
                 self.capturable.push(CapturedVariable {
                     name: name.clone(),
                     global: None,
@@ -59,26 +53,15 @@ impl ModelBuilder<'_, '_> {
     }
 
     /// Creates the implicit `ref` parameters through which a procedure or plain process can reach variables declared
-    /// outside it. Returns one parameter for each of the first `count` entries of `capturable`, in the same order.
-    pub(super) fn hidden_parameters(&mut self, count: usize) -> Vec<VariableId> {
-        (0..count).map(|n| self.hidden_parameter(n)).collect()
-    }
-
-    /// Creates an unused hidden parameter for each process variable that has a type annotation.
-    ///
-    /// Each copy of an annotated record type becomes a public struct, such as `XRecord2`. Programs may name those
-    /// structs, and removing them could renumber others.
-    pub(super) fn duplicate_annotated_locals(&mut self) {
-        for index in self.annotated_locals.clone() {
-            self.hidden_parameter(index);
-        }
-    }
-
-    fn hidden_parameter(&mut self, index: usize) -> VariableId {
-        let CapturedVariable { name, global } = self.capturable[index].clone();
-        let id = self.new_variable(&name, VariableKind::Ref(0));
-        self.model.hidden.insert(id, global);
-        id
+    /// outside it. Returns one parameter for each entry of `capturable`, in the same order.
+    pub(super) fn hidden_parameters(&mut self) -> Vec<VariableId> {
+        let outer = self.capturable.clone();
+        let parameter = |CapturedVariable { name, global }: CapturedVariable| {
+            let id = self.new_variable(&name, VariableKind::Ref(0));
+            self.model.hidden.insert(id, global);
+            id
+        };
+        outer.into_iter().map(parameter).collect()
     }
 
     /// Returns the outer variables that `body` and the initializers of `locals` use, as indices into `capturable`.
@@ -160,7 +143,7 @@ impl ModelBuilder<'_, '_> {
             .collect();
         for (n, own) in hidden.iter().enumerate() {
             let mut body = std::mem::take(&mut self.model.procedures[n].body);
-            self.extend_calls(&mut body, |index| own[index]);
+            self.extend_calls(&mut body, own);
             let procedure = &mut self.model.procedures[n];
             procedure.body = body;
             procedure
@@ -172,21 +155,22 @@ impl ModelBuilder<'_, '_> {
     /// Adds implicit arguments to each procedure call in `body`. The arguments pass the global and process variables
     /// that the callee uses without declaring them.
     ///
-    /// `own` maps an index into `capturable` to the variable or parameter through which the caller reaches that entry.
-    pub(super) fn extend_calls(&self, body: &mut [Stmt], own: impl Fn(usize) -> VariableId) {
+    /// `own` has one entry for each variable in `capturable`: the variable or parameter through which the caller
+    /// reaches it.
+    pub(super) fn extend_calls(&self, body: &mut [Stmt], own: &[VariableId]) {
         each_call(body, &mut |callee, arguments| {
             arguments.extend(
                 self.captures[callee]
                     .iter()
-                    .map(|g| Argument::Ref(own(*g), 0, Span::default())),
+                    .map(|g| Argument::Ref(own[*g], 0, Span::default())),
             );
         });
     }
 
     /// Returns the variables that a plain PlusCal process passes implicitly to the procedures that it calls.
     ///
-    /// The keys are indices into `capturable`. A global variable maps to its implicit parameter from `hidden`, and any
-    /// other to the process's local variable of that name.
+    /// The result has one entry for each variable in `capturable`. The entry is the process's local variable of that
+    /// name, or else its implicit parameter from `hidden`.
     ///
     /// Reports an error if a called procedure uses a process variable that this process does not declare.
     pub(super) fn process_captures(
@@ -195,24 +179,30 @@ impl ModelBuilder<'_, '_> {
         hidden: &[VariableId],
         locals: &[VariableId],
         at: Span,
-    ) -> BTreeMap<usize, VariableId> {
-        let mut required = BTreeMap::new();
+    ) -> Vec<VariableId> {
+        let mut required = HashSet::new();
         each_call(body, &mut |callee, _| {
             required.extend(self.captures[callee].iter().map(|n| (*n, callee)))
         });
-
-        let mut own = BTreeMap::new();
-        for (index, callee) in required {
-            let name = self.capturable[index].name.clone();
-            let local = locals
+        let mut own = hidden.to_vec();
+        for (n, outer) in self
+            .capturable
+            .clone()
+            .iter()
+            .enumerate()
+            .filter(|(_, o)| o.global.is_none())
+        {
+            match locals
                 .iter()
-                .find(|v| self.model.variable(**v).name == name.text);
-
-            let variable = hidden.get(index).or(local).copied().unwrap_or_else(|| {
-                self.report_missing_variable(&name, callee, at);
-                self.hidden_parameter(index)
-            });
-            own.insert(index, variable);
+                .find(|v| self.model.variable(**v).name == outer.name.text)
+            {
+                Some(local) => own[n] = *local,
+                None => {
+                    if let Some((_, callee)) = required.iter().find(|(m, _)| *m == n) {
+                        self.report_missing_variable(&outer.name, *callee, at);
+                    }
+                }
+            }
         }
         own
     }

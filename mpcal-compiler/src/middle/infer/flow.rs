@@ -3,21 +3,14 @@
 use super::solve::{RecordRow, Solver, Term, TypeId, MAX_DEPTH};
 use super::tags::TagRow;
 
-/// The number of type variables that every model may use. A model of 300 lines creates about 1,500.
-const MIN_TERM_LIMIT: usize = 100_000;
-
-/// The number of type variables that a large model may use for each of its expressions and variables.
-const TERMS_PER_NODE: usize = 16;
+/// The limit on the number of type variables. Once the solver has more, `copy` returns the dynamic type instead of a
+/// copy.
+///
+/// The limit stops exponential growth: each nesting of `<<x, x>>` doubles the size of a type. For comparison, a model
+/// of 300 lines creates about 1,500 type variables.
+const MAX_TERMS: usize = 100_000;
 
 impl Solver {
-    /// Returns the number of type variables above which `copy` returns the dynamic type instead of a copy.
-    ///
-    /// The limit stops exponential growth: each nesting of `<<x, x>>` doubles the size of a type. It is proportional to
-    /// the model, so that size alone makes no type dynamic.
-    fn term_limit(&self) -> usize {
-        MIN_TERM_LIMIT.max(TERMS_PER_NODE * self.node_count)
-    }
-
     /// Returns `true` if `a` and `b` could be unified. It changes no type.
     pub(super) fn unifiable(&self, a: TypeId, b: TypeId, depth: usize) -> bool {
         let a = self.find(a);
@@ -87,7 +80,7 @@ impl Solver {
     /// strings and model values are shared with the original, not copied.
     pub(super) fn copy(&mut self, t: TypeId, depth: usize) -> TypeId {
         let root = self.find(t);
-        if depth > MAX_DEPTH || self.terms.len() > self.term_limit() {
+        if depth > MAX_DEPTH || self.terms.len() > MAX_TERMS {
             return self.term(Term::Dynamic);
         }
         let term = self.terms[root.0].clone();

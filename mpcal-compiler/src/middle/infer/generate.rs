@@ -102,7 +102,7 @@ pub(super) fn infer_with(
     normal: &Normal,
     untyped: &DynamicLocations,
 ) -> (Types, DynamicLocations) {
-    let mut solver = Solver::new(model.expr_count as usize + model.variables.len());
+    let mut solver = Solver::default();
     solver.opaque.extend(
         model
             .annotations

@@ -165,8 +165,6 @@ pub(super) struct Solver {
     pub(super) tags: Vec<TagRow>,
     /// The name of each opaque set, keyed by the name of its type in annotations.
     pub(super) opaque: BTreeMap<Symbol, Symbol>,
-    /// The number of expressions and variables in the model.
-    pub(super) node_count: usize,
     constraints: Vec<Constraint>,
     /// The type variables whose types the user gave in a `@type` annotation. The solver never widens these types.
     pinned: HashSet<TypeId>,
@@ -178,14 +176,6 @@ pub(super) struct Solver {
 }
 
 impl Solver {
-    /// Returns a solver for a model with `node_count` expressions and variables.
-    pub(super) fn new(node_count: usize) -> Self {
-        Self {
-            node_count,
-            ..Self::default()
-        }
-    }
-
     pub(super) fn fresh(&mut self) -> TypeId {
         self.term(Term::Free)
     }

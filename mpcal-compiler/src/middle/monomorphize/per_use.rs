@@ -20,7 +20,7 @@ use crate::middle::infer::{infer, Types};
 /// each call the next one twice would need exponentially many.
 const MAX_COPIES_PER_USE: usize = 8;
 
-/// The maximum number of expressions in all copies, which bounds the cost of inferring their types.
+/// The maximum number of expressions in all copies, which keeps inference below its limit on type variables.
 const MAX_COPIED_EXPRS: u32 = 25_000;
 
 /// Gives each operator one copy for each group of uses whose record and enum types agree.
