@@ -3,7 +3,7 @@
 //! First the whole suite runs at full size. Then the randomized tests run in rounds, each with the next seed and with
 //! larger workloads, until the time limit.
 
-use std::path::PathBuf;
+use std::ffi::OsString;
 use std::process::Command;
 use std::time::{Duration, Instant, SystemTime};
 
@@ -108,7 +108,7 @@ enum Part {
 struct Run {
     deadline: Instant,
     first_seed: u64,
-    jar: PathBuf,
+    jar: OsString,
 }
 
 impl Nightly {
