@@ -19,9 +19,9 @@ const SECONDS: u64 = scale(1, 3);
 /// The source of the `run!` macro, which runs the model in the given Rust module and prints the outcome.
 const RUN: &str = r#"
 macro_rules! run {
-    ($model:ident $($operator:expr)?) => {{
+    ($model:ident $($operator:expr),*) => {{
         let model = async {
-            let constants = std::sync::Arc::new($model::Constants::checked($($operator)?));
+            let constants = std::sync::Arc::new($model::Constants::checked($($operator),*));
             let variables = $model::Variables::new(&constants).map_err(|e| e.to_string())?;
             let mut node = mpcal_runtime::Node::new();
             variables.spawn(&mut node, &constants).map_err(|e| e.to_string())?;
@@ -40,7 +40,7 @@ macro_rules! run {
 
 /// The Rust closures for models that have an operator as a constant, by model name.
 const OPERATOR_ARGUMENTS: &[(&str, &str)] =
-    &[("raftkv", "|keys, from, to| Ok(keys.between(from, to))")];
+    &[("raftkv", "|keys, from, to| Ok(keys.between(from, to)), |keys| Ok(keys.values().map(|content| content.size).sum())")];
 
 /// The prefix of an outcome line, which distinguishes it from the models' own output.
 const RESULT: &str = "=> ";
@@ -93,7 +93,7 @@ fn run(name: &str, programs: &[Program]) -> Vec<(String, String)> {
     results
 }
 
-/// Returns the Rust closure for the model's operator constant, or `None` if it has no such constant.
+/// Returns the Rust closures for the model's operator constants, or `None` if it has no such constant.
 fn operator_argument(model: &str) -> Option<&'static str> {
     OPERATOR_ARGUMENTS
         .iter()
