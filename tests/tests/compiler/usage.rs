@@ -57,7 +57,21 @@ fn check_reports_the_diagnostics_of_the_back_ends() {
             let types = run(&["types"]);
             assert_eq!(run(&["check", "--only", "pluscal"]), pluscal, "{file}");
             assert_eq!(run(&["check", "--only", "rust"]), rust, "{file}");
-            assert!(types.1.is_subset(&rust.1), "{file}: {types:?} and {rust:?}");
+
+            // The Rust back end replaces the general warning about a misplaced `@default` by its own.
+            let line = |json: &str| {
+                serde_json::from_str::<Value>(json).unwrap()["primary"]["line"].as_u64()
+            };
+            for missing in types.1.difference(&rust.1) {
+                let replaces = |own: &String| {
+                    own.contains("this default is ignored") && line(own) == line(missing)
+                };
+                assert!(
+                    missing.contains("ignored-annotation") && rust.1.iter().any(replaces),
+                    "{file}: {missing} and {rust:?}"
+                );
+            }
+
             let marked =
                 fs::read_to_string(&path).is_ok_and(|t| t.contains("PLUSCAL TRANSLATION\n"));
             if marked {
