@@ -23,6 +23,7 @@ mod swim;
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 use std::net::SocketAddr;
+use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -86,6 +87,10 @@ pub struct Monitor {
     task: AbortHandle,
     state: Arc<MonitorState>,
 }
+
+// The state is a flag and a set that only grows, so a panic cannot leave it inconsistent.
+impl UnwindSafe for Monitor {}
+impl RefUnwindSafe for Monitor {}
 
 #[derive(Default)]
 struct MonitorState {
