@@ -33,6 +33,9 @@ pub(crate) struct Mutants {
     /// Run only the mutants whose name or file contains one of these strings [default: all]
     #[arg(value_name = "NAME-PART")]
     parts: Vec<String>,
+    /// Skip this many of the selected mutants, to continue an interrupted run
+    #[arg(long, value_name = "N", default_value_t = 0)]
+    skip: usize,
 }
 
 #[derive(Deserialize)]
@@ -68,6 +71,8 @@ pub(crate) enum MutantOutcome {
     /// No test detected the mutant. The string is the reason from `mutants.toml`, if that is expected.
     Survived(Option<String>),
     DoesNotCompile,
+    /// The test fails without the mutant too, so it cannot detect anything.
+    BrokenTest,
 }
 
 impl Mutants {
@@ -75,8 +80,14 @@ impl Mutants {
     pub(crate) fn run(&self) -> Result<()> {
         let mutants = self.selected()?;
         copy_sources()?;
-        check(&mutants)?;
-        test_each(&mutants, Mutant::build_and_test)
+
+        let broken = broken_tests(&mutants)?;
+        test_each(&mutants, |mutant| {
+            if broken.contains(mutant.found_by.as_str()) {
+                return Ok(MutantOutcome::BrokenTest);
+            }
+            mutant.build_and_test()
+        })
     }
 
     fn selected(&self) -> Result<Vec<Mutant>> {
@@ -94,7 +105,13 @@ impl Mutants {
             "no mutant in {LIST} has a name or file that contains any of {:?}",
             self.parts
         );
-        Ok(mutants)
+        ensure!(
+            self.skip < mutants.len(),
+            "`--skip {}` leaves none of the {} mutants",
+            self.skip,
+            mutants.len()
+        );
+        Ok(mutants.split_off(self.skip))
     }
 }
 
@@ -106,6 +123,7 @@ pub(crate) fn run_with(
 ) -> Result<()> {
     let mut mutants = Mutants {
         parts: parts.to_vec(),
+        skip: 0,
     }
     .selected()?;
     mutants.retain(|mutant| mutant.fuzzed_with.is_some());
@@ -145,31 +163,30 @@ fn test_each(mutants: &[Mutant], test: impl Fn(&Mutant) -> Result<MutantOutcome>
     );
     ensure!(
         outcomes.iter().all(MutantOutcome::is_acceptable),
-        "a mutant survived or did not compile: add a test, or fix {LIST}"
+        "a mutant survived or could not be tested: add a test, or fix {LIST}"
     );
     Ok(())
 }
 
-/// Checks that every mutation applies and that every test passes on the unmodified sources, so that a mistake in the
-/// list is reported before the long run starts.
-fn check(mutants: &[Mutant]) -> Result<()> {
-    mutants
-        .iter()
-        .try_for_each(|mutant| mutant.mutated().map(drop))?;
-    for test in mutants
-        .iter()
-        .map(|mutant| &mutant.found_by)
-        .collect::<BTreeSet<_>>()
-    {
+/// Returns the tests that do not pass on the unmodified sources, and prints their output. Returns `Err` if a mutation
+/// does not apply.
+fn broken_tests(mutants: &[Mutant]) -> Result<BTreeSet<&str>> {
+    let mut tests = BTreeSet::new();
+    for mutant in mutants {
+        mutant.mutated()?;
+        tests.insert(mutant.found_by.as_str());
+    }
+
+    let mut broken = BTreeSet::new();
+    for test in tests {
         println!("without a mutant: cargo test {test}");
         let output = capture(&mut cargo_test(test, None))?;
-        ensure!(
-            output.success && output.text.contains(" ... ok"),
-            "`cargo test {test}` does not pass without a mutant:\n{}",
-            output.text
-        );
+        if !(output.success && output.text.contains(" ... ok")) {
+            println!("FAILED, or selected no test:\n{}", output.text);
+            broken.insert(test);
+        }
     }
-    Ok(())
+    Ok(broken)
 }
 
 impl Mutant {
@@ -248,6 +265,7 @@ impl fmt::Display for MutantOutcome {
             Self::Survived(Some(reason)) => write!(f, "survives: {reason}"),
             Self::Survived(None) => f.write_str("SURVIVED"),
             Self::DoesNotCompile => f.write_str("DOES NOT COMPILE"),
+            Self::BrokenTest => f.write_str("THE TEST DOES NOT PASS WITHOUT THE MUTANT"),
         }
     }
 }
@@ -275,6 +293,8 @@ fn cargo_test(arguments: &str, seeds: Option<u32>) -> Command {
     test.args(arguments.split_whitespace());
     // By default the slow tests check only a sample of their inputs, which may miss the mutant.
     test.env("MPCAL_NIGHTLY", "1").env("SEEDS", "700");
+    // A mutant changes one function, and release builds are not incremental by default.
+    test.env("CARGO_INCREMENTAL", "1");
     if let Some(seeds) = seeds {
         test.env("MPCAL_SIMULATIONS", seeds.to_string())
             .env("MPCAL_SHRINKING", "0");
