@@ -201,7 +201,7 @@ impl Server {
         tasks.spawn(publisher.run(local_replies, sessions.clone()));
         tasks.spawn(sessions.serve_barriers());
         tasks.spawn(timer.clone().tick(beat.clone()));
-        let (heartbeat, linger) = heartbeat::start(beat.clone(), beats);
+        let (heartbeat, linger) = heartbeat::start(beat.clone(), beats, inbox.admission(id));
         tasks.spawn(linger);
         tasks.spawn(pacemaker::start(id, &port, &leader, &timer)?);
         tasks.spawn(probes::start(id, &port, configuration.clone())?);
@@ -240,11 +240,13 @@ impl Server {
             node.record(&step_log(directory, id)?);
         }
         data.finish_migration().await?;
+        let admission = inbox.admission(id);
         let parameters = ServerParameters {
             inbox,
             send,
             requests: Requests {
                 queue,
+                admission,
                 leader: leader.clone(),
                 founders: port.founders.clone(),
             },

@@ -3,6 +3,7 @@
 //! Nothing here decides an election or a commit. These modules give the model its links, timers and disk, and give the
 //! rest of the server access to what the model has decided.
 
+mod admission;
 pub(crate) mod applied_file;
 pub(crate) mod compaction;
 pub(crate) mod data_directory;

@@ -11,6 +11,7 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
+use super::admission::Admission;
 use crate::raft;
 
 /// The time after which the leader sends held-back entries, although earlier ones are uncommitted. Over slower links,
@@ -23,6 +24,7 @@ const MAX_LINGER: Duration = Duration::from_millis(4);
 /// A write takes effect at once. If its step is rolled back, the entries wait for a response or a regular heartbeat.
 pub(crate) struct Heartbeats {
     beats: Input<bool>,
+    admission: Admission,
     linger: Arc<Linger>,
 }
 
@@ -36,11 +38,13 @@ struct Linger {
 pub(crate) fn start(
     beat: InputSender<bool>,
     beats: Input<bool>,
+    admission: Admission,
 ) -> (Heartbeats, impl Future<Output = ()>) {
     let linger = Arc::<Linger>::default();
     (
         Heartbeats {
             beats,
+            admission,
             linger: linger.clone(),
         },
         async move { linger.run(&beat).await },
@@ -72,7 +76,8 @@ impl MappingMacro for Heartbeats {
     type Write = bool;
 
     fn read(&mut self, section: &mut Section, (): &()) -> StepResult<bool> {
-        self.beats.read(section, &())
+        self.admission
+            .admit(section, |section| self.beats.read(section, &()))
     }
 
     fn write(&mut self, _: &mut Section, (): &(), schedules: bool) -> StepResult<()> {

@@ -17,6 +17,7 @@ use mpcal_runtime::value::{Function, Str};
 use mpcal_runtime::{Durability, Identity, MappingMacro, Section, StepResult};
 use tokio::time::Instant;
 
+use super::admission::{Admission, Backlog};
 use super::followers::Followers;
 use super::forbidden;
 use super::members::Details;
@@ -179,7 +180,7 @@ impl PeerPort {
 }
 
 /// A message with its sender's addresses for peers and for clients.
-type Packet = (Str, Str, Envelope);
+pub(super) type Packet = (Str, Str, Envelope);
 
 /// The receiving end of the link between the servers. Each sender's messages arrive in order, except that later
 /// messages overtake a snapshot.
@@ -188,6 +189,7 @@ pub(crate) struct Inbox {
     port: PeerPort,
     settled: Shared<Configuration>,
     warned: Option<Instant>,
+    backlog: Backlog,
 }
 
 /// The sending end of the link between the servers. Messages to an unreachable or unknown server are dropped.
@@ -244,9 +246,17 @@ pub(crate) fn link(
             port: port.clone(),
             settled: settled.clone(),
             warned: None,
+            backlog: Backlog::default(),
         },
         outbox,
     ))
+}
+
+impl Inbox {
+    /// Returns the admission control for a source of work that competes with the inbox of the server `id`.
+    pub(crate) fn admission(&self, id: i64) -> Admission {
+        Admission::new(id, self.backlog.clone(), self.mailboxes.lengths())
+    }
 }
 
 impl raft::Inbox for Inbox {}
@@ -257,7 +267,10 @@ impl MappingMacro for Inbox {
     type Write = Envelope;
 
     fn read(&mut self, section: &mut Section, id: &i64) -> StepResult<Envelope> {
-        let (peers, clients, mut envelope) = self.mailboxes.read(section, id)?;
+        let packet = self.mailboxes.read(section, id);
+        self.backlog.record(packet.is_ok());
+
+        let (peers, clients, mut envelope) = packet?;
         let from = *envelope.message.from();
         let ours = self.settled.get(section).cluster;
         let is_foreign = ours != 0 && ![0, ours].contains(&envelope.cluster);

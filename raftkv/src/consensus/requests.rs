@@ -9,6 +9,7 @@ use mpcal_runtime::resource::{Input, Output, Shared};
 use mpcal_runtime::value::Seq;
 use mpcal_runtime::{Abort, Durability, MappingMacro, Section, StepResult};
 
+use super::admission::Admission;
 use super::forbidden;
 use crate::raft::{self, ReplyRecord, Request, Submission};
 
@@ -20,6 +21,7 @@ const MAX_BATCH_BYTES: i64 = 1 << 20;
 /// The queue of client requests, which pile up while the server is busy. A read takes them as a batch.
 pub(crate) struct Requests {
     pub queue: Input<Request>,
+    pub admission: Admission,
     pub leader: Shared<i64>,
     /// The greatest id to which a client can be redirected. A client may not know the members that were added later.
     pub founders: Arc<AtomicI64>,
@@ -36,10 +38,16 @@ impl MappingMacro for Requests {
         let mut batch = Seq::new();
         let mut end = 0;
         while batch.len() < MAX_BATCH && end < MAX_BATCH_BYTES {
-            let request = match self.queue.read(section, &()) {
-                Err(Abort::Retry) if !batch.is_empty() => break,
-                other => other?,
+            let request = if batch.is_empty() {
+                self.admission
+                    .admit(section, |section| self.queue.read(section, &()))?
+            } else {
+                match self.queue.read(section, &()) {
+                    Err(Abort::Retry) => break,
+                    other => other?,
+                }
             };
+
             if !request.command.reads {
                 end += request.command.size;
             }
