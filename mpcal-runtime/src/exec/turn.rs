@@ -1,7 +1,8 @@
 //! Cooperative scheduling: the limits on how long a busy driver runs before it yields to other tasks.
 //!
 //! A *turn* lasts from a wake-up or a yield to the next sleep or yield. The tasks that carry an archetype's output may
-//! share its thread. If it finished a long backlog before they ran, its peers would be idle meanwhile.
+//! share its thread. If it finished a long backlog before they ran, its peers would be idle meanwhile. On an
+//! overloaded thread, however, short turns would leave it next to no time, so a long wait earns a long turn.
 
 use std::time::Duration;
 
@@ -11,6 +12,8 @@ use tokio::time::Instant;
 const MAX_ATTEMPTS: u32 = 128;
 /// The time after which a commit ends a turn that is timed.
 const MAX_DURATION: Duration = Duration::from_micros(600);
+/// The wait after a yield from which the thread counts as overloaded. The next turn may then last as long as the wait.
+const LONG_WAIT: Duration = Duration::from_millis(10);
 /// One in this many turns is timed. Reading the clock in every turn would slow down archetypes with fast steps.
 const SAMPLE_INTERVAL: u32 = 64;
 /// The number of turns that are all timed after one has lasted too long.
@@ -22,8 +25,10 @@ pub(super) struct Turn {
     clock: Option<fn() -> Instant>,
     number: u32,
     attempt_count: u32,
-    /// The start of the turn, if it is timed.
-    start: Option<Instant>,
+    /// The end of the turn, if it is timed.
+    deadline: Option<Instant>,
+    /// The time at which the turn was found to be past its deadline.
+    overrun_at: Option<Instant>,
     timed_count: u32,
 }
 
@@ -33,7 +38,8 @@ impl Turn {
             clock,
             number: 0,
             attempt_count: 0,
-            start: None,
+            deadline: None,
+            overrun_at: None,
             timed_count: 0,
         }
     }
@@ -44,15 +50,24 @@ impl Turn {
         (self.number, self.attempt_count) = (self.number.wrapping_add(1), 0);
         let is_timed = self.timed_count > 0 || self.number.is_multiple_of(SAMPLE_INTERVAL);
         self.timed_count = self.timed_count.saturating_sub(1);
-        self.start = self.clock.filter(|_| is_timed).map(|now| now());
+
+        self.deadline = self.clock.filter(|_| is_timed).map(|clock| {
+            let now = clock();
+            let wait = self.overrun_at.take().map(|yielded| now - yielded);
+            now + wait
+                .filter(|wait| *wait >= LONG_WAIT)
+                .unwrap_or(MAX_DURATION)
+        });
     }
 
     /// Counts an attempt. Returns `true` if the turn is over.
     #[inline]
     pub(super) fn count_attempt(&mut self, has_committed: bool) -> bool {
         self.attempt_count += 1;
-        if let (true, Some(start), Some(now)) = (has_committed, self.start, self.clock) {
-            if now() - start >= MAX_DURATION {
+        if let (true, Some(deadline), Some(clock)) = (has_committed, self.deadline, self.clock) {
+            let now = clock();
+            if now >= deadline {
+                self.overrun_at = Some(now);
                 self.timed_count = TIMED_AFTER_OVERRUN;
                 return true;
             }
@@ -65,11 +80,12 @@ impl Turn {
 mod tests {
     use super::*;
 
-    /// Returns the number of commits in each of 200 turns, if a step takes `step`.
-    async fn turn_lengths(step: Duration) -> Vec<u32> {
+    /// Returns the number of commits in each of 200 turns, if a step takes `step` and a yield takes `wait`.
+    async fn turn_lengths(step: Duration, wait: Duration) -> Vec<u32> {
         let mut turn = Turn::new(Some(crate::host::now));
         let mut lengths = Vec::new();
         for _ in 0..200 {
+            tokio::time::advance(wait).await;
             turn.restart();
             for commits in 1.. {
                 tokio::time::advance(step).await;
@@ -84,7 +100,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn slow_steps_end_a_turn_early_once_they_are_sampled() {
-        let lengths = turn_lengths(MAX_DURATION / 2).await;
+        let lengths = turn_lengths(MAX_DURATION / 2, LONG_WAIT / 2).await;
         assert!(
             lengths[SAMPLE_INTERVAL as usize..]
                 .iter()
@@ -94,8 +110,15 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
+    async fn a_long_wait_earns_a_turn_of_the_same_length() {
+        let lengths = turn_lengths(LONG_WAIT / 10, 2 * LONG_WAIT).await;
+        let sampled = &lengths[SAMPLE_INTERVAL as usize..];
+        assert!(sampled.iter().all(|length| *length == 20), "{lengths:?}");
+    }
+
+    #[tokio::test(start_paused = true)]
     async fn fast_steps_run_up_to_the_limit_on_attempts() {
-        let lengths = turn_lengths(Duration::from_micros(1)).await;
+        let lengths = turn_lengths(Duration::from_micros(1), Duration::ZERO).await;
         assert!(
             lengths.iter().all(|length| *length == MAX_ATTEMPTS),
             "{lengths:?}"
