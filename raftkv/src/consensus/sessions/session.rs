@@ -26,6 +26,8 @@ use crate::raft::{
 /// queue loses such a request.
 const RETRY_TIMEOUT: std::ops::Range<Duration> =
     Duration::from_millis(500)..Duration::from_millis(1000);
+/// The factor up to which that timeout doubles with each expiry, because resending adds to a slow leader's backlog.
+const MAX_BACKOFF: u32 = 4;
 /// The number of replies that can wait for a session, which gets several only if it has resent its request.
 const MAX_REPLIES: usize = 16;
 
@@ -34,6 +36,8 @@ pub(super) struct Session {
     client: Driver<raft::Client>,
     mailbox: Arc<Mailbox>,
     retry_timeout: Duration,
+    /// The factor of `retry_timeout` for the current command.
+    backoff: u32,
     /// The retry timer. Extending a timer costs less than creating one.
     timer: Sleep,
 }
@@ -120,12 +124,14 @@ impl Session {
             client: Driver::new(client),
             mailbox: mailbox.clone(),
             retry_timeout,
+            backoff: 1,
             timer,
         })
     }
 
     /// Sets the command that [`finish`](Self::finish) runs.
     pub(super) fn begin(&mut self, command: Command) {
+        self.backoff = 1;
         self.mailbox.slots.lock().command = Some(command);
     }
 
@@ -149,7 +155,10 @@ impl Session {
                 Next::Wait => tokio::select! {
                     biased;
                     () = self.mailbox.arrived.notified() => {}
-                    () = &mut self.timer => self.mailbox.slots.lock().must_resend = true,
+                    () = &mut self.timer => {
+                        self.backoff = MAX_BACKOFF.min(2 * self.backoff);
+                        self.mailbox.slots.lock().must_resend = true;
+                    }
                 },
                 Next::Send(request) => {
                     let sent = Box::pin(host::timeout(
@@ -199,7 +208,8 @@ impl Session {
         if now >= deadline {
             return Err(Error::TimedOut);
         }
-        self.timer.reset(deadline.min(now + self.retry_timeout));
+        self.timer
+            .reset(deadline.min(now + self.backoff * self.retry_timeout));
         Ok(requests
             .try_send(request)
             .map_or_else(|request| Next::Send(Box::new(request)), |()| next))
