@@ -11,6 +11,7 @@ mod heap;
 mod names;
 mod order;
 mod outline;
+mod packed;
 mod reclaim;
 mod shared;
 mod store;

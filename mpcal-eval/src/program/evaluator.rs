@@ -21,7 +21,12 @@ use crate::machine::{Error, Eval, Failed, Machine, NEXT, NOW};
 use crate::value::{Store, Symbolic, Unstorable, ValueId, MAX_DEPTH};
 
 /// The growth in bytes after which a thread discards its values and memo tables, and starts again from the constants.
+/// The limit begins at the first of these, and doubles up to the second.
+const FIRST_GROWTH: u64 = 16 << 20;
 const MAX_GROWTH: u64 = 600 << 20;
+
+/// The number of loaded states that is worth the cost of starting again. After fewer, the limit on growth doubles.
+const MIN_LOADS: u64 = 40_000;
 
 /// The number of parts of a variable that are inspected for its size.
 const MAX_MEASURED_PARTS: usize = 2000;
@@ -35,6 +40,8 @@ pub struct Evaluator {
     machine: Machine,
     /// The size of the machine's store at which the machine is replaced.
     max_bytes: u64,
+    /// The number of states that the machine has loaded.
+    load_count: u64,
     /// The current state, or an empty vector if there is none.
     loaded: Vec<u32>,
     found: Successors,
@@ -155,12 +162,13 @@ impl Evaluator {
     /// Creates an evaluator without a current state.
     #[must_use]
     pub fn new(program: Arc<Program>) -> Self {
+        Self::with_growth(program, FIRST_GROWTH)
+    }
+
+    fn with_growth(program: Arc<Program>, growth: u64) -> Self {
         let machine = program.prototype.clone();
-        let growth = machine
-            .run
-            .options
-            .memory
-            .map_or(MAX_GROWTH, |memory| MAX_GROWTH.min(memory / 4));
+        let memory = machine.run.options.memory.unwrap_or(u64::MAX);
+        let growth = growth.min(MAX_GROWTH).min(memory / 4);
         let max_bytes = machine.store.bytes() + growth;
         let found = Successors::default();
         let digests = Digests::default();
@@ -169,6 +177,7 @@ impl Evaluator {
             program,
             machine,
             max_bytes,
+            load_count: 0,
             loaded: Vec::new(),
             found,
             digests,
@@ -233,6 +242,8 @@ impl Evaluator {
         if self.machine.store.bytes() > self.max_bytes {
             self.start_again();
         }
+        self.load_count += 1;
+
         let m = &mut self.machine;
         m.memo.limit_outcomes();
         // No shared id has all bits set.
@@ -261,7 +272,13 @@ impl Evaluator {
             ..
         } = self.machine;
         let random = self.machine.random.clone();
-        *self = Self::new(self.program.clone());
+
+        let mut growth = self.max_bytes - self.program.prototype.store.bytes();
+        if self.load_count < MIN_LOADS {
+            growth *= 2;
+        }
+
+        *self = Self::with_growth(self.program.clone(), growth);
         (
             self.machine.level,
             self.machine.is_replaying,

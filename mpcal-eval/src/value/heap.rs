@@ -7,23 +7,23 @@ use super::{ValueId, PAYLOAD_MASK};
 
 const HEADER: usize = 3;
 
-/// An arena whose nodes start at multiples of `2^SHIFT` words. A larger `SHIFT` addresses more memory with the same ids.
+/// An arena in which a node's payload is the offset of its first word.
 #[derive(Clone)]
-pub(super) struct Heap<const SHIFT: u32> {
+pub(super) struct Heap {
     words: Vec<ValueId>,
     /// One entry per node: its hash in the high half, and its id in the low half. An empty entry is 0.
     table: Vec<u64>,
     count: usize,
 }
 
-impl<const SHIFT: u32> Heap<SHIFT> {
+impl Heap {
     /// The largest size in bytes that the ids can address.
-    pub(super) const MAX_BYTES: u64 = (PAYLOAD_MASK as u64 * 4) << SHIFT;
+    pub(super) const MAX_BYTES: u64 = PAYLOAD_MASK as u64 * 4;
 
     pub(super) fn new() -> Self {
         // The payloads 0 and 1 are the Booleans, so no node may have them.
         Self {
-            words: vec![ValueId::NONE; 2 << SHIFT],
+            words: vec![ValueId::NONE; 2],
             table: vec![0; 1 << 10],
             count: 0,
         }
@@ -31,7 +31,7 @@ impl<const SHIFT: u32> Heap<SHIFT> {
 
     #[inline(always)]
     fn start(id: ValueId) -> usize {
-        (id.payload() as usize) << SHIFT
+        id.payload() as usize
     }
 
     #[inline(always)]
@@ -91,14 +91,14 @@ impl<const SHIFT: u32> Heap<SHIFT> {
             }
             at = (at + 1) & mask;
         }
-        let payload = u32::try_from(self.words.len() >> SHIFT)
+        let payload = u32::try_from(self.words.len())
             .ok()
             .filter(|payload| *payload < PAYLOAD_MASK);
         let id = ValueId::new(
             tag,
             payload.expect("evaluation stops before a heap is full"),
         );
-        let word_count = HEADER + items.len() + (1 << SHIFT);
+        let word_count = HEADER + items.len();
         if self.words.try_reserve(word_count).is_err() {
             // Doubling can fail long before the budget for values is reached.
             self.words.reserve_exact(word_count + self.words.len() / 4);
@@ -106,8 +106,6 @@ impl<const SHIFT: u32> Heap<SHIFT> {
         self.words
             .extend([ValueId(items.len() as u32), ValueId::NONE, shape]);
         self.words.extend_from_slice(items);
-        self.words
-            .resize(self.words.len().next_multiple_of(1 << SHIFT), ValueId::NONE);
         self.table[at] = u64::from(hash) << 32 | u64::from(id.0);
         self.count += 1;
         if self.count * 2 > self.table.len() {
@@ -132,7 +130,7 @@ impl<const SHIFT: u32> Heap<SHIFT> {
 
     /// Returns the payload that the next new node gets.
     pub(super) fn next_payload(&self) -> u32 {
-        (self.words.len() >> SHIFT) as u32
+        self.words.len() as u32
     }
 
     /// Removes the nodes from `first_payload` on, and calls `on_removal` with the id and the link of each.
@@ -153,9 +151,9 @@ impl<const SHIFT: u32> Heap<SHIFT> {
 
             on_removal(ValueId(self.table[at] as u32), self.link(node));
             self.remove_entry(at);
-            payload += (HEADER + self.len(node)).div_ceil(1 << SHIFT) as u32;
+            payload += (HEADER + self.len(node)) as u32;
         }
-        self.words.truncate((first_payload as usize) << SHIFT);
+        self.words.truncate(first_payload as usize);
     }
 
     /// Removes an entry of the table by backward-shift deletion, which leaves no gap in any probe sequence.
@@ -173,19 +171,6 @@ impl<const SHIFT: u32> Heap<SHIFT> {
 
         self.table[gap] = 0;
         self.count -= 1;
-    }
-
-    /// Returns the ids of all nodes, oldest first. A node's items are older than the node.
-    pub(super) fn ids(&self) -> Vec<ValueId> {
-        let mut ids = Vec::with_capacity(self.count);
-        ids.extend(
-            self.table
-                .iter()
-                .filter(|entry| **entry != 0)
-                .map(|entry| ValueId(*entry as u32)),
-        );
-        ids.sort_unstable_by_key(|id| id.payload());
-        ids
     }
 }
 

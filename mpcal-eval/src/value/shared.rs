@@ -8,15 +8,13 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-use super::heap::Heap;
+use super::packed::PackedHeap;
 use super::{Kind, Store, Symbolic, ValueId, BOXED, FUNCTION, MAX_DEPTH, PLACE, SET};
 use crate::spec::Dialect;
 
-type SharedHeap = Heap<2>;
-
 /// The interned values of all states. A state vector holds ids of this store.
 pub(crate) struct SharedStore {
-    heap: Mutex<SharedHeap>,
+    heap: Mutex<PackedHeap>,
     bytes: AtomicU64,
 }
 
@@ -41,11 +39,11 @@ pub(crate) enum Unstorable {
 impl SharedStore {
     /// The size in bytes beyond which the store must not grow. It leaves room for the values that are added between two
     /// checks.
-    pub(crate) const MAX_BYTES: u64 = SharedHeap::MAX_BYTES / 8 * 7;
+    pub(crate) const MAX_BYTES: u64 = PackedHeap::MAX_BYTES / 8 * 7;
 
     pub(crate) fn new() -> Self {
         Self {
-            heap: Mutex::new(Heap::new()),
+            heap: Mutex::new(PackedHeap::new()),
             bytes: AtomicU64::new(0),
         }
     }
@@ -57,7 +55,7 @@ impl SharedStore {
     /// Returns the shape and the items of the node `id`.
     pub(super) fn node(&self, id: ValueId) -> (ValueId, Vec<ValueId>) {
         let heap = self.heap.lock();
-        (heap.shape(id), heap.items(id).to_vec())
+        (heap.shape(id), heap.items(id).collect())
     }
 
     /// Passes every node to `write` as its id, shape, length and items, oldest first, in blocks of whole nodes.
@@ -67,8 +65,8 @@ impl SharedStore {
 
         let mut words = Vec::new();
         for id in heap.ids() {
-            words.extend([id.0, heap.shape(id).0, heap.len(id) as u32]);
-            words.extend(heap.items(id).iter().map(|item| item.0));
+            words.extend([id.0, heap.shape(id).0, heap.items(id).len() as u32]);
+            words.extend(heap.items(id).map(|item| item.0));
             if words.len() >= BLOCK_WORDS {
                 write(&words)?;
                 words.clear();
@@ -179,7 +177,7 @@ pub(super) fn check_elements(store: &Store, value: ValueId) -> Result<(), Unstor
 }
 
 fn export(
-    heap: &mut SharedHeap,
+    heap: &mut PackedHeap,
     local: &mut Vec<ValueId>,
     store: &mut Store,
     value: ValueId,
@@ -220,7 +218,7 @@ fn export(
     Ok(shared)
 }
 
-fn import(heap: &SharedHeap, local: &mut Vec<ValueId>, store: &mut Store, id: ValueId) -> ValueId {
+fn import(heap: &PackedHeap, local: &mut Vec<ValueId>, store: &mut Store, id: ValueId) -> ValueId {
     if id.is_immediate() || id == ValueId::SEQUENCE {
         return id;
     }
@@ -235,14 +233,14 @@ fn import(heap: &SharedHeap, local: &mut Vec<ValueId>, store: &mut Store, id: Va
     } else {
         heap.shape(id)
     };
-    let item = |item: &ValueId| {
+    let item = |item: ValueId| {
         if id.tag() == BOXED {
-            *item
+            item
         } else {
-            import(heap, local, store, *item)
+            import(heap, local, store, item)
         }
     };
-    let items: Vec<_> = heap.items(id).iter().map(item).collect();
+    let items: Vec<_> = heap.items(id).map(item).collect();
     let value = store.heap.intern(id.tag(), shape, &items);
     remember(local, store, id, value);
     value

@@ -10,7 +10,7 @@ use crate::spec::Dialect;
 /// owner replaces a store that has grown too large with a copy of the original one.
 #[derive(Clone)]
 pub(crate) struct Store {
-    pub(super) heap: Heap<0>,
+    pub(super) heap: Heap,
     pub(crate) names: Arc<Names>,
     pub(crate) dialect: Dialect,
     /// `true` once a symbolic value that reads the state may have been put into an explicit collection.
@@ -88,7 +88,7 @@ const READS_STATE: u32 = 1 << 8;
 impl Store {
     /// The size in bytes beyond which the nodes of a store must not grow. It leaves room for the values that are built
     /// between two checks.
-    pub(crate) const MAX_BYTES: u64 = Heap::<0>::MAX_BYTES / 4 * 3;
+    pub(crate) const MAX_BYTES: u64 = Heap::MAX_BYTES / 4 * 3;
 
     pub(crate) fn new(names: Arc<Names>, dialect: Dialect) -> Self {
         let mut heap = Heap::new();
