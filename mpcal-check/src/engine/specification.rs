@@ -7,6 +7,7 @@
 //! a check needs it. Fingerprints ignore the level.
 
 mod checkpoint;
+mod checks;
 mod continuation;
 mod coverage;
 mod diagnosis;
