@@ -18,7 +18,7 @@ fn project(entries: &str) -> Project {
 }
 
 /// Runs a current TLC in `project`, and returns its exit code and output.
-fn run_tlc(project: &Project, arguments: &str) -> (Option<i32>, String) {
+pub fn run_tlc(project: &Project, arguments: &str) -> (Option<i32>, String) {
     let jars = ["RECENT_TLA2TOOLS_JAR", "COMMUNITY_MODULES_JAR"]
         .map(|name| std::env::var_os(name).expect(name));
     let (properties, flags): (Vec<_>, Vec<_>) = arguments

@@ -213,28 +213,28 @@ fn a_search_that_does_not_end_names_the_growing_variables() {
     assert!(!output.contains("hour"), "{output}");
 }
 
-/// TLC splits this relation into five actions: three for `A`, one for `B` and one for `C`.
+/// TLC splits this relation into six actions: three for `A`, and one each for `B`, `C` and `E`.
 const SPLIT: &str = r#"VARIABLES last, n Init == last = "" /\ n = 0 Inv == TRUE
     A(i) == last' = "A" /\ n' = n + 1
     B == \E i \in n..n + 50 : last' = "B" /\ n' = i + 1
     C == n >= 0 /\ n' = n + 1 /\ (last' = "C" \/ last' = "D")
-    Next == B \/ C \/ \E i \in 1..3 : A(i)"#;
+    E == /\ \E i \in 1..9 : last' = "E" /\ n' = n + i
+    Next == B \/ C \/ E \/ \E i \in 1..3 : A(i)"#;
 
-#[test]
-fn as_tlc_chooses_an_action_first_and_writes_its_walks() {
+/// Checks the walks through [`SPLIT`] that `run` writes when it gets TLC's arguments.
+fn check_distribution(run: impl Fn(&Project, &str)) {
     for mode in ["-simulate", "-generate"] {
         let project = module(SPLIT, PLAIN);
-        project.expect(
-            &format!("as-tlc -workers 2 -seed 1 -depth 1000 {mode} file=w,num=2 M.tla"),
-            0,
-            "",
+        run(
+            &project,
+            &format!("-workers 2 -seed 1 -depth 900 {mode} file=w,num=2 M.tla"),
         );
 
         let walks = ["w_0_0", "w_0_1", "w_1_0", "w_1_1"]
             .map(|name| fs::read_to_string(project.path(name)).unwrap());
         assert!(walks[3]
             .starts_with("---------------- MODULE w_1_1 -----------------\n\\* <Init line 3"));
-        for (action, expected) in [("A", 2400), ("B", 800), ("C", 400), ("D", 400)] {
+        for (action, expected) in [("A", 1800), ("B", 600), ("C", 300), ("D", 300), ("E", 600)] {
             let count = walks
                 .concat()
                 .matches(&format!("last = \"{action}\""))
@@ -245,6 +245,22 @@ fn as_tlc_chooses_an_action_first_and_writes_its_walks() {
             );
         }
     }
+}
+
+#[test]
+fn as_tlc_chooses_an_action_first_and_writes_its_walks() {
+    check_distribution(|project, arguments| {
+        project.expect(&format!("as-tlc {arguments}"), 0, "");
+    });
+}
+
+#[test]
+#[ignore = "needs RECENT_TLA2TOOLS_JAR and COMMUNITY_MODULES_JAR: cargo xtask corpus"]
+fn tlc_confirms_the_distribution_of_the_drop_in_mode() {
+    check_distribution(|project, arguments| {
+        let (code, output) = crate::drop_in::run_tlc(project, arguments);
+        assert_eq!(code, Some(0), "{output}");
+    });
 }
 
 #[test]

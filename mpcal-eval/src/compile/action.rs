@@ -376,6 +376,7 @@ impl<'s> Compiler<'s> {
             };
         }
         match builtin {
+            Builtin::And if operands.len() == 1 => self.action(operand(0), mode),
             Builtin::And => {
                 let mut mode = nested;
                 let mut actions = Vec::new();

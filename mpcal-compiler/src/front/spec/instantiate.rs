@@ -282,6 +282,17 @@ fn unsupported(message: impl AsRef<str>) -> TermKind {
     TermKind::Unsupported(message.as_ref().into())
 }
 
+/// Returns `true` if TLC may find several actions in `term`.
+fn may_be_split(term: &Term) -> bool {
+    matches!(
+        term.kind,
+        TermKind::Builtin(Builtin::Or, _)
+            | TermKind::Exists(..)
+            | TermKind::Let(..)
+            | TermKind::Call(..)
+    )
+}
+
 /// Returns the conjunction or disjunction of `operands`, with nested ones of the same kind flattened.
 fn junction(builtin: Builtin, operands: Vec<Term>) -> TermKind {
     let mut flat = Vec::new();
@@ -296,6 +307,10 @@ fn junction(builtin: Builtin, operands: Vec<Term>) -> TermKind {
         }
     }
     match <[Term; 1]>::try_from(flat) {
+        // TLC does not split a conjunction into actions, so the bullet changes the distribution of its random walks.
+        Ok([only]) if builtin == Builtin::And && may_be_split(&only) => {
+            TermKind::Builtin(builtin, vec![only])
+        }
         Ok([only]) => only.kind,
         Err(flat) => TermKind::Builtin(builtin, flat),
     }
