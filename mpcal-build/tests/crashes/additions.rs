@@ -63,3 +63,19 @@ fn a_property_that_mentions_crashes_does_not_check_them() {
 fn only_the_authors_branches_are_vacuous() {
     project(MODEL, "").expect("verify --crashes 1 m.tla", 0, "\n1 vacuity finding:");
 }
+
+#[test]
+fn random_walks_end_the_faults_only_for_liveness() {
+    for (property, has_flag) in [
+        ("[][failures' <= failures]_failures", false),
+        ("<>(failures = 0)", true),
+    ] {
+        let model = MODEL.replace("====", &format!("P == {property}\nWrong == poked\n===="));
+        let output = project(&model, "SPECIFICATION Spec INVARIANT Wrong PROPERTY P").expect(
+            "verify --simulate m.tla",
+            1,
+            "Wrong is violated",
+        );
+        assert_eq!(output.contains("faultsEnded"), has_flag, "{output}");
+    }
+}

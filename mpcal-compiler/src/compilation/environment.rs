@@ -71,8 +71,12 @@ impl Compilation {
 
     fn add_environment_steps(&self, model: &mut Model, normal: &mut Normal) -> Option<()> {
         // Random walks check liveness too, which assumes that the faults end.
+        let may_check_liveness = match &model.questions {
+            Some(properties) => properties.may_have_liveness(),
+            None => self.configuration().is_some_and(|own| own.has_property()),
+        };
         let mut scenario = self.scenario.clone();
-        scenario.has_endless_faults &= self.configuration().is_none_or(|own| !own.has_property());
+        scenario.has_endless_faults &= !may_check_liveness;
 
         crate::middle::environment::add_steps(model, normal, &scenario, &self.free_names()?);
         Some(())

@@ -53,6 +53,15 @@ pub struct PropertySet {
 }
 
 impl PropertySet {
+    /// Returns `false` if every `PROPERTY` is an action property.
+    pub(crate) fn may_have_liveness(&self) -> bool {
+        self.all
+            .iter()
+            .filter(|property| property.role == Role::Property)
+            .flat_map(|property| &property.clauses)
+            .any(|clause| !matches!(clause.formula, Formula::Steps(..)))
+    }
+
     /// Returns mutable references to all expressions of the properties and of the specification.
     pub fn exprs_mut(&mut self) -> Vec<&mut Expr> {
         let own = self
