@@ -225,6 +225,10 @@ fn a_symbolic_filter_fails_only_if_a_membership_test_consults_it() {
     for test in [
         r"(0 :> {}) \notin [{0, 1} -> Failing \cap SUBSET {}]",
         r"<<{}>> \in Seq(SUBSET Failing)",
+        r"<<>> \in Seq(LET S == Failing IN S)",
+        r"<<>> \in Seq(IF q = q THEN Failing ELSE {})",
+        r"<<>> \in Seq({1} \X Failing)",
+        r"[a |-> {}] \in [a : SUBSET Failing]",
     ] {
         assert_eq!(model(test).report("")["error"], Value::Null, "{test}");
     }
@@ -233,6 +237,10 @@ fn a_symbolic_filter_fails_only_if_a_membership_test_consults_it() {
         r"(0 :> {}) \in [{0} -> Failing]",
         r"<<>> \in Seq(Failing \cap SUBSET q[1])",
         r"<<>> \in Seq(Failing \cap {{}})",
+        r"<<>> \in Seq(IF q[1] THEN Failing ELSE {})",
+        r"<<{}>> \in Seq(IF q = q THEN Failing ELSE {})",
+        r"[a |-> {}] \in [a : Failing]",
+        r"[a |-> 0, b |-> {}] \notin [b : Failing, a : {1}]",
         r"<<>> \in Seq({i \in {1} : q[1]})",
     ] {
         let error = model(test).report("")["error"].to_string();

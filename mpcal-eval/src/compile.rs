@@ -315,14 +315,14 @@ impl<'s> Compiler<'s> {
             TermKind::Unsupported(message) => Code::failing(location, &**message),
             TermKind::Case(arms, other) => self.case(t, arms, other.as_deref(), &mut Self::value),
             TermKind::Record(fields) => {
-                let (shape, values) = self.fields(fields, t.scope);
+                let (shape, values) = self.fields(fields, t.scope, Self::value);
                 Code::at(location, move |m| {
                     let start = builtins::push_forced(m, &values)?;
                     Ok(m.finish_function(shape, start))
                 })
             }
             TermKind::RecordSet(fields) => {
-                let (shape, sets) = self.fields(fields, t.scope);
+                let (shape, sets) = self.fields(fields, t.scope, Self::value);
                 builtins::product(location, shape, sets)
             }
             TermKind::Except(base, updates) => {
@@ -376,11 +376,16 @@ impl<'s> Compiler<'s> {
     }
 
     /// Returns the shape of a record with these fields, and the code of the fields in the order of the shape.
-    fn fields(&mut self, fields: &'s [(Arc<str>, Term)], scope: Scope) -> (ValueId, Vec<Code>) {
+    fn fields(
+        &mut self,
+        fields: &'s [(Arc<str>, Term)],
+        scope: Scope,
+        compile: fn(&mut Self, Scoped<'s>) -> Code,
+    ) -> (ValueId, Vec<Code>) {
         let field = |(name, term): &'s (Arc<str>, Term)| {
             (
                 self.machine.store.string(name),
-                self.value(Scoped { term, scope }),
+                compile(self, Scoped { term, scope }),
             )
         };
         let mut fields: Vec<_> = fields.iter().map(field).collect();

@@ -3,7 +3,8 @@
 //! TLC keeps such a filter symbolic, and the generated Rust builds it only to test a part of the element. Strict
 //! evaluation builds it beforehand. If that fails, the test is repeated with a placeholder that fails on each use.
 
-use super::builtins::symbolic;
+use super::builtins::{product, symbolic};
+use super::member::MAX_INSPECTED;
 use super::{Compiler, Scoped};
 use crate::machine::Code;
 use crate::spec::{Builtin, Term, TermKind};
@@ -13,7 +14,7 @@ impl<'s> Compiler<'s> {
     /// Returns `true` if a test of membership in `set` may not need a filter that evaluating `set` builds.
     pub(super) fn defers_filter(&mut self, set: Scoped<'s>) -> bool {
         self.machine.is_strict
-            && constructor(set.term).is_some()
+            && is_tested_by_parts(set.term)
             && !self.summary(set).is_impure
             && self.has_symbolic_filter(set)
     }
@@ -46,18 +47,32 @@ impl<'s> Compiler<'s> {
 
     /// Returns `true` if `set` is written with a filter that TLC leaves unbuilt when it evaluates `set`.
     fn has_symbolic_filter(&mut self, set: Scoped<'s>) -> bool {
-        if let Some((_, _, range)) = constructor(set.term) {
-            return self.has_symbolic_filter(set.with(range));
-        }
-
-        let has_filter = matches!(set.term.kind, TermKind::Filter(..))
-            || operands(set.term)
-                .iter()
-                .any(|operand| self.has_symbolic_filter(set.with(operand)));
-        has_filter && self.is_symbolic_in_tlc(set)
+        self.in_new_epoch(false, |own| own.find_filter(set, &mut { MAX_INSPECTED }))
     }
 
-    /// Compiles `set` with placeholders for its symbolic filters. As in TLC, all other operands are evaluated.
+    fn find_filter(&mut self, set: Scoped<'s>, budget: &mut u32) -> bool {
+        let Some(left) = budget.checked_sub(1) else {
+            return false;
+        };
+        *budget = left;
+
+        let (set, _) = self.with_cells(|own| own.head(set));
+        let mut has_filter = |part| self.find_filter(set.with(part), budget);
+        if let Some((_, _, range)) = constructor(set.term) {
+            return has_filter(range);
+        }
+
+        match &set.term.kind {
+            TermKind::RecordSet(fields) => fields.iter().any(|(_, field)| has_filter(field)),
+            TermKind::Builtin(Builtin::Product, factors) => factors.iter().any(has_filter),
+            TermKind::Builtin(Builtin::If, parts) => parts[1..].iter().any(has_filter),
+            TermKind::Filter(..) => self.is_symbolic_in_tlc(set),
+            _ => operands(set.term).iter().any(has_filter) && self.is_symbolic_in_tlc(set),
+        }
+    }
+
+    /// Compiles `set` with a placeholder for each part that has a symbolic filter and that the generated Rust builds as a
+    /// whole. As in TLC, all other operands are evaluated.
     fn with_placeholders(&mut self, set: Scoped<'s>) -> Code {
         let location = set.term.location;
         if !self.has_symbolic_filter(set) {
@@ -70,10 +85,36 @@ impl<'s> Compiler<'s> {
             return symbolic(location, form, None, sets);
         }
 
-        let codes: Vec<_> = operands(set.term)
-            .iter()
-            .map(|operand| self.with_placeholders(set.with(operand)))
-            .collect();
+        let codes = match &set.term.kind {
+            TermKind::RecordSet(fields) => {
+                let (shape, sets) = self.fields(fields, set.scope, Self::with_placeholders);
+
+                // The generated Rust tests the fields in their written order, and a product in the order of their names.
+                if fields.is_sorted_by_key(|(name, _)| name) {
+                    return product(location, shape, sets);
+                }
+                sets
+            }
+            TermKind::Builtin(Builtin::Product, factors) => {
+                let sets = self.each_with_placeholders(set, factors);
+                return product(location, ValueId::SEQUENCE, sets);
+            }
+            TermKind::Builtin(Builtin::If, parts) => {
+                let condition = self.value(set.with(&parts[0]));
+                let arms = self.each_with_placeholders(set, &parts[1..]);
+                vec![Code::at(location, move |m| {
+                    arms[usize::from(!condition.truth(m)?)].run(m)
+                })]
+            }
+            TermKind::Local(..) | TermKind::Call(..) | TermKind::Let(..) => {
+                vec![self.scoped(|own| {
+                    let head = own.head(set);
+                    own.with_placeholders(head)
+                })]
+            }
+            _ => self.each_with_placeholders(set, operands(set.term)),
+        };
+
         Code::at(location, move |m| {
             for code in &codes {
                 code.run(m).and_then(|set| m.as_set(set))?;
@@ -82,6 +123,23 @@ impl<'s> Compiler<'s> {
             // A union fails on each use if its operand is not a set.
             Ok(m.store.symbolic(Symbolic::Union, &[ValueId::TRUE]))
         })
+    }
+
+    fn each_with_placeholders(&mut self, set: Scoped<'s>, parts: &'s [Term]) -> Vec<Code> {
+        parts
+            .iter()
+            .map(|part| self.with_placeholders(set.with(part)))
+            .collect()
+    }
+}
+
+/// Returns `true` if the generated Rust tests membership in `set` part by part.
+fn is_tested_by_parts(set: &Term) -> bool {
+    match &set.kind {
+        TermKind::RecordSet(_) => true,
+        TermKind::Builtin(Builtin::Product, factors) => factors.iter().any(is_tested_by_parts),
+        TermKind::Builtin(Builtin::Naturals | Builtin::Integers | Builtin::Strings, _) => true,
+        _ => constructor(set).is_some(),
     }
 }
 

@@ -15,7 +15,7 @@ use crate::value::{Kind, ValueId};
 const MAX_SCANNED_ELEMENTS: usize = 4;
 
 /// The number of terms that are inspected to decide whether TLC builds a set.
-const MAX_INSPECTED: u32 = 200;
+pub(super) const MAX_INSPECTED: u32 = 200;
 
 /// The compiled operands of a union.
 enum Operands {

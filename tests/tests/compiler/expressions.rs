@@ -46,6 +46,8 @@ const EDGES: &str = r#"
 (0 :> {}) \in [{0, 1} -> {s \in SUBSET {1} : Head(<<>>)} \cap SUBSET {}] ;; (0 :> {}) \in [{0} -> {s \in SUBSET {1} : Head(<<>>)}]
 <<{}>> \in Seq(SUBSET {s \in SUBSET {1} : Head(<<>>)}) ;; <<>> \in Seq({s \in SUBSET {1} : Head(<<>>)} \cap {{}})
 <<>> \in Seq({s \in SUBSET {1} : Head(<<>>)} \cap SUBSET Head(<<>>)) ;; <<>> \in Seq({x \in {1} : Head(<<>>)})
+<<>> \in Seq(IF TRUE THEN {s \in SUBSET {1} : Head(<<>>)} ELSE {}) ;; <<>> \in Seq({1} \X {s \in SUBSET {1} : Head(<<>>)})
+[fa |-> {}] \in [fa : SUBSET {s \in SUBSET {1} : Head(<<>>)}] ;; <<>> \in Seq(LET S == {s \in SUBSET {1} : Head(<<>>)} IN S)
 0 ^ 0 ;; 2 ^ (-1) ;; (-1) ^ 2 ;; 7 % (-2) ;; 7 % 0 ;; 7 \div 0 ;; 7 \div (-2) ;; -7 \div 2 ;; (-7) \div 2 ;; (-7) % 2
 Head(<<>>) ;; Tail(<<>>) ;; SubSeq(<<1, 2>>, 0, 1) ;; SubSeq(<<1, 2>>, 2, 3) ;; SubSeq(<<1, 2>>, 5, 4) ;; SubSeq(<<1, 2>>, 0, 0)
 <<1>>[2] ;; (1 :> 2)[2] ;; [fa |-> 1].fb ;; [<<1>> EXCEPT ![3] = Head(<<>>)] ;; [<<1>> EXCEPT ![3] = @ + 1]
