@@ -89,7 +89,7 @@ impl<'s> Compiler<'s> {
             TermKind::RecordSet(fields) => {
                 let (shape, sets) = self.fields(fields, set.scope, Self::with_placeholders);
 
-                // The generated Rust tests the fields in their written order, and a product in the order of their names.
+                // The generated Rust tests the fields in their written order, whereas `product` sorts them by name.
                 if fields.is_sorted_by_key(|(name, _)| name) {
                     return product(location, shape, sets);
                 }

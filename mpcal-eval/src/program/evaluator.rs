@@ -3,6 +3,7 @@
 mod abstraction;
 mod decoding;
 mod processes;
+mod restart;
 mod walks;
 
 use std::cell::RefCell;
@@ -20,14 +21,6 @@ use crate::compile::{Label, Solution, COLLECT};
 use crate::machine::{Error, Eval, Failed, Machine, NEXT, NOW};
 use crate::value::{Store, Symbolic, Unstorable, ValueId, MAX_DEPTH};
 
-/// The growth in bytes after which a thread discards its values and memo tables, and starts again from the constants.
-/// The limit begins at the first of these, and doubles up to the second.
-const FIRST_GROWTH: u64 = 16 << 20;
-const MAX_GROWTH: u64 = 600 << 20;
-
-/// The number of loaded states that is worth the cost of starting again. After fewer, the limit on growth doubles.
-const MIN_LOADS: u64 = 40_000;
-
 /// The number of parts of a variable that are inspected for its size.
 const MAX_MEASURED_PARTS: usize = 2000;
 
@@ -38,7 +31,7 @@ const MAX_MEASURED_PARTS: usize = 2000;
 pub struct Evaluator {
     program: Arc<Program>,
     machine: Machine,
-    /// The size of the machine's store at which the machine is replaced.
+    /// The size of the machine's store at which a restart is considered next.
     max_bytes: u64,
     /// The number of states that the machine has loaded.
     load_count: u64,
@@ -162,21 +155,14 @@ impl Evaluator {
     /// Creates an evaluator without a current state.
     #[must_use]
     pub fn new(program: Arc<Program>) -> Self {
-        Self::with_growth(program, FIRST_GROWTH)
-    }
-
-    fn with_growth(program: Arc<Program>, growth: u64) -> Self {
         let machine = program.prototype.clone();
-        let memory = machine.run.options.memory.unwrap_or(u64::MAX);
-        let growth = growth.min(MAX_GROWTH).min(memory / 4);
-        let max_bytes = machine.store.bytes() + growth;
         let found = Successors::default();
         let digests = Digests::default();
         Self {
             decoding: program.encoding.as_ref().map(Decoding::new),
             program,
             machine,
-            max_bytes,
+            max_bytes: 0,
             load_count: 0,
             loaded: Vec::new(),
             found,
@@ -240,7 +226,7 @@ impl Evaluator {
             return;
         }
         if self.machine.store.bytes() > self.max_bytes {
-            self.start_again();
+            self.limit_growth();
         }
         self.load_count += 1;
 
@@ -262,28 +248,6 @@ impl Evaluator {
                 m.state.load(m.state.layout.slots[at] as usize, value);
             }
         }
-    }
-
-    #[cold]
-    fn start_again(&mut self) {
-        let Machine {
-            level,
-            is_replaying,
-            ..
-        } = self.machine;
-        let random = self.machine.random.clone();
-
-        let mut growth = self.max_bytes - self.program.prototype.store.bytes();
-        if self.load_count < MIN_LOADS {
-            growth *= 2;
-        }
-
-        *self = Self::with_growth(self.program.clone(), growth);
-        (
-            self.machine.level,
-            self.machine.is_replaying,
-            self.machine.random,
-        ) = (level, is_replaying, random);
     }
 
     /// Prepares the machine for computing the successors of the current state.

@@ -2,8 +2,9 @@
 //!
 //! A *turn* lasts from a wake-up or a yield to the next sleep or yield. The tasks that carry an archetype's output may
 //! share its thread. If it finished a long backlog before they ran, its peers would be idle meanwhile. On an
-//! overloaded thread, however, short turns would leave it next to no time, so a long wait earns a long turn.
+//! overloaded thread, however, short turns would starve the driver, so a long wait earns a long turn.
 
+use std::cell::Cell;
 use std::time::Duration;
 
 use tokio::time::Instant;
@@ -18,6 +19,12 @@ const LONG_WAIT: Duration = Duration::from_millis(10);
 const SAMPLE_INTERVAL: u32 = 64;
 /// The number of turns that are all timed after one has lasted too long.
 const TIMED_AFTER_OVERRUN: u32 = 256;
+
+thread_local! {
+    /// The time of this thread's latest commit in a timed turn. A wait counts only from then on, because drivers would
+    /// otherwise lengthen each other's turns without end.
+    static LAST_COMMIT: Cell<Option<Instant>> = const { Cell::new(None) };
+}
 
 /// A driver's current turn.
 pub(super) struct Turn {
@@ -53,7 +60,10 @@ impl Turn {
 
         self.deadline = self.clock.filter(|_| is_timed).map(|clock| {
             let now = clock();
-            let wait = self.overrun_at.take().map(|yielded| now - yielded);
+            let wait = self
+                .overrun_at
+                .take()
+                .map(|yielded| now - LAST_COMMIT.get().unwrap_or(yielded).max(yielded));
             now + wait
                 .filter(|wait| *wait >= LONG_WAIT)
                 .unwrap_or(MAX_DURATION)
@@ -66,6 +76,7 @@ impl Turn {
         self.attempt_count += 1;
         if let (true, Some(deadline), Some(clock)) = (has_committed, self.deadline, self.clock) {
             let now = clock();
+            LAST_COMMIT.set(Some(now));
             if now >= deadline {
                 self.overrun_at = Some(now);
                 self.timed_count = TIMED_AFTER_OVERRUN;
@@ -80,22 +91,43 @@ impl Turn {
 mod tests {
     use super::*;
 
+    /// Takes a turn in which each step takes `step`, and returns its number of commits.
+    async fn take(turn: &mut Turn, step: Duration) -> u32 {
+        turn.restart();
+        loop {
+            tokio::time::advance(step).await;
+            if turn.count_attempt(true) {
+                return turn.attempt_count;
+            }
+        }
+    }
+
     /// Returns the number of commits in each of 200 turns, if a step takes `step` and a yield takes `wait`.
     async fn turn_lengths(step: Duration, wait: Duration) -> Vec<u32> {
         let mut turn = Turn::new(Some(crate::host::now));
         let mut lengths = Vec::new();
         for _ in 0..200 {
             tokio::time::advance(wait).await;
-            turn.restart();
-            for commits in 1.. {
-                tokio::time::advance(step).await;
-                if turn.count_attempt(true) {
-                    lengths.push(commits);
-                    break;
-                }
-            }
+            lengths.push(take(&mut turn, step).await);
         }
         lengths
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn one_stall_lengthens_one_turn() {
+        let mut turns = [0; 3].map(|_| Turn::new(Some(crate::host::now)));
+        for _ in 0..SAMPLE_INTERVAL {
+            for turn in &mut turns {
+                take(turn, LONG_WAIT / 10).await;
+            }
+        }
+
+        tokio::time::advance(2 * LONG_WAIT).await;
+        let mut lengths = Vec::new();
+        for at in 0..6 {
+            lengths.push(take(&mut turns[at % 3], LONG_WAIT / 10).await);
+        }
+        assert_eq!(lengths, [20, 1, 1, 1, 1, 1]);
     }
 
     #[tokio::test(start_paused = true)]

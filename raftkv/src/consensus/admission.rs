@@ -27,10 +27,10 @@ const WARNING_DELAY: Duration = Duration::from_secs(2);
 
 /// The server's progress through its inbox. Clones share it.
 #[derive(Clone, Default)]
-pub(crate) struct Backlog(Arc<Mutex<Progress>>);
+pub(crate) struct Backlog(Arc<Mutex<InboxReads>>);
 
 #[derive(Clone, Copy, Default)]
-struct Progress {
+struct InboxReads {
     read_count: i64,
     /// The time of the first read after the inbox was last found empty.
     busy_since: Option<Instant>,
@@ -39,20 +39,20 @@ struct Progress {
 impl Backlog {
     /// Records a read of the inbox.
     pub(crate) fn record(&self, has_message: bool) {
-        let mut progress = self.0.lock();
+        let mut reads = self.0.lock();
         if has_message {
-            progress.read_count += 1;
-            progress.busy_since.get_or_insert_with(host::now);
+            reads.read_count += 1;
+            reads.busy_since.get_or_insert_with(host::now);
         } else {
-            progress.busy_since = None;
+            reads.busy_since = None;
         }
     }
 
     /// Returns the number of messages read so far if the inbox is congested, and otherwise `None`.
-    fn congested_at(&self) -> Option<i64> {
-        let progress = *self.0.lock();
-        let busy_time = host::now().saturating_duration_since(progress.busy_since?);
-        (busy_time >= CONGESTION_TIME).then_some(progress.read_count)
+    fn read_count_if_congested(&self) -> Option<i64> {
+        let reads = *self.0.lock();
+        let busy_time = host::now().saturating_duration_since(reads.busy_since?);
+        (busy_time >= CONGESTION_TIME).then_some(reads.read_count)
     }
 }
 
@@ -85,11 +85,11 @@ impl<M: Data> Admission<M> {
         section: &mut Section,
         read: impl FnOnce(&mut Section) -> StepResult<T>,
     ) -> StepResult<T> {
-        let Some(read_count) = self.backlog.congested_at() else {
+        let Some(read_count) = self.backlog.read_count_if_congested() else {
             return read(section);
         };
 
-        // The inbox has a message whenever this blocks, so the server does not go to sleep.
+        // The inbox has a message whenever the source must wait, so the server does not go to sleep.
         let must_wait = self.closed.contains(&read_count);
         if must_wait {
             self.warn_of_delay();
