@@ -506,6 +506,32 @@ async fn a_new_message_invalidates_an_empty_read() {
     assert!(!found.await.unwrap(), "the section committed a stale read");
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn overlapping_sections_consume_different_messages() {
+    let mut first: Mailboxes<i64, i64> = Mailboxes::local([0], &MailboxConfig::default());
+    let mut second = first.clone();
+    for message in 1..=3 {
+        conformance::commit(|section| first.write(section, &0, message))
+            .await
+            .unwrap();
+    }
+
+    let mut stolen = None;
+    let consumed = conformance::commit(|section| {
+        let message = first.read(section, &0)?;
+        if stolen.is_none() {
+            let read = conformance::commit(|section| second.read(section, &0));
+            stolen = Some(tokio::task::block_in_place(|| {
+                Handle::current().block_on(read)
+            })?);
+        }
+        Ok(message)
+    });
+
+    assert_eq!(consumed.await.unwrap(), 2);
+    assert_eq!(stolen, Some(1));
+}
+
 /// Two sections compete for the last free slot of a queue, and only one of them gets it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_bounded_queue_never_holds_more() {
