@@ -125,6 +125,10 @@ fn names() -> Vec<String> {
             );
         }
     }
+
+    // The models call this operator, so redefining it would make them recursive or invalid.
+    all.remove("Cardinality");
+
     all.into_iter()
         .filter(|n| is_name(n) && !n.starts_with(|c: char| c.is_ascii_digit()))
         .collect()

@@ -75,7 +75,8 @@ fn check_reports_the_diagnostics_of_the_back_ends() {
             let marked =
                 fs::read_to_string(&path).is_ok_and(|t| t.contains("PLUSCAL TRANSLATION\n"));
             if marked {
-                let all = (pluscal.0.max(rust.0), &pluscal.1 | &rust.1);
+                let replaced = &types.1 - &rust.1;
+                let all = (pluscal.0.max(rust.0), &(&pluscal.1 - &replaced) | &rust.1);
                 assert_eq!(run(&["check"]), all, "{file}");
             }
         }
