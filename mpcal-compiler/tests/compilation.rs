@@ -60,6 +60,24 @@ fn passes_run_only_on_demand() {
     assert_eq!(codes(&model), ["always-fails"]);
 }
 
+/// Each call gets its own copy of `Nest`, and there are too many to break their cycles one at a time.
+#[test]
+fn many_calls_share_the_fallback_for_a_recursive_type() {
+    let calls: String = (0..12).map(|n| format!("l{n}: x := Nest(2, x);")).collect();
+    let model = compilation(&format!(
+        "variables x = 0;
+         define {{
+           RECURSIVE Nest(_, _)
+           Nest(n, k) == IF n = 0 THEN 0 ELSE Nest(n - 1, {{k}})
+         }}
+         {{ {calls} }}"
+    ));
+
+    assert!(model.rust().is_some());
+    let messages = Vec::from_iter(model.diagnostics().into_iter().map(|d| d.message));
+    assert_eq!(messages, ["`k` has no single type"]);
+}
+
 #[test]
 fn each_step_may_assign_a_variable() {
     let codes = |body: &str| {

@@ -7,6 +7,8 @@ use std::collections::{BTreeSet, HashMap};
 
 use super::generate::Generator;
 use super::solve::TypeId;
+use crate::base::source::Span;
+use crate::base::symbol::Symbol;
 use crate::ir::resolved::{BoundId, Model, OperatorId, VariableId, VariableKind};
 
 /// The nesting depth above which a type is assumed to be recursive. The solver expands a recursive type level by level,
@@ -16,6 +18,9 @@ const MAX_NESTED: usize = 24;
 /// The maximum number of candidates that `break_cycles` tries in one round. A candidate is a declaration that could be
 /// given the dynamic type to break a recursive type. Each try costs a full inference run.
 const MAX_TRIED: usize = 16;
+
+/// The maximum number of recursive copies of one declaration that `break_cycles` goes on selecting one at a time.
+const MAX_SEPARATE_COPIES: usize = 8;
 
 /// A declaration that has its own type variable: a variable, a bound name or an operator's result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -27,6 +32,17 @@ pub enum TypedLocation {
     Bound(BoundId),
     /// The result of an operator.
     Result(OperatorId),
+}
+
+impl TypedLocation {
+    /// Returns the span and the name of the declaration. The copies of an operator share the span.
+    pub(super) fn declaration(self, model: &Model) -> Option<(Span, Symbol)> {
+        match self {
+            Self::Variable(id) => model.variables.get(id.index()).map(|v| (v.span, v.name)),
+            Self::Bound(id) => model.bounds.get(id.index()).map(|b| (b.span, b.name)),
+            Self::Result(id) => model.operators.get(id.index()).map(|o| (o.span, o.name)),
+        }
+    }
 }
 
 /// A set of variables, bound names and operator results that need the dynamic type because of a recursive type.
@@ -97,9 +113,41 @@ pub(super) fn break_cycles(
         if !chosen.insert(place) {
             break;
         }
-        recursive = rest;
+
+        // Monomorphization copies an operator for each call. If its parameter nests itself, each copy has the same
+        // cycle, and a round for each would take quadratic time.
+        let is_repeated = copies_of(model, place, &chosen).len() > 1;
+        let copies = copies_of(model, place, &rest);
+        if is_repeated && copies.len() > MAX_SEPARATE_COPIES {
+            chosen.extend(copies);
+            recursive = remaining(&chosen);
+        } else {
+            recursive = rest;
+        }
     }
     chosen
+}
+
+/// Returns those `locations` that stem from the same declaration in an operator as `place`.
+fn copies_of(
+    model: &Model,
+    place: TypedLocation,
+    locations: &DynamicLocations,
+) -> Vec<TypedLocation> {
+    let span_of = |location: TypedLocation| location.declaration(model).map(|(span, _)| span);
+    let Some(span) = span_of(place) else {
+        return Vec::new();
+    };
+
+    let is_copy = |other: &TypedLocation| {
+        let is_alike = matches!(
+            (place, other),
+            (TypedLocation::Bound(_), TypedLocation::Bound(_))
+                | (TypedLocation::Result(_), TypedLocation::Result(_))
+        );
+        is_alike && span_of(*other) == Some(span)
+    };
+    locations.iter().copied().filter(is_copy).collect()
 }
 
 /// Returns the declarations in `recursive` that are worth trying as dynamic, in order to break a recursive type.
