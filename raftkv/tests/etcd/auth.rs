@@ -187,6 +187,33 @@ async fn a_revocation_deletes_no_key_that_its_user_may_not_write() {
     );
 }
 
+/// The server checks a revocation while the put is still in its log. If the put applies first, the revocation is denied.
+/// Otherwise the put finds no lease.
+#[tokio::test]
+async fn a_revocation_deletes_no_key_that_is_attached_concurrently() {
+    let cluster = Cluster::start();
+    let port = cluster.etcd[cluster.leader()];
+    let root = Gateway::new(port).enable_auth().await;
+    root.add_user("app").await;
+    let app = Gateway::new(port).login("app", "app").await.unwrap();
+
+    for lease in 1..=40 {
+        let grant = json!({ "ID": lease, "TTL": 600 });
+        root.call("lease/grant", grant).await.unwrap();
+
+        let key = base64(&format!("key{lease}"));
+        let (revocation, put) = tokio::join!(
+            app.call("lease/revoke", json!({ "ID": lease })),
+            root.call("kv/put", json!({ "key": key, "lease": lease })),
+        );
+
+        match put {
+            Ok(_) => assert_eq!(revocation.unwrap_err(), DENIED),
+            Err(error) => assert_eq!(error, "etcdserver: requested lease not found"),
+        }
+    }
+}
+
 #[tokio::test]
 async fn a_token_ends_with_its_password_or_with_authentication() {
     let node = Node::start(&[]).await;
