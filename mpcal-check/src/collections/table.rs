@@ -169,6 +169,7 @@ impl<const SHARED_BITS: u32> Table<SHARED_BITS> {
 
     /// Returns the entry with this key, or 0 if there is none.
     #[inline(always)]
+    #[cfg(any(feature = "runtime", feature = "interpret", test))]
     pub(crate) fn get(&self, key: u128) -> u128 {
         let (at, slot) = self.find(key);
         self.bucket(at).0[slot]

@@ -185,6 +185,7 @@ impl ClientTls {
     fn reload(&self, loaded: &mut Loaded) -> Result<()> {
         let contents = self.files.read()?;
         if contents != loaded.contents {
+            // Stored before parsing, so that a bad certificate is reported once. The old acceptor then stays in use.
             loaded.contents = contents;
             loaded.acceptor = self.files.parse(&loaded.contents)?;
             tracing::info!(

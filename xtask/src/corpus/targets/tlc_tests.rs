@@ -28,6 +28,7 @@ const KEPT_FLAGS: [(&str, usize); 6] = [
     ("-invlevel", 1),
 ];
 
+const RANDOM_VERDICT: &str = "the verdict depends on the first two random numbers, also in TLC";
 const TAUTOLOGY: &str = "the property is a tautology, which TLC reports as an error";
 
 /// The cases in which the checker deliberately differs from TLC: the name, the checker's verdict, and the reason. Any
@@ -35,7 +36,8 @@ const TAUTOLOGY: &str = "the property is a tautology, which TLC reports as an er
 const DIFFERENCES: &[(&str, Verdict, &str)] = &[
     ("EmptyOrderOfSolutions.tla -deadlock", Verdict::Success, TAUTOLOGY),
     ("Github819.tla -config Github819.tla -deadlock", Verdict::Success, TAUTOLOGY),
-    ("RandomElementXandY.tla -deadlock", Verdict::Success, "the verdict depends on the first two random numbers"),
+    ("RandomElementXandY.tla -deadlock", Verdict::Success, RANDOM_VERDICT),
+    ("RandomElementXandY.tla -deadlock", Verdict::Safety, RANDOM_VERDICT),
     (
         "examples/ewd687a/MCEWD687a.tla -lncheck final -deadlock",
         Verdict::Liveness,
