@@ -60,10 +60,10 @@ fn passes_run_only_on_demand() {
     assert_eq!(codes(&model), ["always-fails"]);
 }
 
-/// Each call gets its own copy of `Nest`, and there are too many to break their cycles one at a time.
+/// Each call gets its own copy of `Nest`, and breaking their cycles one at a time would take minutes.
 #[test]
 fn many_calls_share_the_fallback_for_a_recursive_type() {
-    let calls: String = (0..12).map(|n| format!("l{n}: x := Nest(2, x);")).collect();
+    let calls: String = (0..40).map(|n| format!("l{n}: x := Nest(2, x);")).collect();
     let model = compilation(&format!(
         "variables x = 0;
          define {{

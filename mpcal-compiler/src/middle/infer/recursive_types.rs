@@ -7,9 +7,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use super::generate::Generator;
 use super::solve::TypeId;
-use crate::base::source::Span;
-use crate::base::symbol::Symbol;
-use crate::ir::resolved::{BoundId, Model, OperatorId, VariableId, VariableKind};
+use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, OperatorId, VariableId, VariableKind};
 
 /// The nesting depth above which a type is assumed to be recursive. The solver expands a recursive type level by level,
 /// so such a type shows up as a very deep one.
@@ -19,8 +17,9 @@ const MAX_NESTED: usize = 24;
 /// given the dynamic type to break a recursive type. Each try costs a full inference run.
 const MAX_TRIED: usize = 16;
 
-/// The maximum number of recursive copies of one declaration that `break_cycles` goes on selecting one at a time.
-const MAX_SEPARATE_COPIES: usize = 8;
+/// The maximum number of self-nesting parameters that `break_cycles` selects one at a time, which takes quadratic time.
+/// Selecting them at once can give other types, so it is reserved for models that would take many minutes.
+const MAX_SELF_NESTING: usize = 32;
 
 /// A declaration that has its own type variable: a variable, a bound name or an operator's result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -32,17 +31,6 @@ pub enum TypedLocation {
     Bound(BoundId),
     /// The result of an operator.
     Result(OperatorId),
-}
-
-impl TypedLocation {
-    /// Returns the span and the name of the declaration. The copies of an operator share the span.
-    pub(super) fn declaration(self, model: &Model) -> Option<(Span, Symbol)> {
-        match self {
-            Self::Variable(id) => model.variables.get(id.index()).map(|v| (v.span, v.name)),
-            Self::Bound(id) => model.bounds.get(id.index()).map(|b| (b.span, b.name)),
-            Self::Result(id) => model.operators.get(id.index()).map(|o| (o.span, o.name)),
-        }
-    }
 }
 
 /// A set of variables, bound names and operator results that need the dynamic type because of a recursive type.
@@ -96,6 +84,14 @@ pub(super) fn break_cycles(
     mut remaining: impl FnMut(&DynamicLocations) -> DynamicLocations,
 ) -> DynamicLocations {
     let mut chosen = DynamicLocations::new();
+
+    // Monomorphization copies an operator for each call, and each copy has its own cycle.
+    let self_nesting = &self_nesting_parameters(model) & &recursive;
+    if self_nesting.len() > MAX_SELF_NESTING {
+        chosen = self_nesting;
+        recursive = remaining(&chosen);
+    }
+
     while !recursive.is_empty() {
         let mut best: Option<(TypedLocation, DynamicLocations)> = None;
         for place in candidates(model, &recursive) {
@@ -113,41 +109,46 @@ pub(super) fn break_cycles(
         if !chosen.insert(place) {
             break;
         }
-
-        // Monomorphization copies an operator for each call. If its parameter nests itself, each copy has the same
-        // cycle, and a round for each would take quadratic time.
-        let is_repeated = copies_of(model, place, &chosen).len() > 1;
-        let copies = copies_of(model, place, &rest);
-        if is_repeated && copies.len() > MAX_SEPARATE_COPIES {
-            chosen.extend(copies);
-            recursive = remaining(&chosen);
-        } else {
-            recursive = rest;
-        }
+        recursive = rest;
     }
     chosen
 }
 
-/// Returns those `locations` that stem from the same declaration in an operator as `place`.
-fn copies_of(
-    model: &Model,
-    place: TypedLocation,
-    locations: &DynamicLocations,
-) -> Vec<TypedLocation> {
-    let span_of = |location: TypedLocation| location.declaration(model).map(|(span, _)| span);
-    let Some(span) = span_of(place) else {
-        return Vec::new();
-    };
+/// Returns the parameters that their operator passes to itself inside a set, tuple or record, as in `F(k) == F({k})`.
+fn self_nesting_parameters(model: &Model) -> DynamicLocations {
+    let mut found = DynamicLocations::new();
+    for (index, operator) in model.operators.iter().enumerate() {
+        for (position, parameter) in operator.parameters.iter().enumerate() {
+            let mut is_nesting_call = |e: &Expr| {
+                let ExprKind::Call(callee, arguments) = &e.kind else {
+                    return false;
+                };
+                let argument = arguments.get(position);
+                callee.index() == index && argument.is_some_and(|own| nests(own, *parameter))
+            };
 
-    let is_copy = |other: &TypedLocation| {
-        let is_alike = matches!(
-            (place, other),
-            (TypedLocation::Bound(_), TypedLocation::Bound(_))
-                | (TypedLocation::Result(_), TypedLocation::Result(_))
-        );
-        is_alike && span_of(*other) == Some(span)
-    };
-    locations.iter().copied().filter(is_copy).collect()
+            if operator.body.any(&mut is_nesting_call) {
+                found.insert(TypedLocation::Bound(*parameter));
+            }
+        }
+    }
+    found
+}
+
+/// Returns `true` if `e` is a literal of a set, tuple or record that has `name` as a part.
+fn nests(e: &Expr, name: BoundId) -> bool {
+    if !matches!(
+        e.kind,
+        ExprKind::Set(_) | ExprKind::Tuple(_) | ExprKind::Record(_)
+    ) {
+        return false;
+    }
+
+    let mut has_name = false;
+    e.each_child(&mut |part| {
+        has_name |= matches!(part.kind, ExprKind::Bound(id) if id == name) || nests(part, name);
+    });
+    has_name
 }
 
 /// Returns the declarations in `recursive` that are worth trying as dynamic, in order to break a recursive type.

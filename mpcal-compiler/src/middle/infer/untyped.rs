@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Types;
+use super::{TypedLocation, Types};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::operators::Op;
 use crate::base::source::Span;
@@ -55,7 +55,7 @@ pub(crate) fn warn_untyped(model: &Model, normal: &Normal, types: &Types, out: &
     cx.model(normal);
     let mut shown = BTreeSet::new();
     for place in &types.endless {
-        if let Some((span, name)) = place.declaration(model) {
+        if let Some((span, name)) = cx.declaration(*place) {
             if shown.insert(span) {
                 out.push(recursive_type_warning(span, &name));
             }
@@ -373,6 +373,18 @@ impl<'m> ConflictCollector<'m> {
             _ => {}
         }
         e.each_child(&mut |child| self.visit_expr(child));
+    }
+
+    /// Returns the source span and the name of the variable, bound name or operator that `place` identifies.
+    fn declaration(&self, place: TypedLocation) -> Option<(Span, Symbol)> {
+        let model = self.model;
+        match place {
+            TypedLocation::Variable(id) => {
+                model.variables.get(id.index()).map(|v| (v.span, v.name))
+            }
+            TypedLocation::Bound(id) => model.bounds.get(id.index()).map(|b| (b.span, b.name)),
+            TypedLocation::Result(id) => model.operators.get(id.index()).map(|o| (o.span, o.name)),
+        }
     }
 
     fn conflict_warning(&self, target: &FlowTarget, first: &Expr, second: &Expr) -> Diagnostic {
