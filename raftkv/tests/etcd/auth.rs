@@ -191,11 +191,10 @@ async fn a_revocation_deletes_no_key_that_its_user_may_not_write() {
 /// Otherwise the put finds no lease.
 #[tokio::test]
 async fn a_revocation_deletes_no_key_that_is_attached_concurrently() {
-    let cluster = Cluster::start();
-    let port = cluster.etcd[cluster.leader()];
-    let root = Gateway::new(port).enable_auth().await;
+    let node = Node::start(&[]).await;
+    let root = Gateway::new(node.port).enable_auth().await;
     root.add_user("app").await;
-    let app = Gateway::new(port).login("app", "app").await.unwrap();
+    let app = Gateway::new(node.port).login("app", "app").await.unwrap();
 
     for lease in 1..=40 {
         let grant = json!({ "ID": lease, "TTL": 600 });
@@ -209,7 +208,10 @@ async fn a_revocation_deletes_no_key_that_is_attached_concurrently() {
 
         match put {
             Ok(_) => assert_eq!(revocation.unwrap_err(), DENIED),
-            Err(error) => assert_eq!(error, "etcdserver: requested lease not found"),
+            Err(error) => {
+                assert_eq!(error, "etcdserver: requested lease not found");
+                revocation.unwrap();
+            }
         }
     }
 }
