@@ -1,6 +1,7 @@
 //! The shrinking of a counterexample, by delta debugging and then by local search on its [script](super::script).
 
 use fastrand::Rng;
+use foldhash::HashMap;
 use mpcal_eval::sampling::{ChoicePath, Guide};
 use mpcal_values::EvalError;
 
@@ -64,8 +65,10 @@ pub(super) fn shrink(
         fault,
         budget,
     };
+    shrinker.erase_loops();
     shrinker.delete_chunks();
     shrinker.search_locally();
+    shrinker.erase_loops();
 
     shrinker.walker.export(&mut shrinker.walk);
     Ok(Finding::new(shrinker.walk, shrinker.fault))
@@ -90,6 +93,30 @@ impl Shrinker<'_> {
             script.push(path.clone());
         }
         script
+    }
+
+    /// Deletes the steps between any two visits of a state. Chunks of a fixed size seldom match such a loop.
+    fn erase_loops(&mut self) {
+        if self.session.deadline.stops(self.session.system) {
+            return;
+        }
+
+        // The last step stays even if it closes a loop, since it may be the one that violates a property.
+        let paths = self.script(0);
+        let sources = self.walk.states().take(paths.len());
+        let last_visits: HashMap<&[u32], usize> = sources.zip(0..).collect();
+
+        let mut script = Vec::new();
+        let mut at = 0;
+        while at < paths.len() {
+            let last_visit = last_visits[self.walk.state(at)];
+            script.push(paths[last_visit].clone());
+            at = last_visit + 1;
+        }
+
+        if script.len() < paths.len() {
+            self.try_script(0, &script, 0);
+        }
     }
 
     fn delete_chunks(&mut self) {
