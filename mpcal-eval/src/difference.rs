@@ -39,6 +39,8 @@ pub enum Difference {
     SequenceKey,
     /// An error is in a set or function that TLC may never build.
     UnbuiltValue,
+    /// An argument or a bound of a simulated action is random or has an effect, and does not depend on the state.
+    ImpureAction,
 }
 
 impl Difference {
@@ -60,6 +62,7 @@ impl Difference {
         (Self::Tautology, "tautology"),
         (Self::SequenceKey, "sequence-key"),
         (Self::UnbuiltValue, "unbuilt-value"),
+        (Self::ImpureAction, "impure-action"),
     ];
 
     /// Returns the texts of a warning: the message, its reason and the advice.
@@ -140,6 +143,11 @@ impl Difference {
                 "TLC may not report the error in this expression",
                 "the search built a whole set or function, of which TLC evaluates only the parts that it uses",
                 "give the set or function a value at every element",
+            ),
+            Self::ImpureAction => (
+                "TLC may evaluate this expression only once, before the first walk",
+                "it is random or has an effect, and these walks evaluate it at each step",
+                "start the action with `/\\`, so that TLC evaluates it at each step too",
             ),
             Self::JavaOverride => (
                 "TLC may replace this operator by a Java implementation that gives a different result",

@@ -12,6 +12,7 @@ use super::analysis::{address, Level};
 use super::builtins::junction;
 use super::scope::emptying;
 use super::{solutions, Compiler, Scoped, NO_CASE};
+use crate::difference::Difference;
 use crate::machine::{choice_site, Code, Eval, Machine};
 use crate::probe::Flag;
 use crate::spec::{Binder, Builtin, Definition, Location, Term, TermKind};
@@ -325,21 +326,36 @@ impl<'s> Compiler<'s> {
             return false;
         }
 
-        let call = self.callee(t);
-        let mut is_constant = |term| {
-            let summary = self.summary(t.with(term));
-            summary.level == Level::Constant && !summary.is_impure
-        };
-        match (&t.term.kind, call) {
+        match (&t.term.kind, self.callee(t)) {
             (TermKind::Builtin(Builtin::Or, _) | TermKind::Let(..), _) => true,
             (TermKind::Exists(binders, _), _) => {
-                binders.iter().all(|binder| is_constant(&binder.set))
+                self.are_fixed(binders.iter().map(|binder| t.with(&binder.set)))
             }
             (_, Some((callee, arguments))) => {
-                !callee.is_recursive && arguments.iter().all(is_constant)
+                !callee.is_recursive && self.are_fixed(arguments.iter().map(|own| t.with(own)))
             }
             (kind, None) => matches!(kind, TermKind::Local(..)),
         }
+    }
+
+    /// Returns `true` if the bounds or arguments of an action have the same values at every step. Records a difference
+    /// if only an impure operator can vary them, since TLC treats that as a constant.
+    fn are_fixed(&mut self, terms: impl Iterator<Item = Scoped<'s>>) -> bool {
+        let mut impure = None;
+        for t in terms {
+            let summary = self.summary(t);
+            if summary.level != Level::Constant {
+                return false;
+            }
+            if summary.is_impure {
+                impure = Some(t.term.location);
+            }
+        }
+
+        if let Some(location) = impure {
+            self.machine.attribute(Difference::ImpureAction, location);
+        }
+        impure.is_none()
     }
 
     fn builtin_action(
