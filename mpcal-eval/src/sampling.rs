@@ -107,6 +107,8 @@ pub struct ArmRecord {
     pub disabled_count: u32,
     /// The number of attempts that have found no step after the latest that did. The caller resets it for each walk.
     pub pending_count: u32,
+    /// `true` if this is the first of exactly two arms. The next entry is then that of the second.
+    pub is_first_of_two: bool,
 }
 
 impl ArmRecord {

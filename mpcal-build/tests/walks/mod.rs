@@ -264,6 +264,35 @@ fn tlc_confirms_the_distribution_of_the_drop_in_mode() {
 }
 
 #[test]
+fn a_random_value_that_tlc_draws_once_gets_a_warning() {
+    for (next, is_warned) in [
+        ("Set(RandomElement(1..99))", true),
+        (r"\E v \in {RandomElement(1..99)} : Set(v)", true),
+        ("Set(RandomElement(n..99))", false),
+        (r"/\ Set(RandomElement(1..99))", false),
+    ] {
+        let body = format!("VARIABLE n Init == n = 0 Set(v) == n' = v Next == {next}");
+        let project = module(&body, "INIT Init NEXT Next");
+
+        let (code, output) = project.run("as-tlc -depth 5 -simulate num=1 M.tla");
+        assert_eq!(code, Some(0), "{output}");
+        assert_eq!(output.contains("only once"), is_warned, "{next}: {output}");
+    }
+}
+
+/// Calm phases prefer the first element of a set, which must not hide a bug that needs the others. The walk passes
+/// the initial state several times, and shrinking erases those loops.
+#[test]
+fn walks_choose_the_later_elements_of_a_set() {
+    let body = r"VARIABLE s
+        Init == s = <<>>
+        Next == \E v \in 1..5 : s' = IF Len(s) = 4 THEN <<>> ELSE Append(s, v)
+        Inv == s # <<3, 2, 4, 3>>";
+    let report = verify(&module(body, PLAIN), "--simulate --threads 1 --walks 5000");
+    assert_eq!(length(&report), 5);
+}
+
+#[test]
 fn as_tlc_checks_temporal_properties_on_walks() {
     for (property, code) in [
         ("<>(n = 7)", 13),

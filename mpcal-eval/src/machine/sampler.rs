@@ -355,8 +355,15 @@ impl Machine {
             least_excess: sampler.least_excess,
         };
         sampler.least_excess = sampler.least_excess.min(outer_excess);
-        if is_arm && count > 1 && (is_done || !is_open) {
-            sampler.arm_records[arm_entry(site, index)].count(is_done);
+
+        // A section with an `either` is enabled whenever one of its arms is, such as a crash, so only the arms count.
+        let has_inner_arms = |path: &ChoicePath| path.branches != cursor.branches;
+        let is_wrapper =
+            is_done && count == 1 && sampler.sample.paths.last().is_some_and(has_inner_arms);
+        if is_arm && !is_wrapper && (is_done || !is_open) {
+            let record = &mut sampler.arm_records[arm_entry(site, index)];
+            record.count(is_done);
+            record.is_first_of_two = count == 2 && index == 0;
         }
         Ok(is_done)
     }

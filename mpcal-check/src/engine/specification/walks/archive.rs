@@ -12,6 +12,7 @@ use foldhash::HashMap;
 use mpcal_eval::sampling::{combine, Bias, ChoicePath};
 use mpcal_eval::Abstraction;
 
+use super::script;
 use super::session::Lane;
 use super::walker::Walker;
 use crate::model::system::each_difference;
@@ -32,6 +33,9 @@ const PAIR_COUNT: usize = 24;
 
 /// The number of random cells of which the least visited is chosen.
 const TOURNAMENT_SIZE: usize = 16;
+
+/// The number of latest steps that [`Origin::recent_peers`] searches.
+const RECENT_STEPS: usize = 64;
 
 const CACHED_SIGNATURES: usize = 1 << 16;
 
@@ -103,10 +107,25 @@ impl Drop for Trail {
 }
 
 impl Origin<'_> {
+    /// Returns the paths, latest first.
+    fn paths(&self) -> impl Iterator<Item = &ChoicePath> {
+        let trail = std::iter::successors(self.trail.as_deref(), |own| own.earlier.as_deref());
+        trail.map(|step| &step.path)
+    }
+
+    /// Returns the actors of the latest `step_count` steps that have used a link, as a bit set.
+    pub(super) fn recent_peers(&self, step_count: usize) -> u16 {
+        self.paths()
+            .take(RECENT_STEPS)
+            .map(script::actors)
+            .filter(|actors| actors.count_ones() == 2)
+            .take(step_count)
+            .fold(0, |peers, actors| peers | actors)
+    }
+
     /// Returns the paths from the initial state on.
     pub(super) fn script(&self) -> Vec<ChoicePath> {
-        let trail = std::iter::successors(self.trail.as_deref(), |own| own.earlier.as_deref());
-        let mut script: Vec<_> = trail.map(|step| step.path.clone()).collect();
+        let mut script: Vec<_> = self.paths().cloned().collect();
         script.reverse();
         script
     }

@@ -35,6 +35,9 @@ const EDIT_PERCENT: u8 = 40;
 /// The chance that a phase begins with a fault, and that another follows it.
 const FAULT_PERCENT: u8 = 30;
 
+/// The largest number of messages whose senders and recipients form one side of a lasting partition.
+const MAX_RECENT_MESSAGES: usize = 6;
+
 /// A walk that is being taken.
 struct Run<'s> {
     walk: Walk,
@@ -193,7 +196,12 @@ impl<'s> GuidedSearch<'_, 's> {
             let rng = &mut self.lane.rng;
             let records = self.lane.walker.evaluator().arm_records();
             if begins_phase {
-                run.origin.bias = Arc::new(policy::mutated(&run.origin.bias, records, rng));
+                let mut bias = policy::mutated(&run.origin.bias, records, rng);
+                let peers = run.origin.recent_peers(rng.usize(1..=MAX_RECENT_MESSAGES));
+                if peers != 0 && rng.bool() {
+                    policy::partition(&mut bias, peers);
+                }
+                run.origin.bias = Arc::new(bias);
             }
             is_fault = (begins_phase || is_fault) && rng.u8(..100) < FAULT_PERCENT;
             begins_phase = rng.u64(..phase_steps) == 0;
