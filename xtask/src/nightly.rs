@@ -27,12 +27,14 @@ const SLOW: &str = "--test crates -- --ignored slow::";
 const SEEDS: [&str; 3] = ["SEED", "MPCAL_SEED", "RANDOM_SEED"];
 
 /// The workloads of one round. tests/README.md describes the variables.
-const WORKLOADS: [(&str, &str); 11] = [
+///
+/// Simulations keep their own numbers of seeds. One seed of raftkv's can take ten seconds, so a common number would
+/// exceed [`HANG_LIMIT`].
+const WORKLOADS: [(&str, &str); 10] = [
     ("ANSWERS", "200000"),
     ("CRASHES", "200"),
     ("DEATHS", "200"),
     ("KILLS", "40"),
-    ("MPCAL_SIMULATIONS", "100"),
     ("RANDOM_MODELS", "20"),
     ("REQUESTS", "5000"),
     ("SCHEDULES", "2000"),
