@@ -35,6 +35,18 @@ fn macros(directory: &Path) -> String {
     text
 }
 
+/// Returns `true` if `diagnostic` is the general warning about a misplaced annotation, and `others` have a specific one.
+fn is_replaced(diagnostic: &str, others: &BTreeSet<String>) -> bool {
+    let general: Value = serde_json::from_str(diagnostic).unwrap();
+    let replaces = |other: &String| {
+        let other: Value = serde_json::from_str(other).unwrap();
+        let is_specific =
+            other["code"] == "default-annotation" || other["code"] == "type-annotation";
+        is_specific && other["primary"]["line"] == general["primary"]["line"]
+    };
+    general["code"] == "ignored-annotation" && others.iter().any(replaces)
+}
+
 /// `check` reports exactly the diagnostics of `rust`, `types` and, if the file has translation markers, `pluscal`.
 #[test]
 fn check_reports_the_diagnostics_of_the_back_ends() {
@@ -58,16 +70,9 @@ fn check_reports_the_diagnostics_of_the_back_ends() {
             assert_eq!(run(&["check", "--only", "pluscal"]), pluscal, "{file}");
             assert_eq!(run(&["check", "--only", "rust"]), rust, "{file}");
 
-            // The Rust back end replaces the general warning about a misplaced `@default` by its own.
-            let line = |json: &str| {
-                serde_json::from_str::<Value>(json).unwrap()["primary"]["line"].as_u64()
-            };
             for missing in types.1.difference(&rust.1) {
-                let replaces = |own: &String| {
-                    own.contains("this default is ignored") && line(own) == line(missing)
-                };
                 assert!(
-                    missing.contains("ignored-annotation") && rust.1.iter().any(replaces),
+                    is_replaced(missing, &rust.1),
                     "{file}: {missing} and {rust:?}"
                 );
             }
@@ -75,8 +80,9 @@ fn check_reports_the_diagnostics_of_the_back_ends() {
             let marked =
                 fs::read_to_string(&path).is_ok_and(|t| t.contains("PLUSCAL TRANSLATION\n"));
             if marked {
-                let replaced = &types.1 - &rust.1;
-                let all = (pluscal.0.max(rust.0), &(&pluscal.1 - &replaced) | &rust.1);
+                let mut kept = pluscal.1;
+                kept.retain(|diagnostic| !is_replaced(diagnostic, &rust.1));
+                let all = (pluscal.0.max(rust.0), &kept | &rust.1);
                 assert_eq!(run(&["check"]), all, "{file}");
             }
         }
