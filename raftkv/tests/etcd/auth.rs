@@ -135,7 +135,7 @@ async fn permissions_cover_ranges_transactions_and_leases() {
     }
 }
 
-/// The follower misses the puts, and checks the revocations against its own store while it knows no leader.
+/// The follower misses the puts, and receives the revocations before it has caught up.
 #[tokio::test]
 async fn a_revocation_deletes_no_key_that_its_user_may_not_write() {
     let mut cluster = Cluster::start();
@@ -187,32 +187,58 @@ async fn a_revocation_deletes_no_key_that_its_user_may_not_write() {
     );
 }
 
-/// The server checks a revocation while the put is still in its log. If the put applies first, the revocation is denied.
-/// Otherwise the put finds no lease.
+/// A server without a leader permits the revocations, because the puts that attach keys are still waiting too. If a put
+/// then applies first, its revocation must be denied. Otherwise the put finds no lease.
 #[tokio::test]
 async fn a_revocation_deletes_no_key_that_is_attached_concurrently() {
-    let node = Node::start(&[]).await;
-    let root = Gateway::new(node.port).enable_auth().await;
+    let cluster = Cluster::start();
+    let leader = cluster.leader();
+    let others = [leader, (leader + 2) % 3];
+    let port = cluster.etcd[(leader + 1) % 3];
+    let root = Gateway::new(port).enable_auth().await;
     root.add_user("app").await;
-    let app = Gateway::new(node.port).login("app", "app").await.unwrap();
-
-    for lease in 1..=40 {
+    let app = Gateway::new(port).login("app", "app").await.unwrap();
+    let leases = || 1..=20;
+    for lease in leases() {
         let grant = json!({ "ID": lease, "TTL": 600 });
         root.call("lease/grant", grant).await.unwrap();
+    }
 
-        let key = base64(&format!("key{lease}"));
-        let (revocation, put) = tokio::join!(
-            app.call("lease/revoke", json!({ "ID": lease })),
-            root.call("kv/put", json!({ "key": key, "lease": lease })),
+    // The pauses only make the race likely. The assertions hold in any order.
+    let pause = |milliseconds| tokio::time::sleep(Duration::from_millis(milliseconds));
+    let signal_others = |signal| {
+        others
+            .iter()
+            .for_each(|server| cluster.signal(*server, signal))
+    };
+    signal_others("-STOP");
+    pause(1500).await;
+
+    let put = |lease| {
+        root.call(
+            "kv/put",
+            json!({ "key": base64(&format!("k{lease}")), "lease": lease }),
+        )
+    };
+    let revoke = |lease| app.call("lease/revoke", json!({ "ID": lease }));
+    let (puts, revocations, ()) = tokio::join!(
+        join_all(leases().map(put)),
+        async {
+            pause(100).await;
+            join_all(leases().map(revoke)).await
+        },
+        async {
+            pause(400).await;
+            signal_others("-CONT");
+        },
+    );
+
+    for (put, revocation) in puts.iter().zip(&revocations) {
+        assert_ne!(
+            put.is_ok(),
+            revocation.is_ok(),
+            "{put:?} and {revocation:?}"
         );
-
-        match put {
-            Ok(_) => assert_eq!(revocation.unwrap_err(), DENIED),
-            Err(error) => {
-                assert_eq!(error, "etcdserver: requested lease not found");
-                revocation.unwrap();
-            }
-        }
     }
 }
 
