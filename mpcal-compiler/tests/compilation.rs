@@ -75,7 +75,13 @@ fn many_calls_share_the_fallback_for_a_recursive_type() {
 
     assert!(model.rust().is_some());
     let messages = Vec::from_iter(model.diagnostics().into_iter().map(|d| d.message));
-    assert_eq!(messages, ["`k` has no single type"]);
+    assert_eq!(
+        messages,
+        [
+            "`k` has no single type",
+            "the parameter `k` has no single type"
+        ]
+    );
 }
 
 #[test]
