@@ -378,10 +378,22 @@ async fn variables_of_one_set_change_together() {
             .expect("the transfers finish")
             .unwrap();
     }
+
+    // The last transfer may still be on its way to this node, so only a section reads both variables atomically.
     let node = &cluster.nodes[&0];
-    let from = node.set.variable::<i64>("from", 60).load();
-    let to = node.set.variable::<i64>("to", 0).load();
-    assert!(to >= 57 && from + to == 60, "{from} and {to}");
+    let mut from = node.set.variable::<i64>("from", 60);
+    let mut to = node.set.variable::<i64>("to", 0);
+    let mut auditor = Node::new();
+    auditor.spawn(archetype(move |section| {
+        let left = from.read(section, &())?;
+        let there = to.read(section, &())?;
+        section.assert(left + there == 60, "left + there = 60", "in this file")?;
+        section.wait_for(there >= 57).map(|()| true)
+    }));
+    timeout(LIMIT, auditor.join())
+        .await
+        .expect("the transfers arrive")
+        .unwrap();
 }
 
 /// A section whose writes cannot commit atomically fails, with an error that names the remedy.
