@@ -333,11 +333,14 @@ impl<'s> Compiler<'s> {
 
         let function = self.applied_function(function);
         let key = self.value(key);
-        Code::at(location, move |m| {
-            let function = function.run(m).map_err(|failed| m.mark_applied(failed))?;
-            let key = key.forced(m)?;
-            m.apply(function, key)
-        })
+
+        // `x[self]` is the commonest term of all. A closure of its own need not branch on the forms of its operands.
+        match (function, key) {
+            (Code::Variable(variable), Code::Local(local)) => Code::at(location, move |m| {
+                apply(m, &Code::Variable(variable), &Code::Local(local))
+            }),
+            (function, key) => Code::at(location, move |m| apply(m, &function, &key)),
+        }
     }
 
     /// Compiles the first operand of `function[key]`. As in TLC, a constructor that is written there or that has effects
@@ -515,4 +518,11 @@ fn applies_to(term: &Term, names: &[LocalId]) -> bool {
         });
     term.each_child(|child| is_found = is_found || applies_to(child, names));
     is_found
+}
+
+#[inline(always)]
+fn apply(m: &mut Machine, function: &Code, key: &Code) -> Eval {
+    let function = function.run(m).map_err(|failed| m.mark_applied(failed))?;
+    let key = key.forced(m)?;
+    m.apply(function, key)
 }

@@ -59,6 +59,35 @@ struct Row {
 /// The shape of the latest record of a scan, and the position of the field in it.
 type FieldCache = (ValueId, usize);
 
+/// Removes the rows for which a comparison of `operands` with these [`results`](Comparison::results) is certainly false.
+/// `has_types` is `true` if model values may have types, which can make them incomparable.
+#[inline(always)]
+fn retain_rows(
+    rows: &mut Vec<Row>,
+    results: [bool; 3],
+    has_types: bool,
+    mut operands: impl FnMut(Row) -> [Option<ValueId>; 2],
+) {
+    let is_equality = results[0] == results[2];
+    let mut kept_count = 0;
+
+    for at in 0..rows.len() {
+        let mut row = rows[at];
+        let [left, right] = operands(row);
+        let left = left.unwrap_or(ValueId::NONE);
+        let right = right.unwrap_or(ValueId::NONE);
+
+        let is_comparable = right.as_small().is_some()
+            || is_equality && !(has_types && right.kind() == Kind::Model);
+        row.is_undecided |= !(left.is_same_scalar_kind(right) && is_comparable);
+        let holds = results[(left.0.cmp(&right.0) as i8 - Ordering::Less as i8) as usize];
+
+        rows[kept_count] = row;
+        kept_count += usize::from(holds | row.is_undecided);
+    }
+    rows.truncate(kept_count);
+}
+
 impl Machine {
     /// Pushes the elements of the explicit set `set` that may pass `selection` onto the stack, in order.
     pub(crate) fn push_selected(&mut self, selection: &Selection, set: ValueId) -> Eval<()> {
@@ -106,31 +135,51 @@ impl Machine {
 
     /// Removes the rows for which one of `comparisons` is false.
     fn scan(&mut self, comparisons: &[Comparison], set: ValueId, rows: &mut Vec<Row>) {
-        let has_types = self.store.names.has_typed_model_values();
         for Comparison { sides, results } in comparisons {
-            self.work += rows.len() as u64 / 2;
-            let is_equality = results[0] == results[2];
-            let mut fields = [(ValueId::NONE, 0); 2];
-            let mut kept_count = 0;
-
-            for at in 0..rows.len() {
-                let mut row = rows[at];
-                let left = self
-                    .column(sides[0], set, row, &mut fields[0])
-                    .unwrap_or(ValueId::NONE);
-                let right = self
-                    .column(sides[1], set, row, &mut fields[1])
-                    .unwrap_or(ValueId::NONE);
-
-                let is_comparable = left.as_small().is_some()
-                    || is_equality && !(has_types && left.kind() == Kind::Model);
-                row.is_undecided |= !(left.is_same_scalar_kind(right) && is_comparable);
-                let holds = results[(left.0.cmp(&right.0) as i8 - Ordering::Less as i8) as usize];
-
-                rows[kept_count] = row;
-                kept_count += usize::from(holds | row.is_undecided);
+            if rows.is_empty() {
+                return;
             }
-            rows.truncate(kept_count);
+            self.work += rows.len() as u64 / 2;
+
+            let [left, right] = *sides;
+            let has_types = self.store.names.has_typed_model_values();
+            let scalar = match right {
+                Column::Constant(value) => Some(value),
+                Column::Local(local) => Some(self.locals[local as usize]),
+                Column::Field(_) | Column::Entry(_) | Column::Lookup(..) => None,
+            };
+
+            // The two commonest forms have loops of their own, which need not choose a column for each row.
+            let mut fields = [(ValueId::NONE, 0); 2];
+            match (left, scalar) {
+                (Column::Field(name), Some(_)) => retain_rows(rows, *results, has_types, |row| {
+                    [self.field(row.element, name, &mut fields[0]), scalar]
+                }),
+                (Column::Entry(variable), Some(_)) => {
+                    let entries = self.entries_over(variable, set);
+                    retain_rows(rows, *results, has_types, |row| {
+                        [entries.get(row.position as usize).copied(), scalar]
+                    });
+                }
+                _ => retain_rows(rows, *results, has_types, |row| {
+                    [
+                        self.column(left, set, row, &mut fields[0]),
+                        self.column(right, set, row, &mut fields[1]),
+                    ]
+                }),
+            }
+        }
+    }
+
+    /// Returns the values of a variable that is an explicit function with the domain `set`, and otherwise none.
+    #[inline(always)]
+    fn entries_over(&mut self, variable: usize, set: ValueId) -> &[ValueId] {
+        let function = self.read(variable as u32, NOW);
+        let has_domain = function.is_function() && self.store.shape(function) == set;
+        if has_domain {
+            self.store.items(function)
+        } else {
+            &[]
         }
     }
 
@@ -147,11 +196,10 @@ impl Machine {
             Column::Constant(value) => Some(value),
             Column::Local(local) => Some(self.locals[local as usize]),
             Column::Field(name) => self.field(row.element, name, cache),
-            Column::Entry(variable) => {
-                let function = self.read(variable as u32, NOW);
-                let has_domain = function.is_function() && self.store.shape(function) == set;
-                has_domain.then(|| self.store.item(function, row.position as usize))
-            }
+            Column::Entry(variable) => self
+                .entries_over(variable, set)
+                .get(row.position as usize)
+                .copied(),
             Column::Lookup(variable, name) => {
                 let key = self
                     .field(row.element, name, cache)

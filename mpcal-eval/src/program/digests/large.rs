@@ -29,6 +29,30 @@ fn entry(store: &Store, collection: ValueId, at: usize) -> Entry {
     }
 }
 
+/// Returns the number of equal entries that two collections have from these positions on, or less.
+#[inline]
+fn common_len(store: &Store, [old, new]: [ValueId; 2], [old_at, new_at]: [usize; 2]) -> usize {
+    let pairs = |one, other| {
+        store.items(one)[old_at..]
+            .iter()
+            .zip(&store.items(other)[new_at..])
+    };
+    let items = pairs(old, new);
+    let has_keys = |value: ValueId| value.is_function() && !store.is_sequence(value);
+    let are_aligned = store.is_sequence(old) && store.is_sequence(new) && old_at == new_at;
+
+    if has_keys(old) && has_keys(new) {
+        let entries = pairs(store.shape(old), store.shape(new)).zip(items);
+        entries
+            .take_while(|(keys, items)| keys.0 == keys.1 && items.0 == items.1)
+            .count()
+    } else if are_aligned || old.is_set() && new.is_set() {
+        items.take_while(|(one, other)| one == other).count()
+    } else {
+        0
+    }
+}
+
 impl Digests {
     /// Removes the entries of `old` from the hashes in `scratch`, and adds those of `new`. Only a large value has any.
     pub(super) fn exchange_entries(
@@ -50,14 +74,21 @@ impl Digests {
 
         let mut old_at = 0;
         let mut new_at = 0;
-        while old_at < old_len || new_at < new_len {
+        loop {
+            if old_at < old_len && new_at < new_len {
+                let skipped = common_len(store, [old, new], [old_at, new_at]);
+                old_at += skipped;
+                new_at += skipped;
+            }
+
             let removed = (old_at < old_len).then(|| entry(store, old, old_at));
             let added = (new_at < new_len).then(|| entry(store, new, new_at));
             let order = match (removed, added) {
                 (Some((one, _)), Some((other, _))) if one == other => Ordering::Equal,
                 (Some((one, _)), Some((other, _))) => store.compare(one, other),
                 (Some(_), None) => Ordering::Less,
-                (None, _) => Ordering::Greater,
+                (None, Some(_)) => Ordering::Greater,
+                (None, None) => return,
             };
             old_at += usize::from(order.is_le());
             new_at += usize::from(order.is_ge());
@@ -74,6 +105,29 @@ impl Digests {
         }
     }
 
+    /// Returns the offset of the hashes of a function's entry.
+    fn of_entry(
+        &mut self,
+        group: &Permutations,
+        store: &Store,
+        key: ValueId,
+        item: ValueId,
+    ) -> usize {
+        if let Some(row) = self.entries.get(&(key, item)) {
+            return *row as usize;
+        }
+
+        let key_row = self.of_value(group, store, key);
+        let item_row = self.of_value(group, store, item);
+        let row = self.hashes.len();
+        for at in 0..group.len() {
+            let hash = super::pair(self.hashes[key_row + at], self.hashes[item_row + at]);
+            self.hashes.push(hash);
+        }
+        self.entries.insert((key, item), row as u32);
+        row
+    }
+
     fn apply_entry(
         &mut self,
         group: &Permutations,
@@ -82,18 +136,10 @@ impl Digests {
         (key, item): Entry,
         apply: impl Fn(u128, u128) -> u128,
     ) {
-        let mut row = self.of_value(group, store, key);
-        if let Some(item) = item {
-            let items = self.of_value(group, store, item);
-            row = *self.entries.entry((key, item)).or_insert_with(|| {
-                let start = self.hashes.len();
-                for at in 0..group.len() {
-                    self.hashes
-                        .push(super::pair(self.hashes[row + at], self.hashes[items + at]));
-                }
-                start as u32
-            }) as usize;
-        }
+        let row = match item {
+            Some(item) => self.of_entry(group, store, key, item),
+            None => self.of_value(group, store, key),
+        };
 
         // An odd factor loses no bit of the entry's hash.
         let terms = self.hashes[factors..].iter().zip(&self.hashes[row..]);
