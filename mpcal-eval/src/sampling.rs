@@ -10,7 +10,7 @@
 
 use std::sync::Arc;
 
-/// The number of entries in the tables of a [`Bias`] that are indexed by a hash of a place in the source.
+/// The number of entries in the tables of a [`Bias`] for places in the source. Further places share entries.
 pub const SITE_COUNT: usize = 512;
 
 /// The number of *actors* that a [`Bias`] tells apart. An actor is a key of a function in the initial state, such as a
@@ -24,6 +24,8 @@ pub struct Choice {
     pub(crate) site: u32,
     /// The actors on the path so far, as a bit set.
     pub actors: u16,
+    /// The entry of [`Bias::arms`], or `None` for an element of a set.
+    pub arm: Option<u16>,
     pub(crate) index: u64,
     /// A summary of the chosen element, by which a similar one can be found in another state.
     pub(crate) sketch: u64,
@@ -107,13 +109,18 @@ pub struct ArmRecord {
     pub disabled_count: u32,
     /// The number of attempts that have found no step after the latest that did. The caller resets it for each walk.
     pub pending_count: u32,
+    /// The number of slots that the steps in `enabled_count` have changed, all together.
+    pub change_count: u64,
     /// `true` if this is the first of exactly two arms. The next entry is then that of the second.
     pub is_first_of_two: bool,
 }
 
 impl ArmRecord {
-    pub(crate) fn count(&mut self, is_enabled: bool) {
-        if is_enabled {
+    /// Records an attempt, with the number of slots that its step has changed if it has found one.
+    pub(crate) fn count(&mut self, change_count: Option<usize>) {
+        if let Some(change_count) = change_count {
+            self.change_count += change_count as u64;
+
             let pending_count = std::mem::take(&mut self.pending_count);
             self.enabled_count = self.enabled_count.saturating_add(1);
             self.disabled_count = self.disabled_count.saturating_add(pending_count);

@@ -5,6 +5,8 @@
 
 mod penalties;
 
+use foldhash::HashMap;
+
 use super::{Eval, Machine, Region, Site, Size, NEXT};
 use crate::sampling::{
     combine, shuffled, ArmRecord, Choice, ChoicePath, Guide, Request, Sample, SITE_COUNT,
@@ -43,9 +45,15 @@ pub(crate) struct Sampler {
     pub(crate) sample: Sample,
     pub(crate) actors: Vec<ValueId>,
     pub(crate) arm_records: Vec<ArmRecord>,
+    /// The number of the first arm of each choice point that has been reached, by its site and its size.
+    first_arms: HashMap<(u32, usize), u16>,
+    /// The number of all their arms.
+    arm_count: usize,
     /// The current path, with the element of each choice. The sketches are filled in only for a solution.
     path: Vec<(Choice, ValueId)>,
     cursor: Cursor,
+    /// The number of slots that the latest solution changes.
+    change_count: usize,
     budget: u32,
     /// The least total penalty that has exceeded the budget, or [`NO_EXCESS`].
     least_excess: u32,
@@ -72,6 +80,8 @@ struct Cursor {
     branches: u32,
     penalty: u32,
     actors: u16,
+    /// The number of the first arm of the innermost choice point that has arms.
+    first_arm: u16,
     /// The number of imitated choices that have been passed.
     imitated_count: usize,
 }
@@ -81,8 +91,28 @@ pub(crate) fn choice_site(location: Location) -> u32 {
     combine(location.start.into(), location.end.into()) as u32
 }
 
-fn arm_entry(site: u32, index: u64) -> usize {
-    (site as usize).wrapping_add(index as usize) % SITE_COUNT
+impl Sampler {
+    /// Gives the next `count` numbers to the arms at `site`, and returns the first.
+    #[cold]
+    fn number_arms(&mut self, site: u32, count: usize) -> u16 {
+        let first = self.arm_count % SITE_COUNT;
+        self.first_arms.insert((site, count), first as u16);
+        self.arm_count += count;
+
+        self.arm_records
+            .resize(self.arm_count.min(SITE_COUNT), ArmRecord::default());
+        if count == 2 && self.arm_count <= SITE_COUNT {
+            self.arm_records[first].is_first_of_two = true;
+        }
+        first as u16
+    }
+}
+
+impl Cursor {
+    /// Returns the entry of [`Bias::arms`](crate::sampling::Bias::arms) for an arm of the current choice point.
+    fn arm_entry(&self, index: u64) -> usize {
+        (usize::from(self.first_arm) + index as usize) % SITE_COUNT
+    }
 }
 
 impl Machine {
@@ -94,7 +124,6 @@ impl Machine {
         sampler.sample.stuttering = None;
         sampler.path.clear();
         sampler.cursor = Cursor::default();
-        sampler.arm_records.resize(SITE_COUNT, ArmRecord::default());
         sampler.failures.resize(FAILURE_COUNT, Failure::default());
         sampler.sample_count += 1;
 
@@ -149,6 +178,13 @@ impl Machine {
         count: usize,
         visit: Visitor<'_>,
     ) -> Eval<bool> {
+        // Arms are numbered, not hashed: an action that shared its entry with a message loss would hardly ever run.
+        let sampler = &mut self.sampler;
+        sampler.cursor.first_arm = match sampler.first_arms.get(&(site, count)) {
+            Some(first) => *first,
+            None => sampler.number_arms(site, count),
+        };
+
         self.sample_alternatives(site, count as u64, |_, _| ValueId::NONE, visit)
     }
 
@@ -335,6 +371,7 @@ impl Machine {
         let choice = Choice {
             site,
             actors: cursor.actors,
+            arm: is_arm.then(|| cursor.arm_entry(index) as u16),
             index,
             sketch: 0,
         };
@@ -361,9 +398,8 @@ impl Machine {
         let is_wrapper =
             is_done && count == 1 && sampler.sample.paths.last().is_some_and(has_inner_arms);
         if is_arm && !is_wrapper && (is_done || !is_open) {
-            let record = &mut sampler.arm_records[arm_entry(site, index)];
-            record.count(is_done);
-            record.is_first_of_two = count == 2 && index == 0;
+            sampler.arm_records[cursor.arm_entry(index)]
+                .count(is_done.then_some(sampler.change_count));
         }
         Ok(is_done)
     }
@@ -406,14 +442,15 @@ impl Machine {
         }
 
         let values = &self.state.values;
-        let is_unchanged =
-            |slot: &u32| values[2 * *slot as usize] == values[2 * *slot as usize + NEXT];
+        let is_changed =
+            |slot: &&u32| values[2 * **slot as usize] != values[2 * **slot as usize + NEXT];
+        self.sampler.change_count = self.state.trail.iter().filter(is_changed).count();
 
         // A step that stutters by chance may change the state next time.
         if request.skips_stuttering
             && !self.has_drawn()
             && self.state.is_complete()
-            && self.state.trail.iter().all(is_unchanged)
+            && self.sampler.change_count == 0
         {
             self.sampler.sample.stuttering = Some((self.state.label, self.current_path()));
             return false;

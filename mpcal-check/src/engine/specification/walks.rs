@@ -5,8 +5,10 @@
 //! evaluator.
 
 mod archive;
+mod cells;
 mod guided;
 mod lasso;
+mod origin;
 mod policy;
 mod script;
 mod session;

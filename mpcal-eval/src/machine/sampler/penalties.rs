@@ -1,6 +1,6 @@
 //! The penalty that a [`Guide`] gives to an alternative.
 
-use super::{arm_entry, Cursor, MAX_PENALIZED};
+use super::{Cursor, MAX_PENALIZED};
 use crate::machine::Machine;
 use crate::sampling::{combine, Bias, Choice, Guide, ACTOR_COUNT, SITE_COUNT};
 use crate::value::{Kind, ValueId};
@@ -32,7 +32,7 @@ impl Machine {
             _ if count > MAX_PENALIZED => {}
             Guide::Uniform => {}
             Guide::Biased(bias) if element == ValueId::NONE => {
-                cursor.penalty += u32::from(bias.arms[arm_entry(site, index)]);
+                cursor.penalty += u32::from(bias.arms[cursor.arm_entry(index)]);
             }
             Guide::Biased(bias) => {
                 self.add_actors(&mut cursor, element, Some(bias));

@@ -128,7 +128,7 @@ impl Evaluator {
         }
     }
 
-    /// Returns the record of each entry of [`Bias::arms`](crate::sampling::Bias::arms). It is empty before any step.
+    /// Returns the record of each entry of [`Bias::arms`](crate::sampling::Bias::arms) that is in use.
     pub fn arm_records(&mut self) -> &mut [ArmRecord] {
         &mut self.machine.sampler.arm_records
     }

@@ -1,18 +1,15 @@
 //! [`Archive`], the states from which guided walks go on, as in Go-Explore (Ecoffet et al., 2021).
 //!
 //! Each *dimension* sorts states into *cells* by one hash, such as the signature of an invariant. A cell keeps the state
-//! that was reached in the fewest steps, which has usually spent the least of the model's budgets. Walks start from rarely
-//! visited cells. Dimensions are chosen first, so one with endless variety cannot crowd out the others.
-
-use std::rc::Rc;
-use std::sync::Arc;
+//! that was reached at the least [cost](Origin::cost). Walks start from rarely visited cells. Dimensions are chosen first,
+//! so one with endless variety cannot crowd out the others.
 
 use fastrand::Rng;
-use foldhash::HashMap;
-use mpcal_eval::sampling::{combine, Bias, ChoicePath};
+use mpcal_eval::sampling::combine;
 use mpcal_eval::Abstraction;
 
-use super::script;
+use super::cells::{Cells, Tournament};
+use super::origin::Origin;
 use super::session::Lane;
 use super::walker::Walker;
 use crate::model::system::each_difference;
@@ -31,36 +28,23 @@ const PAIR_WEIGHT: u32 = 8;
 /// The number of dimensions that combine two others.
 const PAIR_COUNT: usize = 24;
 
-/// The number of random cells of which the least visited is chosen.
-const TOURNAMENT_SIZE: usize = 16;
+/// The two ways to choose a cell. Most bugs need few faults, but a search that always assumes so stays shallow.
+const TOURNAMENTS: [Tournament; 2] = [
+    Tournament {
+        size: 16,
+        stimulus_weight: 0,
+    },
+    Tournament {
+        size: 64,
+        stimulus_weight: 12,
+    },
+];
 
-/// The number of latest steps that [`Origin::recent_peers`] searches.
-const RECENT_STEPS: usize = 64;
+/// The number of variables up to which a [summary](Archive::summary) has an invariant's projection instead of its
+/// signature. Wider projections would make nearly every summary unique.
+const MAX_SUMMARIZED_VARIABLES: usize = 2;
 
 const CACHED_SIGNATURES: usize = 1 << 16;
-
-/// The steps from an initial state, as a list that shares its beginning with others.
-pub(super) struct Trail {
-    pub(super) path: ChoicePath,
-    pub(super) earlier: Option<Rc<Trail>>,
-}
-
-/// The way in which a state was reached.
-#[derive(Clone)]
-pub(super) struct Origin<'s> {
-    /// The initial state, with shared ids.
-    pub(super) initial: &'s [u32],
-    pub(super) trail: Option<Rc<Trail>>,
-    pub(super) depth: u64,
-    pub(super) bias: Arc<Bias>,
-}
-
-struct Cell<'s> {
-    key: u32,
-    visit_count: u32,
-    state: Vec<u32>,
-    origin: Origin<'s>,
-}
 
 /// The hash by which a dimension sorts states.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -81,10 +65,7 @@ struct Dimension<'s> {
     /// The variables as a [`variable_bit`] set.
     mask: u128,
     weight: u32,
-    cells: Vec<Cell<'s>>,
-    positions: HashMap<u32, usize>,
-    /// The number of times that the dimension has been full, and has halved the share of the keys that it keeps.
-    thinning: u32,
+    cells: Cells<'s>,
     /// The key of the current walk's latest state.
     current: Option<u32>,
 }
@@ -97,45 +78,11 @@ pub(super) struct Archive<'s> {
     signatures: Vec<(u32, Option<u32>)>,
 }
 
-impl Drop for Trail {
-    /// Frees the list in a loop, because recursion could overflow the stack.
-    fn drop(&mut self) {
-        while let Some(mut earlier) = self.earlier.take().and_then(Rc::into_inner) {
-            self.earlier = earlier.earlier.take();
-        }
-    }
-}
-
-impl Origin<'_> {
-    /// Returns the paths, latest first.
-    fn paths(&self) -> impl Iterator<Item = &ChoicePath> {
-        let trail = std::iter::successors(self.trail.as_deref(), |own| own.earlier.as_deref());
-        trail.map(|step| &step.path)
-    }
-
-    /// Returns the actors of the latest `step_count` steps that have used a link, as a bit set.
-    pub(super) fn recent_peers(&self, step_count: usize) -> u16 {
-        self.paths()
-            .take(RECENT_STEPS)
-            .map(script::actors)
-            .filter(|actors| actors.count_ones() == 2)
-            .take(step_count)
-            .fold(0, |peers, actors| peers | actors)
-    }
-
-    /// Returns the paths from the initial state on.
-    pub(super) fn script(&self) -> Vec<ChoicePath> {
-        let mut script: Vec<_> = self.paths().cloned().collect();
-        script.reverse();
-        script
-    }
-}
-
 fn variable_bit(variable: usize) -> u128 {
     1 << (variable % 128)
 }
 
-impl<'s> Dimension<'s> {
+impl Dimension<'_> {
     fn new(feature: Feature, variables: &[usize], weight: u32) -> Self {
         Self {
             feature,
@@ -144,46 +91,14 @@ impl<'s> Dimension<'s> {
                 .iter()
                 .fold(0, |mask, own| mask | variable_bit(*own)),
             weight,
-            cells: Vec::new(),
-            positions: HashMap::default(),
-            thinning: 0,
+            cells: Cells::default(),
             current: None,
         }
     }
 
-    /// Counts a visit of the cell `key`, and returns `true` if the cell is not known.
-    fn visit(&mut self, key: u32, state: &[u32], origin: &Origin<'s>, capacity: usize) -> bool {
-        if let Some(at) = self.positions.get(&key) {
-            let cell = &mut self.cells[*at];
-            cell.visit_count = cell.visit_count.saturating_add(1);
-            if origin.depth <= cell.origin.depth {
-                cell.state.copy_from_slice(state);
-                cell.origin = origin.clone();
-            }
-            return false;
-        }
-
-        if key.trailing_zeros() >= self.thinning {
-            self.positions.insert(key, self.cells.len());
-            self.cells.push(Cell {
-                key,
-                visit_count: 1,
-                state: state.to_vec(),
-                origin: origin.clone(),
-            });
-        }
-        if self.cells.len() > capacity {
-            self.thinning += 1;
-            self.cells
-                .retain(|cell| cell.key.trailing_zeros() >= self.thinning);
-            self.positions = self.cells.iter().map(|cell| cell.key).zip(0..).collect();
-        }
-        true
-    }
-
     /// Returns the dimension's share of the walks. A few cells are soon exhausted, and very many say little.
     fn share(&self) -> u64 {
-        (u64::from(self.weight) * self.cells.len().min(64) as u64) >> self.thinning
+        (u64::from(self.weight) * self.cells.len().min(64) as u64) >> self.cells.thinning
     }
 }
 
@@ -250,8 +165,7 @@ impl<'s> Archive<'s> {
     pub(super) fn states_mut(&mut self) -> impl Iterator<Item = &mut [u32]> + use<'_, 's> {
         self.dimensions
             .iter_mut()
-            .flat_map(|own| &mut own.cells)
-            .map(|cell| &mut cell.state[..])
+            .flat_map(|own| own.cells.states_mut())
     }
 
     /// Prepares for a walk from `state`.
@@ -326,7 +240,7 @@ impl<'s> Archive<'s> {
             let dimension = &mut self.dimensions[at];
             let key = point as u32;
             let is_entered = dimension.current.replace(key) != Some(key);
-            let is_new = is_entered && dimension.visit(key, state, origin, self.capacity);
+            let is_new = is_entered && dimension.cells.visit(key, state, origin, self.capacity);
             if is_new && matches!(dimension.feature, Feature::Step | Feature::Signature(_)) {
                 lane.session.cover(point);
             }
@@ -343,12 +257,25 @@ impl<'s> Archive<'s> {
             ticket < sum
         })?;
 
-        let cells = &mut dimension.cells;
-        let candidates = (0..TOURNAMENT_SIZE).map(|_| rng.usize(..cells.len()));
-        let rarest = candidates.min_by_key(|at| cells[*at].visit_count)?;
+        dimension
+            .cells
+            .choose(TOURNAMENTS[usize::from(rng.bool())], rng)
+    }
 
-        let cell = &mut cells[rarest];
-        cell.visit_count = cell.visit_count.saturating_add(1);
-        Some((cell.state.clone(), cell.origin.clone()))
+    /// Returns one hash of what all invariants see in the latest observed state.
+    pub(super) fn summary(&self) -> u32 {
+        let mut hash = 0;
+        for (projection, signature) in self.dimensions.iter().zip(&self.dimensions[1..]) {
+            if matches!(signature.feature, Feature::Signature(_)) {
+                let is_narrow = projection.variables.len() <= MAX_SUMMARIZED_VARIABLES;
+                let key = if is_narrow {
+                    projection.current
+                } else {
+                    signature.current
+                };
+                hash = combine(hash, key.unwrap_or(0).into());
+            }
+        }
+        hash as u32
     }
 }

@@ -1,12 +1,17 @@
 //! Guided walks. Each follows a random [policy], and begins in one of three ways: in an initial state, in a state of the
 //! [`Archive`], or by imitating an edited [script] of such a state. The last also finds shorter ways into known cells.
+//! A share of the steps goes to [rounds] instead.
+
+mod rounds;
 
 use std::rc::Rc;
 use std::sync::Arc;
 
 use mpcal_eval::sampling::{ChoicePath, Guide};
 
-use super::archive::{Archive, Origin, Trail};
+use self::rounds::Rounds;
+use super::archive::Archive;
+use super::origin::{Origin, Trail};
 use super::session::Lane;
 use super::walker::{Fault, Finding, Walk};
 use super::{lasso, policy, script};
@@ -30,7 +35,7 @@ const FEW_STEPS: u64 = 8;
 const ARCHIVE_PERCENT: [u8; 2] = [85, 50];
 
 /// The share of those that edit a script.
-const EDIT_PERCENT: u8 = 40;
+const EDIT_PERCENT: u8 = 25;
 
 /// The chance that a phase begins with a fault, and that another follows it.
 const FAULT_PERCENT: u8 = 30;
@@ -54,6 +59,7 @@ struct Run<'s> {
 struct GuidedSearch<'l, 's> {
     lane: &'l mut Lane<'s>,
     archive: Archive<'s>,
+    rounds: Rounds<'s>,
     /// The number of walks that have not used the archive.
     fresh_count: u64,
 }
@@ -65,6 +71,7 @@ pub(super) fn search(lane: &mut Lane<'_>) -> Option<Finding> {
     let mut search = GuidedSearch {
         lane,
         archive,
+        rounds: Rounds::default(),
         fresh_count: 0,
     };
     let constant_bytes = search.lane.walker.live_bytes;
@@ -73,15 +80,32 @@ pub(super) fn search(lane: &mut Lane<'_>) -> Option<Finding> {
     while search.lane.begin_walk() {
         // Early luck decides what an archive holds, so starting again cuts the long tail of the search time.
         let lane = &mut *search.lane;
-        if lane.step_count > epoch_end || lane.walker.live_bytes > constant_bytes + MAX_LIVE_BYTES {
+        let is_full = lane.walker.live_bytes > constant_bytes + MAX_LIVE_BYTES;
+        if is_full || search.rounds.is_stale() {
+            search.rounds.restart();
+        }
+        if is_full || lane.step_count > epoch_end {
             search.archive = Archive::new(&lane.walker, &mut lane.rng);
             lane.walker.live_bytes = constant_bytes;
             epoch_end = lane.step_count + lane.step_count / 2 + FIRST_EPOCH;
         }
 
-        let mut run = search.archived_run().unwrap_or_else(|| search.fresh_run());
+        let has_rounds = search.are_rounds_due();
+        let mut run = if has_rounds {
+            search.quiescent_run()
+        } else {
+            search.archived_run().unwrap_or_else(|| search.fresh_run())
+        };
         let start = run.origin.clone();
-        let mut result = search.take_walk(&mut run);
+
+        for record in search.lane.walker.evaluator().arm_records() {
+            record.pending_count = 0;
+        }
+        let mut result = if has_rounds {
+            search.take_rounds(&mut run)
+        } else {
+            search.take_phases(&mut run)
+        };
         if result.is_ok() && start.depth == 0 && system.has_deterministic_walks() {
             // A fairness condition may be the first to evaluate a random operator.
             let checked = lasso::check(&mut search.lane.walker, &mut run.walk);
@@ -112,14 +136,16 @@ impl<'s> GuidedSearch<'_, 's> {
         }
     }
 
-    fn fresh_run(&mut self) -> Run<'s> {
+    fn initial_run(&mut self, step_count: u64) -> Run<'s> {
         let lane = &mut *self.lane;
         let initial = lane.initial_state();
         let state = lane.walker.import(initial);
-        let bias = Arc::new(policy::fresh(
-            lane.walker.evaluator().arm_records(),
-            &mut lane.rng,
-        ));
+        let bias = policy::fresh(lane.walker.evaluator().arm_records(), &mut lane.rng);
+        self.new_run(state, Origin::new(initial, Arc::new(bias)), step_count)
+    }
+
+    fn fresh_run(&mut self) -> Run<'s> {
+        let lane = &*self.lane;
 
         // Walks of twice the length are a quarter as frequent.
         let step_count = match self.fresh_count {
@@ -128,16 +154,7 @@ impl<'s> GuidedSearch<'_, 's> {
             count => FRESH_STEPS << (count.trailing_zeros() / 2),
         };
         self.fresh_count += 1;
-        self.new_run(
-            state,
-            Origin {
-                initial,
-                trail: None,
-                depth: 0,
-                bias,
-            },
-            step_count,
-        )
+        self.initial_run(step_count)
     }
 
     fn archived_run(&mut self) -> Option<Run<'s>> {
@@ -166,27 +183,20 @@ impl<'s> GuidedSearch<'_, 's> {
 
         let step_count = origin.depth + FEW_STEPS;
         let state = self.lane.walker.import(origin.initial);
-        let origin = Origin {
-            trail: None,
-            depth: 0,
-            ..origin
-        };
+        let origin = Origin::new(origin.initial, origin.bias);
         Some(Run {
             script,
             ..self.new_run(state, origin, step_count)
         })
     }
 
-    fn take_walk(&mut self, run: &mut Run<'s>) -> Result<(), Fault> {
-        for record in self.lane.walker.evaluator().arm_records() {
-            record.pending_count = 0;
-        }
+    fn take_phases(&mut self, run: &mut Run<'s>) -> Result<(), Fault> {
         if run.is_repeatable {
             self.archive.begin(&mut self.lane.walker, &run.walk.first);
         }
 
         for path in std::mem::take(&mut run.script) {
-            self.take_step(run, &Guide::Imitating(path.choices, script::TOLERANCE))?;
+            self.take_observed_step(run, &Guide::Imitating(path.choices, script::TOLERANCE))?;
         }
 
         let phase_steps = FEW_STEPS << self.lane.rng.u32(..4);
@@ -199,7 +209,7 @@ impl<'s> GuidedSearch<'_, 's> {
                 let mut bias = policy::mutated(&run.origin.bias, records, rng);
                 let peers = run.origin.recent_peers(rng.usize(1..=MAX_RECENT_MESSAGES));
                 if peers != 0 && rng.bool() {
-                    policy::partition(&mut bias, peers);
+                    policy::partition(&mut bias, peers, policy::STARVED);
                 }
                 run.origin.bias = Arc::new(bias);
             }
@@ -214,21 +224,37 @@ impl<'s> GuidedSearch<'_, 's> {
             } else {
                 run.origin.bias.clone()
             };
-            if !self.take_step(run, &Guide::Biased(bias))? {
+            if !self.take_observed_step(run, &Guide::Biased(bias))? {
                 return Ok(());
             }
         }
     }
 
-    /// Extends the walk, and offers its new state to the archive. Returns `false` if there is no step, or no time for one.
+    /// [Takes a step](Self::take_step), and offers the new state to the archive.
+    fn take_observed_step(&mut self, run: &mut Run<'s>, guide: &Guide) -> Result<bool, Fault> {
+        let has_moved = self.take_step(run, guide)?;
+        if has_moved && run.is_repeatable {
+            let previous = run.walk.steps.len() - 1;
+            let states = [run.walk.state(previous), run.walk.last()];
+            let branches = run.walk.steps[previous].path.branches;
+            self.archive
+                .observe(self.lane, states, branches, &run.origin);
+        }
+        Ok(has_moved)
+    }
+
+    /// Extends the walk and its origin. Returns `false` if there is no step, or no time for one.
     fn take_step(&mut self, run: &mut Run<'s>, guide: &Guide) -> Result<bool, Fault> {
         let Run { walk, origin, .. } = run;
         let lane = &mut *self.lane;
         if !lane.begin_step(origin.depth) {
             return Ok(false);
         }
-        lane.walker
-            .collect_garbage(self.archive.states_mut().chain(walk.states_mut()));
+        let kept = self
+            .archive
+            .states_mut()
+            .chain(self.rounds.quiescent.states_mut());
+        lane.walker.collect_garbage(kept.chain(walk.states_mut()));
 
         if origin.depth >= run.max_depth {
             // A deadlock is within the depth limit even if no further step is.
@@ -247,16 +273,12 @@ impl<'s> GuidedSearch<'_, 's> {
         if run.is_repeatable {
             let previous = walk.steps.len() - 1;
             let path = &walk.steps[previous].path;
+            let records = lane.walker.evaluator().arm_records();
+            origin.stimulus_count += u64::from(policy::is_stimulus(records, path));
             origin.trail = Some(Rc::new(Trail {
                 path: path.clone(),
                 earlier: origin.trail.take(),
             }));
-            self.archive.observe(
-                lane,
-                [walk.state(previous), walk.last()],
-                path.branches,
-                origin,
-            );
         }
         Ok(true)
     }

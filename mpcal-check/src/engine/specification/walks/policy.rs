@@ -8,11 +8,22 @@
 //! * **Lasting partitions**: a phase may isolate the actors that have just communicated from the others. A rare state
 //!   often exists only because the others have not heard of it.
 
+use std::ops::Range;
+
 use fastrand::Rng;
-use mpcal_eval::sampling::{ArmRecord, Bias, ACTOR_COUNT, SITE_COUNT};
+use mpcal_eval::sampling::{ArmRecord, Bias, ChoicePath, ACTOR_COUNT, SITE_COUNT};
 
 /// The penalty of a step that should wait until hardly any other is enabled.
-const STARVED: u8 = 12;
+pub(super) const STARVED: u8 = 12;
+
+/// The penalties within a round. A stimulus waits until the system is quiescent, a message across the partition until
+/// no stimulus is left, and a loss even longer.
+const STIMULUS_PENALTIES: Range<u8> = 8..11;
+const CUT_PENALTY: u8 = 24;
+const LOSS_PENALTY: u8 = 30;
+
+/// The difference between two arms' mean numbers of changed slots that is more than noise.
+const MIN_EXTRA_CHANGES: f64 = 0.2;
 
 /// The share of phases that are calm.
 const CALM_PERCENT: u8 = 70;
@@ -26,6 +37,73 @@ const NEUTRAL: Bias = Bias {
     links: [[0; ACTOR_COUNT]; ACTOR_COUNT],
     records: [0; 64],
 };
+
+/// The part that an arm seems to play in the model.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Role {
+    /// The arm is mostly disabled, like the receipt of a message.
+    Reaction,
+    /// The arm is nearly always enabled, like a timeout, a crash or a client's request.
+    Stimulus,
+    /// Of two arms that are both nearly always enabled, the one that changes more of the state, or else the first.
+    Delivery,
+    /// The other of those.
+    Loss,
+}
+
+fn role(records: &[ArmRecord], arm: usize) -> Role {
+    let is_spontaneous = |record: &ArmRecord| record.enabled_count / 3 > record.disabled_count;
+    if !records.get(arm).is_some_and(is_spontaneous) {
+        return Role::Reaction;
+    }
+
+    let (first, sibling) = if records[arm].is_first_of_two {
+        (arm, &records[arm + 1])
+    } else if arm > 0 && records[arm - 1].is_first_of_two {
+        (arm - 1, &records[arm - 1])
+    } else {
+        return Role::Stimulus;
+    };
+
+    if is_spontaneous(sibling) {
+        let mean_changes =
+            |at: usize| records[at].change_count as f64 / f64::from(records[at].enabled_count);
+        let is_reversed = mean_changes(first + 1) > mean_changes(first) + MIN_EXTRA_CHANGES;
+        let delivery = first + usize::from(is_reversed);
+        if arm == delivery {
+            Role::Delivery
+        } else {
+            Role::Loss
+        }
+    } else if sibling.enabled_count == 0 {
+        // The configuration has switched the sibling off, so this arm is just a part of the enclosing action.
+        Role::Reaction
+    } else {
+        Role::Stimulus
+    }
+}
+
+/// Returns `true` if the step with this path is a stimulus or a loss.
+pub(super) fn is_stimulus(records: &[ArmRecord], path: &ChoicePath) -> bool {
+    let mut arms = path.choices.iter().filter_map(|choice| choice.arm);
+    arms.any(|arm| matches!(role(records, arm.into()), Role::Stimulus | Role::Loss))
+}
+
+/// Returns the bias of a round that cuts off the actors in the bit set `isolated`.
+pub(super) fn round(records: &[ArmRecord], isolated: u16, rng: &mut Rng) -> Bias {
+    let mut bias = NEUTRAL;
+    bias.positions.fill(LOSS_PENALTY as i8);
+    for arm in 0..records.len() {
+        bias.arms[arm] = match role(records, arm) {
+            Role::Reaction | Role::Delivery => 0,
+            Role::Stimulus => rng.u8(STIMULUS_PENALTIES),
+            Role::Loss => LOSS_PENALTY,
+        };
+    }
+
+    partition(&mut bias, isolated, CUT_PENALTY);
+    bias
+}
 
 /// Returns a bias that is independent of earlier ones.
 pub(super) fn fresh(records: &[ArmRecord], rng: &mut Rng) -> Bias {
@@ -52,8 +130,12 @@ pub(super) fn mutated(parent: &Bias, records: &[ArmRecord], rng: &mut Rng) -> Bi
 /// Returns the bias for one step that is likely to be a fault, at one of the `actors` in this bit set if there are any.
 pub(super) fn faulty(records: &[ArmRecord], actors: u16) -> Bias {
     let mut bias = NEUTRAL;
-    for (penalty, record) in bias.arms.iter_mut().zip(records) {
-        *penalty = if is_spontaneous(record) { 0 } else { 3 };
+    for (arm, penalty) in bias.arms.iter_mut().enumerate() {
+        *penalty = if role(records, arm) == Role::Reaction {
+            3
+        } else {
+            0
+        };
     }
     for (actor, penalty) in bias.actors.iter_mut().enumerate() {
         *penalty = if actors == 0 || actors >> actor & 1 == 1 {
@@ -63,10 +145,6 @@ pub(super) fn faulty(records: &[ArmRecord], actors: u16) -> Bias {
         };
     }
     bias
-}
-
-fn is_spontaneous(record: &ArmRecord) -> bool {
-    record.enabled_count / 3 > record.disabled_count
 }
 
 /// Draws the penalties of one in `spacing` choice points again, or those of all for a calm phase.
@@ -86,7 +164,7 @@ fn draw_weights(bias: &mut Bias, records: &[ArmRecord], spacing: usize, rng: &mu
             true => rng.u8(1..=6),
             false => 0,
         };
-        if records.get(site).is_some_and(is_spontaneous) {
+        if role(records, site) != Role::Reaction {
             bias.arms[site] += rng.u8(fault_penalty / 2..=fault_penalty);
         }
 
@@ -105,25 +183,22 @@ fn draw_weights(bias: &mut Bias, records: &[ArmRecord], spacing: usize, rng: &mu
 fn draw_calm_weights(bias: &mut Bias, records: &[ArmRecord], rng: &mut Rng) {
     let fault_penalty = rng.u8(4..=9);
     bias.positions = CALM_POSITIONS;
-    for (penalty, record) in bias.arms.iter_mut().zip(records) {
-        *penalty = match is_spontaneous(record) {
-            true if rng.bool() => STARVED,
-            true => fault_penalty,
-            false => 0,
-        };
-    }
+    bias.arms.fill(0);
 
-    // Of two arms that are both always enabled, such as delivery and loss, only one is a fault: usually the second.
-    let penalties = if rng.u8(..4) > 0 {
+    // The roles are only guesses, so some phases exchange them.
+    let [delivery_penalty, loss_penalty] = if rng.u8(..4) > 0 {
         [0, STARVED]
     } else {
         [STARVED, 0]
     };
-    for (first, record) in records.iter().enumerate() {
-        let second = (first + 1) % SITE_COUNT;
-        if record.is_first_of_two && is_spontaneous(record) && is_spontaneous(&records[second]) {
-            [bias.arms[first], bias.arms[second]] = penalties;
-        }
+    for arm in 0..records.len() {
+        bias.arms[arm] = match role(records, arm) {
+            Role::Reaction => 0,
+            Role::Stimulus if rng.bool() => STARVED,
+            Role::Stimulus => fault_penalty,
+            Role::Delivery => delivery_penalty,
+            Role::Loss => loss_penalty,
+        };
     }
 }
 
@@ -142,19 +217,19 @@ fn draw_schedule(bias: &mut Bias, rng: &mut Rng) {
         1 => starve(bias.links.as_flattened_mut(), 4),
         2 => starve(&mut bias.records, 5),
         3 => bias.actors.fill_with(|| rng.u8(..5)),
-        4 => partition(bias, rng.u16(..)),
+        4 => partition(bias, rng.u16(..), STARVED),
         _ => {}
     }
 }
 
-/// Starves exactly the links between the actors in the bit set `side` and the others.
-pub(super) fn partition(bias: &mut Bias, side: u16) {
+/// Penalizes exactly the links between the actors in the bit set `side` and the others.
+pub(super) fn partition(bias: &mut Bias, side: u16, penalty: u8) {
     bias.actors.fill(0);
     bias.records.fill(0);
     for (from, links) in bias.links.iter_mut().enumerate() {
         for (to, link) in links.iter_mut().enumerate() {
             let crosses_partition = (side >> from ^ side >> to) & 1 == 1;
-            *link = if crosses_partition { STARVED } else { 0 };
+            *link = if crosses_partition { penalty } else { 0 };
         }
     }
 }

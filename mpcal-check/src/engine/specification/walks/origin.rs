@@ -1,0 +1,85 @@
+//! [`Origin`], the way in which a guided walk has reached a state.
+
+use std::rc::Rc;
+use std::sync::Arc;
+
+use mpcal_eval::sampling::{Bias, ChoicePath};
+
+use super::script;
+
+/// The extra [cost](Origin::cost) of a stimulus. It usually spends a budget of the model, which a bug may need later.
+const STIMULUS_COST: u64 = 8;
+
+/// The number of latest steps that [`Origin::recent_peers`] searches.
+const RECENT_STEPS: usize = 64;
+
+/// The steps from an initial state, as a list that shares its beginning with others.
+pub(super) struct Trail {
+    pub(super) path: ChoicePath,
+    pub(super) earlier: Option<Rc<Trail>>,
+}
+
+/// The way in which a state was reached.
+#[derive(Clone)]
+pub(super) struct Origin<'s> {
+    /// The initial state, with shared ids.
+    pub(super) initial: &'s [u32],
+    pub(super) trail: Option<Rc<Trail>>,
+    pub(super) depth: u64,
+    /// The number of [stimuli](super::policy::is_stimulus) among the steps.
+    pub(super) stimulus_count: u64,
+    /// The bias of the latest phase.
+    pub(super) bias: Arc<Bias>,
+    /// The actors that the latest round has cut off, as a bit set.
+    pub(super) isolated: u16,
+}
+
+impl Drop for Trail {
+    /// Frees the list in a loop, because recursion could overflow the stack.
+    fn drop(&mut self) {
+        while let Some(mut earlier) = self.earlier.take().and_then(Rc::into_inner) {
+            self.earlier = earlier.earlier.take();
+        }
+    }
+}
+
+impl<'s> Origin<'s> {
+    pub(super) fn new(initial: &'s [u32], bias: Arc<Bias>) -> Self {
+        Self {
+            initial,
+            trail: None,
+            depth: 0,
+            stimulus_count: 0,
+            bias,
+            isolated: 0,
+        }
+    }
+
+    /// Returns the measure by which a cell chooses between two ways to reach it.
+    pub(super) fn cost(&self) -> u64 {
+        self.depth + STIMULUS_COST * self.stimulus_count
+    }
+
+    /// Returns the paths, latest first.
+    fn paths(&self) -> impl Iterator<Item = &ChoicePath> {
+        let trail = std::iter::successors(self.trail.as_deref(), |own| own.earlier.as_deref());
+        trail.map(|step| &step.path)
+    }
+
+    /// Returns the actors of the latest `step_count` steps that have used a link, as a bit set.
+    pub(super) fn recent_peers(&self, step_count: usize) -> u16 {
+        self.paths()
+            .take(RECENT_STEPS)
+            .map(script::actors)
+            .filter(|actors| actors.count_ones() == 2)
+            .take(step_count)
+            .fold(0, |peers, actors| peers | actors)
+    }
+
+    /// Returns the paths from the initial state on.
+    pub(super) fn script(&self) -> Vec<ChoicePath> {
+        let mut script: Vec<_> = self.paths().cloned().collect();
+        script.reverse();
+        script
+    }
+}
