@@ -3187,10 +3187,19 @@ CommittedIsOnDisk ==
        \/ \E c \in {ConfigurationAt(snapshot[s], All(s), commit[s])} \cup {configuration[other] : other \in Servers} :
             IsQuorum({other \in Servers : Has(other)}, c.voters)
 
+\* The removal of this disk is committed. A crash can make the only server that knew so forget it, but the removal is then
+\* still in the log of every server that could be elected.
+IsRetired(disk) ==
+  LET Has(s) == disk \in Newest(snapshot[s].configuration, log[s]).retired
+  IN \/ \E s \in Servers : disk \in settled[s].retired
+     \/ /\ crashes < Crashes
+        /\ \E s \in Servers : Has(s)
+        /\ \A s \in Servers : CouldLead(s) => Has(s)
+
 \* A server halts only if it was removed or has lost its disk, and for that reason.
 HaltsAreJustified ==
   \A s \in DOMAIN fates :
-    CASE fates[s] = Dismissed -> \E other \in Servers : identity[s].disk \in settled[other].retired
+    CASE fates[s] = Dismissed -> IsRetired(identity[s].disk)
       [] fates[s] = OtherDisk -> origins[s] > 1
       [] OTHER -> losses < Losses
 
