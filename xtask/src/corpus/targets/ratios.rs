@@ -1,7 +1,5 @@
 //! The median and the worst case of a ratio that is measured on several models.
 
-use crate::compare_tlc::median;
-
 /// A ratio for each model, with the model's name.
 #[derive(Default)]
 pub(super) struct Ratios(Vec<(f64, String)>);
@@ -18,8 +16,9 @@ impl Ratios {
     }
 
     pub(super) fn median(&self) -> Option<f64> {
-        let ratios: Vec<_> = self.0.iter().map(|(ratio, _)| *ratio).collect();
-        (!ratios.is_empty()).then(|| median(ratios, |ratio| *ratio))
+        let (upper, _) = self.0.get(self.0.len() / 2)?;
+        let (lower, _) = self.0[(self.0.len() - 1) / 2];
+        Some((lower + upper) / 2.0)
     }
 
     /// Describes ratios of which the lowest is the worst.
