@@ -3187,13 +3187,13 @@ CommittedIsOnDisk ==
        \/ \E c \in {ConfigurationAt(snapshot[s], All(s), commit[s])} \cup {configuration[other] : other \in Servers} :
             IsQuorum({other \in Servers : Has(other)}, c.voters)
 
-\* The removal of this disk is committed. A crash can make the only server that knew so forget it, but the removal is then
-\* still in the log of every server that could be elected.
+\* The removal of this disk cannot be undone. A crash can make the only server that has applied it forget so, but the removal
+\* is then still in the log of every server that could be elected.
 IsRetired(disk) ==
   LET Has(s) == disk \in Newest(snapshot[s].configuration, log[s]).retired
   IN \/ \E s \in Servers : disk \in settled[s].retired
      \/ /\ crashes < Crashes
-        /\ \E s \in Servers : Has(s)
+        /\ \E s \in Servers : CouldLead(s)
         /\ \A s \in Servers : CouldLead(s) => Has(s)
 
 \* A server halts only if it was removed or has lost its disk, and for that reason.

@@ -45,10 +45,13 @@ pub struct ChoicePath {
 /// The penalties of one phase of a walk.
 #[derive(Clone)]
 pub struct Bias {
-    /// The penalty of each disjunct, arm of an `either` and critical section.
+    /// The penalty of each disjunct, arm of an `either` and critical section. Each evaluator numbers them in the order
+    /// in which it reaches them, so a bias has a meaning only for that evaluator.
     pub arms: [u8; SITE_COUNT],
     /// For each choice from a set, the penalty of all elements but the first, or if negative, of all but the last.
     pub positions: [i8; SITE_COUNT],
+    /// `true` if `positions` applies only to sets and Booleans, such as lost messages, and not to data such as commands.
+    pub exempts_data: bool,
     /// The penalty of a step by its first actor.
     pub actors: [u8; ACTOR_COUNT],
     /// The penalty of a step by its first two actors, such as a message's recipient and sender.

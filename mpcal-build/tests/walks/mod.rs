@@ -363,3 +363,25 @@ fn a_path_through_a_symbolic_set_can_be_replayed() {
         6
     );
 }
+
+/// Only a model with an invariant is searched in rounds. Each of these actions is a stimulus, so its rounds are short.
+#[test]
+fn rounds_do_not_use_up_the_walks() {
+    let body = r"VARIABLES x, y
+        Init == x = 0 /\ y = 0
+        Next == \/ x' = (x + 1) % 5 /\ y' = y
+                \/ y' = (y + 1) % 5 /\ x' = x
+                \/ x' = (x + 2) % 5 /\ y' = (y + 2) % 5
+        Inv == x + y < 10";
+    let [with_rounds, without] = [PLAIN, "INIT Init NEXT Next"].map(|configuration| {
+        let report = verify(
+            &module(body, configuration),
+            "--simulate --threads 1 --walks 3000 --depth 200",
+        );
+        report["generated"].as_u64().unwrap()
+    });
+    assert!(
+        with_rounds > without + without / 5,
+        "{with_rounds}, {without}"
+    );
+}

@@ -158,7 +158,7 @@ impl Machine {
             }
             least = self.sampler.least_excess;
 
-            // Each round draws other random values, so only a single complete round can show that there is no step.
+            // Each pass draws other random values, so only a single complete pass can show that there is no step.
             if self.has_drawn() {
                 self.sampler.sample_count += 1;
                 least = NO_EXCESS / 2;
@@ -179,10 +179,12 @@ impl Machine {
         visit: Visitor<'_>,
     ) -> Eval<bool> {
         // Arms are numbered, not hashed: an action that shared its entry with a message loss would hardly ever run.
+        // The size of a composition's choice depends on the state, so similar sizes share their numbers.
+        let capacity = count.next_power_of_two();
         let sampler = &mut self.sampler;
-        sampler.cursor.first_arm = match sampler.first_arms.get(&(site, count)) {
+        sampler.cursor.first_arm = match sampler.first_arms.get(&(site, capacity)) {
             Some(first) => *first,
-            None => sampler.number_arms(site, count),
+            None => sampler.number_arms(site, capacity),
         };
 
         self.sample_alternatives(site, count as u64, |_, _| ValueId::NONE, visit)

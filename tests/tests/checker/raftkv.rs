@@ -253,7 +253,7 @@ fn translate(directory: &Path) {
 }
 
 /// Runs `mpcal-build verify` on the model in `directory`, asserts that it fails, and returns its JSON report.
-fn verify(directory: &Path) -> Value {
+fn verify(directory: &Path, flags: &[&str]) -> Value {
     let arguments = [
         "verify",
         "--allow-deadlock",
@@ -265,6 +265,7 @@ fn verify(directory: &Path) -> Value {
     ];
     let output = Command::new(env!("CARGO_BIN_EXE_mpcal"))
         .args(arguments)
+        .args(flags)
         .current_dir(directory)
         .output();
     let output = output.expect("the command runs");
@@ -285,7 +286,7 @@ fn each_injected_raft_bug_is_found(tools: Option<&Tools>) {
             continue;
         }
         translate(directory.path());
-        let report = verify(directory.path());
+        let report = verify(directory.path(), &[]);
         let violation = format!(" {} is violated", fault.violates);
         let error = report["error"].as_str().unwrap_or_default();
         assert!(
@@ -373,6 +374,49 @@ fn the_quick_configurations_hold() {
 #[cfg_attr(not(nightly), ignore = "slow: cargo xtask nightly")]
 fn the_slow_configurations_hold() {
     assert_configurations_hold(true);
+}
+
+/// Asserts that random walks find `fault`. They get several times the number of walks that they usually need.
+fn assert_walks_find(fault: &Fault) {
+    let directory = prepare(fault);
+    let report = verify(
+        directory.path(),
+        &["--simulate", "--threads=1", "--seed=0", "--walks=100000"],
+    );
+    assert_eq!(
+        report["error"],
+        format!("invariant {} is violated", fault.violates)
+    );
+}
+
+#[test]
+#[cfg_attr(not(nightly), ignore = "slow: cargo xtask nightly")]
+fn random_walks_find_a_stale_read_among_five_servers() {
+    assert_walks_find(&Fault {
+        description: "a leader reads without confirming its leadership",
+        config: "simulation/servers5",
+        constants: &[],
+        text: ">= read.round",
+        replacement: ">= 0",
+        violates: "Linearizable",
+    });
+}
+
+#[test]
+#[cfg_attr(not(nightly), ignore = "slow: cargo xtask nightly")]
+fn random_walks_find_a_dismissal_that_can_be_undone() {
+    assert_walks_find(&Fault {
+        description: "a server announces a removal before it is committed",
+        config: "simulation/all-features",
+        constants: &[
+            ("NumServers", "3"),
+            ("Founders", "3"),
+            ("Operations", "{\"remove\"}"),
+        ],
+        text: "[settled EXCEPT !.retired",
+        replacement: "[configuration EXCEPT !.retired",
+        violates: "HaltsAreJustified",
+    });
 }
 
 #[test]

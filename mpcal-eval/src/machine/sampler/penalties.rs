@@ -43,7 +43,8 @@ impl Machine {
                 } else if cursor.actors == self.sampler.cursor.actors {
                     let position = bias.positions[site as usize % SITE_COUNT];
                     let preferred = if position < 0 { count - 1 } else { 0 };
-                    if index != preferred {
+                    let is_data = !matches!(element.kind(), Kind::Set | Kind::Boolean);
+                    if index != preferred && !(is_data && bias.exempts_data) {
                         cursor.penalty += u32::from(position.unsigned_abs());
                     }
                 }

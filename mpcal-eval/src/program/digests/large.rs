@@ -29,7 +29,7 @@ fn entry(store: &Store, collection: ValueId, at: usize) -> Entry {
     }
 }
 
-/// Returns the number of equal entries that two collections have from these positions on, or less.
+/// Returns a lower bound on the length of the run of equal entries that begins at these positions of two collections.
 #[inline]
 fn common_len(store: &Store, [old, new]: [ValueId; 2], [old_at, new_at]: [usize; 2]) -> usize {
     let pairs = |one, other| {

@@ -33,6 +33,7 @@ const CALM_POSITIONS: [i8; SITE_COUNT] = [STARVED as i8; SITE_COUNT];
 const NEUTRAL: Bias = Bias {
     arms: [0; SITE_COUNT],
     positions: [0; SITE_COUNT],
+    exempts_data: false,
     actors: [0; ACTOR_COUNT],
     links: [[0; ACTOR_COUNT]; ACTOR_COUNT],
     records: [0; 64],
@@ -41,7 +42,7 @@ const NEUTRAL: Bias = Bias {
 /// The part that an arm seems to play in the model.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Role {
-    /// The arm is mostly disabled, like the receipt of a message.
+    /// The arm is mostly disabled, like the receipt of a message, or has no alternative, or has not been tried.
     Reaction,
     /// The arm is nearly always enabled, like a timeout, a crash or a client's request.
     Stimulus,
@@ -93,6 +94,7 @@ pub(super) fn is_stimulus(records: &[ArmRecord], path: &ChoicePath) -> bool {
 pub(super) fn round(records: &[ArmRecord], isolated: u16, rng: &mut Rng) -> Bias {
     let mut bias = NEUTRAL;
     bias.positions.fill(LOSS_PENALTY as i8);
+    bias.exempts_data = true;
     for arm in 0..records.len() {
         bias.arms[arm] = match role(records, arm) {
             Role::Reaction | Role::Delivery => 0,

@@ -1,6 +1,6 @@
-//! Walks in *rounds*: one stimulus, such as a timeout or a request, and all reactions to it under a fixed partition.
+//! Walks in *rounds*: one stimulus, such as a timeout or a request, and then all reactions to it under one partition.
 //!
-//! A stale read takes about a hundred steps, but only four rounds: two elections, a write and a read. Few states are
+//! A stale read in Raft takes dozens of steps, but only four rounds: two elections, a write and a read. Few states are
 //! *quiescent*, with no reaction left, so the search can keep them and extend each by further rounds.
 
 use std::sync::Arc;
@@ -94,6 +94,9 @@ impl<'s> GuidedSearch<'_, 's> {
     }
 
     pub(super) fn take_rounds(&mut self, run: &mut Run<'s>) -> Result<(), Fault> {
+        // These walks can be as short as three steps, so counting them would leave few for the other strategies.
+        self.lane.walks_left += 1;
+
         let stimulus_count = if run.origin.depth == 0 {
             FRESH_STIMULI
         } else {
