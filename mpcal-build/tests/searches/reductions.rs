@@ -144,3 +144,17 @@ fn a_symmetry_must_map_processes_to_processes() {
     ]);
     project.expect("verify M.tla", 1, "to a value that is not a process id");
 }
+
+/// Digests are incremental from eight entries on. `f` crosses that size, and is a sequence whenever its domain is `1..n`.
+#[test]
+fn a_view_of_large_collections_tells_exactly_the_different_ones_apart() {
+    let body = r"VARIABLES f, s
+        Init == f = [k \in 1..6 |-> 0] /\ s = 2..7
+        Next == \/ \E k \in {0, 7, 8, 9}, v \in 0..1 :
+                     f' = [j \in DOMAIN f \cup {k} |-> IF j = k THEN v ELSE f[j]] /\ s' = s
+                \/ \E k \in {0, 7, 8, 9} : f' = [j \in DOMAIN f \ {k} |-> f[j]] /\ s' = s
+                \/ \E k \in {1, 4, 8, 9} : s' \in {s \cup {k}, s \ {k}} /\ f' = f
+        Visible == <<f, s>>";
+    let expected = format!(" {} distinct", 3_u32.pow(4) * 2_u32.pow(4));
+    specification(body, "VIEW Visible").expect("verify M.tla", 0, &expected);
+}

@@ -385,3 +385,21 @@ fn rounds_do_not_use_up_the_walks() {
         "{with_rounds}, {without}"
     );
 }
+
+/// Nearly every walk takes the long way, and edits of that seldom open the lock.
+#[test]
+fn shrinking_finds_a_shorter_scenario() {
+    let body = r"VARIABLES x, lock
+        Init == x = 0 /\ lock = 0
+        Next == \/ x' = x + 1 /\ lock' = 0
+                \/ \E digit \in 1..4 : x = 0 /\ digit # lock + 1 /\ x' = 1 /\ lock' = 0
+                \/ \E digit \in 1..4 : x = 0 /\ digit = lock + 1 /\ x' = 0 /\ lock' = digit
+        Inv == x < 15 /\ lock < 4";
+    for seed in 0..4 {
+        let report = verify(
+            &module(body, PLAIN),
+            &format!("--simulate --threads 1 --seed {seed}"),
+        );
+        assert_eq!(length(&report), 5, "{report}");
+    }
+}

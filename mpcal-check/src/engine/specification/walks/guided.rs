@@ -130,7 +130,7 @@ impl<'s> GuidedSearch<'_, 's> {
         Run {
             walk: Walk::new(state),
             script: Vec::new(),
-            max_depth: session.walks.depth.min(origin.depth + step_count),
+            max_depth: self.lane.max_depth.min(origin.depth + step_count),
             is_repeatable: session.system.guides_walks(),
             origin,
         }
@@ -258,7 +258,7 @@ impl<'s> GuidedSearch<'_, 's> {
 
         if origin.depth >= run.max_depth {
             // A deadlock is within the depth limit even if no further step is.
-            if origin.depth == lane.session.walks.depth {
+            if origin.depth == lane.max_depth {
                 lane.walker.check_enabled(walk)?;
             }
             return Ok(false);

@@ -51,6 +51,10 @@ pub(super) struct Lane<'s> {
     pub(super) rng: Rng,
     pub(super) step_count: u64,
     pub(super) walks_left: u64,
+    /// The distance from its initial state at which a walk ends.
+    pub(super) max_depth: u64,
+    /// The number of steps after which a [retry](Self::retry) ends.
+    retry_steps: Option<u64>,
     depth: u64,
     is_stopped: bool,
     reporter: ProgressReporter<'s>,
@@ -139,10 +143,30 @@ impl<'s> Lane<'s> {
             rng: Rng::with_seed(combine(seed, index as u64)),
             step_count: 0,
             walks_left: count / lane_count as u64 + u64::from(has_extra_walk),
+            max_depth: session.walks.depth,
+            retry_steps: None,
             depth: 0,
             is_stopped: false,
             reporter: ProgressReporter::new(session.on_progress, &session.deadline),
         })
+    }
+
+    /// Creates a lane that looks for a shorter counterexample. It has no effects, and its states are not reported.
+    pub(super) fn retry(
+        session: &'s Session<'s>,
+        max_depth: u64,
+        step_count: u64,
+        rng: Rng,
+    ) -> Result<Self, EvalError> {
+        let mut lane = Self {
+            rng,
+            walks_left: u64::MAX,
+            max_depth,
+            retry_steps: Some(step_count),
+            ..Self::new(session, 0, 1)?
+        };
+        lane.walker.evaluator().mute(true);
+        Ok(lane)
     }
 
     /// Counts a walk. Returns `false` instead if this thread must stop.
@@ -161,6 +185,12 @@ impl<'s> Lane<'s> {
         true
     }
 
+    /// Exempts the current walk from the limit on the number of walks.
+    pub(super) fn refund_walk(&mut self) {
+        self.walks_left += 1;
+        self.session.walk_count.fetch_sub(1, Relaxed);
+    }
+
     /// Counts a step from a state at this depth. Returns `false` if this thread must stop.
     pub(super) fn begin_step(&mut self, depth: u64) -> bool {
         self.step_count += 1;
@@ -172,7 +202,7 @@ impl<'s> Lane<'s> {
         }
 
         let session = self.session;
-        if self.index == 0 {
+        if self.index == 0 && self.retry_steps.is_none() {
             self.reporter.tick(|elapsed| Progress {
                 phase: Phase::Walks,
                 generated: session.generated.load(Relaxed),
@@ -192,6 +222,11 @@ impl<'s> Lane<'s> {
 
     fn check_limits(&mut self) {
         let session = self.session;
+        if let Some(limit) = self.retry_steps {
+            self.is_stopped = self.step_count > limit || session.deadline.stops(session.system);
+            return;
+        }
+
         session
             .generated
             .fetch_add(std::mem::take(&mut self.walker.generated), Relaxed);

@@ -1,18 +1,25 @@
 //! The shrinking of a counterexample, by delta debugging and then by local search on its [script](super::script).
+//!
+//! Edits seldom turn one scenario into another, so the search is also *retried* with walks shorter than the result.
 
 use fastrand::Rng;
 use foldhash::HashMap;
 use mpcal_eval::sampling::{ChoicePath, Guide};
 use mpcal_values::EvalError;
 
-use super::lasso;
 use super::script::{edit, TOLERANCE};
-use super::session::Session;
+use super::session::{Lane, Session};
 use super::walker::{Fault, Finding, Walk, Walker};
+use super::{guided, lasso};
 
 /// The least and the largest number of steps that shrinking may take. In between, it gets as many as the search took.
 const MIN_BUDGET: u64 = 40_000;
 const MAX_BUDGET: u64 = 400_000;
+
+/// The same limits for one retry, and the largest number of retries.
+const MIN_RETRY_STEPS: u64 = 6_000;
+const MAX_RETRY_STEPS: u64 = 60_000;
+const MAX_RETRIES: usize = 4;
 
 /// The number of fruitless edits for each step of the walk, after which the local search ends.
 const EDITS_PER_STEP: usize = 16;
@@ -31,7 +38,34 @@ struct Shrinker<'s> {
 }
 
 /// Returns a finding of the same kind with a walk that is no longer. Both have shared ids.
-pub(super) fn shrink(
+pub(super) fn shrink<'s>(
+    session: &'s Session<'s>,
+    finding: Finding,
+    search_steps: u64,
+    mut rng: Rng,
+) -> Result<Finding, EvalError> {
+    let mut best = shrink_by_edits(session, finding, search_steps, rng.clone())?;
+    let retry_steps = search_steps.clamp(MIN_RETRY_STEPS, MAX_RETRY_STEPS);
+
+    for _ in 0..MAX_RETRIES {
+        let len = best.walk.as_ref().map_or(0, |walk| walk.steps.len());
+        if len < 2 || session.deadline.stops(session.system) {
+            break;
+        }
+
+        let mut lane = Lane::retry(session, len as u64 - 1, retry_steps, rng.fork())?;
+        let found = guided::search(&mut lane);
+        let (Some((_, shorter)), _) = lane.finish(found) else {
+            break;
+        };
+        if shorter.walk.is_some() && shorter.fault.is_like(&best.fault) {
+            best = shrink_by_edits(session, shorter, retry_steps, rng.fork())?;
+        }
+    }
+    Ok(best)
+}
+
+fn shrink_by_edits(
     session: &Session<'_>,
     finding: Finding,
     search_steps: u64,

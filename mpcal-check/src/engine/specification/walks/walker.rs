@@ -279,12 +279,13 @@ impl<'s> Walker<'s> {
     pub(super) fn check_enabled(&mut self, walk: &Walk) -> Result<(), Fault> {
         self.load(walk.last());
         let evaluator = &mut self.worker.evaluator;
+        let was_muted = evaluator.is_muted();
         evaluator.mute(true);
         let sampled = self
             .system
             .program()
             .preserving_registers(|| evaluator.sample(Request::default()));
-        evaluator.mute(false);
+        evaluator.mute(was_muted);
 
         match sampled {
             Ok(()) if evaluator.successors().is_empty() => self.check_deadlock(walk),

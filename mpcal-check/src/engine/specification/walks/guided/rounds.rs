@@ -95,7 +95,7 @@ impl<'s> GuidedSearch<'_, 's> {
 
     pub(super) fn take_rounds(&mut self, run: &mut Run<'s>) -> Result<(), Fault> {
         // These walks can be as short as three steps, so counting them would leave few for the other strategies.
-        self.lane.walks_left += 1;
+        self.lane.refund_walk();
 
         let stimulus_count = if run.origin.depth == 0 {
             FRESH_STIMULI
