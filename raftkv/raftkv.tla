@@ -556,7 +556,7 @@ ReadFor(machine, index, request) ==
         next := [s \in others |-> IF s \in DOMAIN next THEN next[s] ELSE index];
         match := [s \in others |-> Reached(match, s)];
         heard := [s \in others |-> Reached(heard, s)];
-        resent := [s \in others |-> Reached(resent, s)];
+        resent := [s \in others |-> IF s \in DOMAIN resent THEN resent[s] ELSE round];
         Replicate(others);
       };
     };
@@ -750,6 +750,9 @@ ReadFor(machine, index, request) ==
                         s \notin configuration.voters \cup silent /\ match[s] >= Max(first, commit - Window)
                    /\ order.operation = Remove =>
                         IsQuorum({v \in rest \ silent : DiskOf(configuration, v) # 0}, rest)) {
+          if (s \notin DOMAIN configuration.members) {
+            BeginRound();
+          };
           AppendChange(<<Reconfigured(configuration, order)>>);
         };
       };
@@ -842,10 +845,11 @@ ReadFor(machine, index, request) ==
   }
 
   \* Binds a member to a disk that responds, and ignores any other disk. Binding waits like any change of the
-  \* configuration, so that no two leaders can rely on different disks of one member.
+  \* configuration, so that no two leaders can rely on different disks of one member. Adding a member begins a round,
+  \* because an earlier response may come from a removed server that had the same id.
   macro HandleResponse(m, disk) {
     if (m.term = term /\ m.from \in DOMAIN next) {
-      if (DiskOf(configuration, m.from) = 0 /\ commit >= Max(first, configuration.index)) {
+      if (DiskOf(configuration, m.from) = 0 /\ commit >= Max(first, configuration.index) /\ m.round >= resent[m.from]) {
         AppendChange(<<Bound(configuration, m.from :> disk)>>);
       };
       if (DiskOf(configuration, m.from) = disk) {
@@ -994,7 +998,7 @@ ReadFor(machine, index, request) ==
     \* Leader only: the current heartbeat round, and the latest round that each follower has acknowledged.
     round = 0;
     heard = NoneReached;
-    \* Leader only: the round of the latest retransmission to each follower.
+    \* Leader only: the round of the latest retransmission to each follower, or else of the first transmission.
     resent = NoneReached;
     \* Leader only: the members that have responded since the last quorum check, and those that have not responded since
     \* the check before it.
@@ -1605,7 +1609,9 @@ ReadFor(machine, index, request) ==
                                                                ELSE index],
                                                     !.match = [s \in others |-> Reached(state.match, s)],
                                                     !.heard = [s \in others |-> Reached(state.heard, s)],
-                                                    !.resent = [s \in others |-> Reached(state.resent, s)]]}
+                                                    !.resent = [s \in others |->
+                                                                 IF s \in DOMAIN state.resent THEN state.resent[s]
+                                                                 ELSE state.round]]}
                                   IN UNION {Replicate(state3, others) : state3 \in states2}
                                   : state2 \in states}
 
@@ -1731,7 +1737,9 @@ ReadFor(machine, index, request) ==
                                                                ELSE index],
                                                     !.match = [s \in others |-> Reached(state.match, s)],
                                                     !.heard = [s \in others |-> Reached(state.heard, s)],
-                                                    !.resent = [s \in others |-> Reached(state.resent, s)]]}
+                                                    !.resent = [s \in others |->
+                                                                 IF s \in DOMAIN state.resent THEN state.resent[s]
+                                                                 ELSE state.round]]}
                                   IN UNION {Replicate(state3, others) : state3 \in states2}
                                   : state2 \in states}
 
@@ -1794,7 +1802,9 @@ ReadFor(machine, index, request) ==
                                                                ELSE index],
                                                     !.match = [s \in others |-> Reached(state.match, s)],
                                                     !.heard = [s \in others |-> Reached(state.heard, s)],
-                                                    !.resent = [s \in others |-> Reached(state.resent, s)]]}
+                                                    !.resent = [s \in others |->
+                                                                 IF s \in DOMAIN state.resent THEN state.resent[s]
+                                                                 ELSE state.round]]}
                                   IN UNION {Replicate(state3, others) : state3 \in states2}
                                   : state2 \in states}
 
@@ -1822,7 +1832,9 @@ ReadFor(machine, index, request) ==
                                         => IsQuorum({v \in rest \ state.silent : DiskOf(state.configuration, v) # 0},
                                                     rest)
                              THEN
-                               AppendChange3(state, order)
+                               LET afterBeginRound ==
+                                     {IF s2 \notin DOMAIN state.configuration.members THEN BeginRound(state) ELSE state}
+                               IN UNION {AppendChange3(state2, order) : state2 \in afterBeginRound}
                              ELSE {state}
                            ELSE {state}
 
@@ -1865,12 +1877,14 @@ ReadFor(machine, index, request) ==
 
                       \* Macro HandleResponse: Binds a member to a disk that responds, and ignores any other disk.
                       \* Binding waits like any change of the configuration, so that no two leaders can rely on
-                      \* different disks of one member.
+                      \* different disks of one member. Adding a member begins a round, because an earlier response may
+                      \* come from a removed server that had the same id.
                       HandleResponse(state, m, disk2) ==
                         IF m.term = state.term /\ m.from \in DOMAIN state.next THEN
                           LET afterAppendChange2 ==
                                 IF /\ DiskOf(state.configuration, m.from) = 0
                                    /\ state.commit >= Max(state.first, state.configuration.index)
+                                   /\ m.round >= state.resent[m.from]
                                 THEN
                                   AppendChange2(state, m, disk2)
                                 ELSE {state}
@@ -2250,7 +2264,9 @@ ReadFor(machine, index, request) ==
                                                              IF s \in DOMAIN state.next THEN state.next[s] ELSE index],
                                                   !.match = [s \in others |-> Reached(state.match, s)],
                                                   !.heard = [s \in others |-> Reached(state.heard, s)],
-                                                  !.resent = [s \in others |-> Reached(state.resent, s)]]}
+                                                  !.resent = [s \in others |->
+                                                               IF s \in DOMAIN state.resent THEN state.resent[s]
+                                                               ELSE round]]}
                                 IN UNION {Replicate(state3, others) : state3 \in states2}
                                 : state2 \in states}
 
@@ -2875,17 +2891,21 @@ ReadFor(machine, index, request) ==
                     \* check, so that `to` catches up.
                     HandOver(state, to2) == OfferLeadership([state EXCEPT !.heir = to2])
 
+                    \* Macro BeginRound: Starts a new heartbeat round. Messages carry the round number and responses
+                    \* echo it, so the leader can tell that a response is to a message sent after this point.
+                    BeginRound(state) == [state EXCEPT !.round = state.round + 1]
+
                     \* Macro Send(...)
                     Send2(state, to2, all, upTo) ==
                       LET outgoing == [s \in to2 |->
                                         IF state.next[s] <= snapshot.from
-                                        THEN [kind |-> InstallSnapshot, from |-> self, term |-> term, round |-> round,
-                                              snapshot |-> Behind(snapshot, all, snapshot.index)]
+                                        THEN [kind |-> InstallSnapshot, from |-> self, term |-> term,
+                                              round |-> state.round, snapshot |-> Behind(snapshot, all, snapshot.index)]
                                         ELSE [kind |-> AppendEntries, from |-> self, term |-> term,
                                               previous |-> state.next[s] - 1,
                                               previousTerm |-> TermAt(snapshot, all, state.next[s] - 1),
                                               entries |-> Entries(snapshot, all, state.next[s], upTo[s]),
-                                              commit |-> commit, round |-> round, held |-> held]]
+                                              commit |-> commit, round |-> state.round, held |-> held]]
                       IN WritePost(state,
                                    [peer \in DOMAIN outgoing |->
                                      [message |-> outgoing[peer], disk |-> identity.disk,
@@ -2930,7 +2950,9 @@ ReadFor(machine, index, request) ==
                                                              IF s \in DOMAIN state.next THEN state.next[s] ELSE index],
                                                   !.match = [s \in others |-> Reached(state.match, s)],
                                                   !.heard = [s \in others |-> Reached(state.heard, s)],
-                                                  !.resent = [s \in others |-> Reached(state.resent, s)]]}
+                                                  !.resent = [s \in others |->
+                                                               IF s \in DOMAIN state.resent THEN state.resent[s]
+                                                               ELSE state.round]]}
                                 IN UNION {Replicate(state3, others) : state3 \in states2}
                                 : state2 \in states}
 
@@ -2957,7 +2979,9 @@ ReadFor(machine, index, request) ==
                                    /\ order.operation = Remove
                                       => IsQuorum({v \in rest \ silent : DiskOf(state.configuration, v) # 0}, rest)
                            THEN
-                             AppendChange(state, order)
+                             LET afterBeginRound ==
+                                   {IF s2 \notin DOMAIN state.configuration.members THEN BeginRound(state) ELSE state}
+                             IN UNION {AppendChange(state2, order) : state2 \in afterBeginRound}
                            ELSE {state}
                          ELSE {state}
 
@@ -2975,8 +2999,8 @@ ReadFor(machine, index, request) ==
                                                         ELSE Reached(state.match, peer))]])
 
                 IN LET old == [changes |-> changes, heir |-> heir, handing |-> handing, network |-> network,
-                               fresh |-> fresh, configuration |-> configuration, next |-> next, match |-> match,
-                               heard |-> heard, resent |-> resent]
+                               round |-> round, fresh |-> fresh, configuration |-> configuration, next |-> next,
+                               match |-> match, heard |-> heard, resent |-> resent]
                        \* Handle an operator's request. A follower forwards one that cannot take effect twice.
                        states == IF role = Leader => commit >= Max(first, configuration.index) THEN
                                    \* Read change via Wanted
@@ -2990,8 +3014,8 @@ ReadFor(machine, index, request) ==
                                     : operation \in Operations}
                              : state \in states}) {
             network := new.network || changes := new.changes || configuration := new.configuration || fresh := new.fresh
-            || next := new.next || match := new.match || heard := new.heard || resent := new.resent || heir := new.heir
-            || handing := new.handing;
+            || next := new.next || match := new.match || round := new.round || heard := new.heard
+            || resent := new.resent || heir := new.heir || handing := new.handing;
           };
         } or {
           \* Transfer leadership to the voter with the longest log.
@@ -3196,10 +3220,20 @@ IsRetired(disk) ==
         /\ \E s \in Servers : CouldLead(s)
         /\ \A s \in Servers : CouldLead(s) => Has(s)
 
+\* The operator has made enough requests to remove server `s` and add it again, which ends its disk's retirement.
+MayBeReadmitted(s) ==
+  /\ Operations \cap {AddVoter, AddLearner} # {}
+  /\ Changes - changes >= IF s <= Founders /\ Founders > 1 THEN 2 ELSE 3
+
+\* No leader binds a member to the disk of a dismissed server. This holds with one election and reliable links, where a
+\* server receives its dismissal before any later message.
+DismissedStayOut ==
+  \A s \in DOMAIN fates, other \in Servers : role[other] = Leader /\ term[other] = 1 => DiskOf(configuration[other], s) = 0
+
 \* A server halts only if it was removed or has lost its disk, and for that reason.
 HaltsAreJustified ==
   \A s \in DOMAIN fates :
-    CASE fates[s] = Dismissed -> IsRetired(identity[s].disk)
+    CASE fates[s] = Dismissed -> IsRetired(identity[s].disk) \/ MayBeReadmitted(s)
       [] fates[s] = OtherDisk -> origins[s] > 1
       [] OTHER -> losses < Losses
 

@@ -6,6 +6,13 @@ use crate::raft::{Constants, MODEL_HASH};
 use crate::settings::ConsensusSettings;
 use crate::{model, store};
 
+/// The model's hash as servers announce it. The checked-in model can share a cluster with that of 0.1.2, so it announces
+/// the hash of that release. After a compatible edit, update the first number; after any other, old servers refuse it.
+const PROTOCOL_HASH: u64 = match MODEL_HASH {
+    0xc2d6_e522_7ed0_ae80 => 0x0e84_bcda_a8d8_34bb,
+    other => other,
+};
+
 /// The maximum number of log entries that the leader sends to a follower without an acknowledgement.
 const WINDOW: i64 = 256;
 /// The maximum number of Raft log entries that a server applies to its store in one atomic step. It bounds the
@@ -76,7 +83,17 @@ pub(crate) fn server_constants(settings: &ConsensusSettings, history: Option<i64
 /// Returns the identity that servers compare when they connect: the model, and the constants on which they must agree.
 pub(crate) fn identity(constants: &Constants) -> Identity {
     Identity::new(
-        MODEL_HASH,
+        PROTOCOL_HASH,
         &(constants.lease_reads, constants.history, constants.sessions),
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn servers_announce_the_model_of_release_0_1_2() {
+        assert_eq!(identity(&client_constants(3)).model, 0x0e84_bcda_a8d8_34bb);
+    }
 }

@@ -27,7 +27,7 @@ mod model {
     const _: () = rt::assert_version("0.1.3");
 
     /// The hash that identifies this model. A node rejects peers whose hash differs.
-    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0x0e84_bcda_a8d8_34bb);
+    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0xc2d6_e522_7ed0_ae80);
     pub use self::opaque_types::*;
     mod opaque_types {
         use ::mpcal_runtime::generated as rt;
@@ -4094,11 +4094,11 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `start`, raftkv.tla:1015
+            /// `start`, raftkv.tla:1019
             Start,
-            /// `serve`, raftkv.tla:1035
+            /// `serve`, raftkv.tla:1039
             Serve,
-            /// `leave`, raftkv.tla:1204
+            /// `leave`, raftkv.tla:1208
             Leave,
             Done,
         }
@@ -4108,68 +4108,68 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `role = Follower`, raftkv.tla:981
+            /// `role = Follower`, raftkv.tla:985
             pub role: Role,
             /// The term for which this server is collecting votes: `term` + 1 during a pre-vote, and otherwise `term`.
             ///
-            /// `ballot = 0`, raftkv.tla:983
+            /// `ballot = 0`, raftkv.tla:987
             pub ballot: i64,
             /// The disk of each server that has granted its vote.
             ///
-            /// `votes = NoneReached`, raftkv.tla:985
+            /// `votes = NoneReached`, raftkv.tla:989
             pub votes: rt::Function<i64, i64>,
             /// Leader only: the unstable entries, which follow `log` and may have been sent but are not yet on the leader's
             /// disk.
             ///
-            /// `fresh = <<>>`, raftkv.tla:988
+            /// `fresh = <<>>`, raftkv.tla:992
             pub fresh: rt::Seq<Entry>,
             /// Leader only: nextIndex and matchIndex of each other member.
             ///
-            /// `next = NoneReached`, raftkv.tla:990
+            /// `next = NoneReached`, raftkv.tla:994
             pub next: rt::Function<i64, i64>,
-            /// `match = NoneReached`, raftkv.tla:991
+            /// `match = NoneReached`, raftkv.tla:995
             pub r#match: rt::Function<i64, i64>,
             /// Leader only: the index of the entry that began this term.
             ///
-            /// `first = 0`, raftkv.tla:993
+            /// `first = 0`, raftkv.tla:997
             pub first: i64,
             /// Leader only: the current heartbeat round, and the latest round that each follower has acknowledged.
             ///
-            /// `round = 0`, raftkv.tla:995
+            /// `round = 0`, raftkv.tla:999
             pub round: i64,
-            /// `heard = NoneReached`, raftkv.tla:996
+            /// `heard = NoneReached`, raftkv.tla:1000
             pub heard: rt::Function<i64, i64>,
-            /// Leader only: the round of the latest retransmission to each follower.
+            /// Leader only: the round of the latest retransmission to each follower, or else of the first transmission.
             ///
-            /// `resent = NoneReached`, raftkv.tla:998
+            /// `resent = NoneReached`, raftkv.tla:1002
             pub resent: rt::Function<i64, i64>,
             /// Leader only: the members that have responded since the last quorum check, and those that have not responded since
             /// the check before it.
             ///
-            /// `active = {}`, raftkv.tla:1001
+            /// `active = {}`, raftkv.tla:1005
             pub active: rt::Set<i64>,
-            /// `silent = {}`, raftkv.tla:1002
+            /// `silent = {}`, raftkv.tla:1006
             pub silent: rt::Set<i64>,
             /// Leader only: the target of the current leadership transfer. `handing` is TRUE once a target has been told to
             /// start an election, after which the lease must not be used.
             ///
-            /// `heir = Nobody`, raftkv.tla:1005
+            /// `heir = Nobody`, raftkv.tla:1009
             pub heir: i64,
-            /// `handing = FALSE`, raftkv.tla:1006
+            /// `handing = FALSE`, raftkv.tla:1010
             pub handing: bool,
             /// Pending batches of reads, each with the round that confirms it, its read index (`from`) and its `origin`.
             ///
-            /// `reads = <<>>`, raftkv.tla:1008
+            /// `reads = <<>>`, raftkv.tla:1012
             pub reads: rt::Seq<Read>,
             /// The servers whose last message came from another cluster.
             ///
-            /// `strangers = {}`, raftkv.tla:1010
+            /// `strangers = {}`, raftkv.tla:1014
             pub strangers: rt::Set<i64>,
             /// commitIndex and lastApplied.
             ///
-            /// `commit = 0`, raftkv.tla:1012
+            /// `commit = 0`, raftkv.tla:1016
             pub commit: i64,
-            /// `applied = 0`, raftkv.tla:1013
+            /// `applied = 0`, raftkv.tla:1017
             pub applied: i64,
         }
 
@@ -4178,7 +4178,7 @@ mod model {
         /// surrounding program can read them. `configuration` is the last one in the log, which is in effect even if it is not
         /// committed, and `settled` is the last one that is applied.
         ///
-        /// Archetype `Server`, raftkv.tla:952
+        /// Archetype `Server`, raftkv.tla:956
         pub struct Server {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
@@ -4358,7 +4358,7 @@ mod model {
                 })
             }
 
-            /// `start`, raftkv.tla:1015
+            /// `start`, raftkv.tla:1019
             //   role := Follower || leader := Nobody || ballot := 0 || votes := NoneReached || strangers := {};
             //   fresh := <<>> || reads := <<>> || handing := FALSE || heir := Nobody || active := {} || silent := {};
             //   next := NoneReached || match := NoneReached || heard := NoneReached || resent := NoneReached;
@@ -4446,7 +4446,7 @@ mod model {
                 Ok(Label::Serve)
             }
 
-            /// `serve`, raftkv.tla:1035
+            /// `serve`, raftkv.tla:1039
             fn serve(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 if self.state.role != Role::Halted {
                     match section
@@ -4491,17 +4491,17 @@ mod model {
 
             /// Leave time for the last messages and replies to get out.
             ///
-            /// `leave`, raftkv.tla:1204
+            /// `leave`, raftkv.tla:1208
             //   await election;
             fn leave(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 let election = self.election.read(section, &())?;
-                section.guard(election, "election", "raftkv.tla:1205:13")?;
+                section.guard(election, "election", "raftkv.tla:1209:13")?;
                 Ok(Label::Done)
             }
 
             /// Handle one message from another server.
             ///
-            /// A branch of `serve`, raftkv.tla:1037
+            /// A branch of `serve`, raftkv.tla:1041
             fn handle_one_message(
                 &mut self,
                 section: &mut rt::Section,
@@ -4514,7 +4514,7 @@ mod model {
             /// Election timeout: forget the leader, once any lease promise has expired. A voter then starts a pre-vote or an
             /// election. So does a voter whose removal is not yet committed, because no other log may be good enough.
             ///
-            /// A branch of `serve`, raftkv.tla:1042
+            /// A branch of `serve`, raftkv.tla:1046
             fn election_timeout(
                 &mut self,
                 section: &mut rt::Section,
@@ -4523,12 +4523,12 @@ mod model {
                     .guard(
                         self.state.role != Role::Leader,
                         "role # Leader",
-                        "raftkv.tla:1045:17",
+                        "raftkv.tla:1049:17",
                     )?;
                 let election = self.election.read(section, &())?;
-                section.guard(election, "election", "raftkv.tla:1046:17")?;
+                section.guard(election, "election", "raftkv.tla:1050:17")?;
                 let promise = self.promise.read(section, &())?;
-                section.guard(promise, "promise", "raftkv.tla:1047:17")?;
+                section.guard(promise, "promise", "raftkv.tla:1051:17")?;
                 self.election.write(section, &(), true)?;
                 self.step_down(section)?;
                 let configuration = self.configuration.read(section, &())?;
@@ -4554,16 +4554,16 @@ mod model {
 
             /// Check the quorum: step down unless one has responded since the last check. Abandon any transfer.
             ///
-            /// A branch of `serve`, raftkv.tla:1063
+            /// A branch of `serve`, raftkv.tla:1067
             fn check_quorum(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 section
                     .guard(
                         self.state.role == Role::Leader,
                         "role = Leader",
-                        "raftkv.tla:1065:17",
+                        "raftkv.tla:1069:17",
                     )?;
                 let quorum = self.quorum.read(section, &())?;
-                section.guard(quorum, "quorum", "raftkv.tla:1066:17")?;
+                section.guard(quorum, "quorum", "raftkv.tla:1070:17")?;
                 let configuration = self.configuration.read(section, &())?;
                 if self
                     .constants
@@ -4588,13 +4588,13 @@ mod model {
 
             /// Send a heartbeat. A regular one also records how far each member's disk has come.
             ///
-            /// A branch of `serve`, raftkv.tla:1073
+            /// A branch of `serve`, raftkv.tla:1077
             fn send_heartbeat(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 section
                     .guard(
                         self.state.role == Role::Leader,
                         "role = Leader",
-                        "raftkv.tla:1075:17",
+                        "raftkv.tla:1079:17",
                     )?;
                 let regular = self.heartbeat.read(section, &())?;
                 if regular {
@@ -4624,14 +4624,14 @@ mod model {
 
             /// Greet the other members while there is no leader.
             ///
-            /// A branch of `serve`, raftkv.tla:1085
+            /// A branch of `serve`, raftkv.tla:1089
             fn greet_other_members_while_there(
                 &mut self,
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
                 let leader = self.leader.read(section, &())?;
                 section
-                    .guard(leader == NOBODY, "leader = Nobody", "raftkv.tla:1087:17")?;
+                    .guard(leader == NOBODY, "leader = Nobody", "raftkv.tla:1091:17")?;
                 let regular = self.heartbeat.read(section, &())?;
                 if regular {
                     let configuration = self.configuration.read(section, &())?;
@@ -4652,7 +4652,7 @@ mod model {
 
             /// Handle all queued client requests.
             ///
-            /// A branch of `serve`, raftkv.tla:1093
+            /// A branch of `serve`, raftkv.tla:1097
             fn handle_all_queued_client_requests(
                 &mut self,
                 section: &mut rt::Section,
@@ -4661,7 +4661,7 @@ mod model {
                     .guard(
                         self.state.heir == NOBODY,
                         "heir = Nobody",
-                        "raftkv.tla:1095:17",
+                        "raftkv.tla:1099:17",
                     )?;
                 let batch = rt::read_for_later(|| {
                     self.requests.read(section, &self.id)
@@ -4677,7 +4677,7 @@ mod model {
             /// Persist the leader's unstable entries, in parallel with their replication. With group commit, first send
             /// them to each follower whose window has room.
             ///
-            /// A branch of `serve`, raftkv.tla:1103
+            /// A branch of `serve`, raftkv.tla:1107
             fn persist_leader_unstable_entries(
                 &mut self,
                 section: &mut rt::Section,
@@ -4686,7 +4686,7 @@ mod model {
                     .guard(
                         !self.state.fresh.is_empty(),
                         "fresh # <<>>",
-                        "raftkv.tla:1106:17",
+                        "raftkv.tla:1110:17",
                     )?;
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
@@ -4704,7 +4704,7 @@ mod model {
                     .guard(
                         condition,
                         "~IsHeldBack(snapshot, log, fresh, applied, Max(first, configuration.index))",
-                        "raftkv.tla:1107:17",
+                        "raftkv.tla:1111:17",
                     )?;
                 self.heartbeat.write(section, &(), false)?;
                 let log = self.log.read(section, &())?;
@@ -4757,7 +4757,7 @@ mod model {
 
             /// Apply a batch of committed entries, and answer this server's clients. The leader tells the other origins.
             ///
-            /// A branch of `serve`, raftkv.tla:1120
+            /// A branch of `serve`, raftkv.tla:1124
             fn apply_batch_of_committed_entries(
                 &mut self,
                 section: &mut rt::Section,
@@ -4766,7 +4766,7 @@ mod model {
                     .guard(
                         self.state.applied < self.state.commit,
                         "applied < commit",
-                        "raftkv.tla:1122:17",
+                        "raftkv.tla:1126:17",
                     )?;
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
@@ -4892,7 +4892,7 @@ mod model {
             /// Answer the oldest batch of reads, or return it to its origin, once its round is confirmed and its read index
             /// is applied. A read with round 0 needs no confirmation.
             ///
-            /// A branch of `serve`, raftkv.tla:1142
+            /// A branch of `serve`, raftkv.tla:1146
             fn answer_oldest_batch_of_reads(
                 &mut self,
                 section: &mut rt::Section,
@@ -4901,7 +4901,7 @@ mod model {
                     .guard(
                         !self.state.reads.is_empty(),
                         "reads # <<>>",
-                        "raftkv.tla:1145:17",
+                        "raftkv.tla:1149:17",
                     )?;
                 let read = rt::head(&self.state.reads)?;
                 let configuration = self.configuration.read(section, &())?;
@@ -4923,13 +4923,13 @@ mod model {
                     .guard(
                         condition,
                         "IF read.round = 0 THEN TRUE ELSE ByQuorum((self :> round) @@ heard, configuration.voters) >= read.round",
-                        "raftkv.tla:1147:19",
+                        "raftkv.tla:1151:19",
                     )?;
                 section
                     .guard(
                         self.state.applied >= read.from,
                         "applied >= read.from",
-                        "raftkv.tla:1149:19",
+                        "raftkv.tla:1153:19",
                     )?;
                 self.state.reads = rt::tail(&self.state.reads)?;
                 if read.origin == self.id {
@@ -4965,7 +4965,7 @@ mod model {
             /// Take a snapshot and compact the log. This is frequent, because an old snapshot keeps replaced values in
             /// memory.
             ///
-            /// A branch of `serve`, raftkv.tla:1158
+            /// A branch of `serve`, raftkv.tla:1162
             fn take_snapshot_and_compact_log(
                 &mut self,
                 section: &mut rt::Section,
@@ -4978,7 +4978,7 @@ mod model {
                     .guard(
                         condition,
                         "applied <= Last(snapshot, log)",
-                        "raftkv.tla:1161:17",
+                        "raftkv.tla:1165:17",
                     )?;
                 let end: rt::Eval<i64> = rt::deferred(|| {
                     self.constants.end_at(&snapshot, &log, self.state.applied)
@@ -4993,7 +4993,7 @@ mod model {
                     .guard(
                         condition,
                         "applied - snapshot.from > 2 * Keep \\/ end - EndAt(snapshot, log, snapshot.index) > KeepBytes \\div 64",
-                        "raftkv.tla:1163:19",
+                        "raftkv.tla:1167:19",
                     )?;
                 let from = self
                     .constants
@@ -5043,7 +5043,7 @@ mod model {
 
             /// Handle an operator's request. A follower forwards one that cannot take effect twice.
             ///
-            /// A branch of `serve`, raftkv.tla:1172
+            /// A branch of `serve`, raftkv.tla:1176
             fn handle_operator_request(
                 &mut self,
                 section: &mut rt::Section,
@@ -5056,7 +5056,7 @@ mod model {
                     .guard(
                         condition,
                         "role = Leader => commit >= Max(first, configuration.index)",
-                        "raftkv.tla:1174:17",
+                        "raftkv.tla:1178:17",
                     )?;
                 let order = self.change.read(section, &())?;
                 if self.state.role == Role::Leader {
@@ -5081,7 +5081,7 @@ mod model {
 
             /// Transfer leadership to the voter with the longest log.
             ///
-            /// A branch of `serve`, raftkv.tla:1182
+            /// A branch of `serve`, raftkv.tla:1186
             fn transfer_leadership_to_voter(
                 &mut self,
                 section: &mut rt::Section,
@@ -5094,10 +5094,10 @@ mod model {
                     .guard(
                         condition,
                         "role = Leader /\\ heir = Nobody /\\ configuration.voters # {self}",
-                        "raftkv.tla:1184:17",
+                        "raftkv.tla:1188:17",
                     )?;
                 let transfer = self.transfer.read(section, &())?;
-                section.guard(transfer, "transfer", "raftkv.tla:1185:17")?;
+                section.guard(transfer, "transfer", "raftkv.tla:1189:17")?;
                 let to = self
                     .constants
                     .best(
@@ -5113,22 +5113,22 @@ mod model {
 
             /// Crash and restart, which resets all volatile state.
             ///
-            /// A branch of `serve`, raftkv.tla:1187
+            /// A branch of `serve`, raftkv.tla:1191
             fn crash_and_restart(
                 &mut self,
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
                 let crash = self.crash.read(section, &())?;
-                section.guard(crash, "crash", "raftkv.tla:1189:17")?;
+                section.guard(crash, "crash", "raftkv.tla:1193:17")?;
                 Ok(Label::Start)
             }
 
             /// Lose the disk, and restart with an empty one or with a copy that lacks the log.
             ///
-            /// A branch of `serve`, raftkv.tla:1191
+            /// A branch of `serve`, raftkv.tla:1195
             fn lose_disk(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 let loss = self.loss.read(section, &())?;
-                section.guard(loss, "loss", "raftkv.tla:1193:17")?;
+                section.guard(loss, "loss", "raftkv.tla:1197:17")?;
                 if self.constants.wipes {
                     self.identity.write(section, &(), self.constants.no_identity())?;
                     self.term.write(section, &(), 0)?;
@@ -5563,7 +5563,14 @@ mod model {
                 )?;
                 self.state.resent = rt::function(
                     &others,
-                    |s| Ok(self.constants.reached(&self.state.resent, *s)),
+                    |s| -> rt::Eval<i64> {
+                        Ok(
+                            match self.state.resent.get(s) {
+                                Some(tested) => *tested,
+                                None => self.state.round,
+                            },
+                        )
+                    },
                 )?;
                 self.replicate(section, &others)?;
                 Ok(())
@@ -5652,7 +5659,14 @@ mod model {
                 )?;
                 self.state.resent = rt::function(
                     &others,
-                    |s| Ok(self.constants.reached(&self.state.resent, *s)),
+                    |s| -> rt::Eval<i64> {
+                        Ok(
+                            match self.state.resent.get(s) {
+                                Some(tested) => *tested,
+                                None => self.state.round,
+                            },
+                        )
+                    },
                 )?;
                 self.replicate(section, &others)?;
                 Ok(())
@@ -5664,7 +5678,6 @@ mod model {
             fn append_change_3(
                 &mut self,
                 section: &mut rt::Section,
-                configuration: &Configuration,
                 m_from: i64,
             ) -> rt::Step<()> {
                 let log = self.log.read(section, &())?;
@@ -5675,6 +5688,7 @@ mod model {
                     1,
                 ));
                 let term = self.term.read(section, &())?;
+                let configuration = self.configuration.read(section, &())?;
                 let entry = Entry {
                     term,
                     request: self.constants.no_request(),
@@ -5715,14 +5729,14 @@ mod model {
                     },
                 };
                 self.state.fresh.push(entry.clone());
-                let configuration_2 = self.configuration.read(section, &())?;
+                let configuration = self.configuration.read(section, &())?;
                 let value = self
                     .constants
-                    .newest(&configuration_2, &rt::Seq::<Entry>::from([entry.clone()]))?;
+                    .newest(&configuration, &rt::Seq::<Entry>::from([entry.clone()]))?;
                 self.configuration.write(section, &(), value)?;
-                let configuration_3 = self.configuration.read(section, &())?;
+                let configuration = self.configuration.read(section, &())?;
                 let others = rt::difference(
-                    &rt::domain(&configuration_3.members),
+                    &rt::domain(&configuration.members),
                     &rt::Set::<i64>::from([self.id]),
                 );
                 self.state.next = rt::function(
@@ -5746,7 +5760,14 @@ mod model {
                 )?;
                 self.state.resent = rt::function(
                     &others,
-                    |s| Ok(self.constants.reached(&self.state.resent, *s)),
+                    |s| -> rt::Eval<i64> {
+                        Ok(
+                            match self.state.resent.get(s) {
+                                Some(tested) => *tested,
+                                None => self.state.round,
+                            },
+                        )
+                    },
                 )?;
                 self.replicate(section, &others)?;
                 Ok(())
@@ -5758,7 +5779,6 @@ mod model {
             fn append_change_4(
                 &mut self,
                 section: &mut rt::Section,
-                configuration: &Configuration,
                 order: &Order,
             ) -> rt::Step<()> {
                 let log = self.log.read(section, &())?;
@@ -5769,6 +5789,7 @@ mod model {
                     1,
                 ));
                 let term = self.term.read(section, &())?;
+                let configuration = self.configuration.read(section, &())?;
                 let entry = Entry {
                     term,
                     request: self.constants.no_request(),
@@ -5797,14 +5818,14 @@ mod model {
                     },
                 };
                 self.state.fresh.push(entry.clone());
-                let configuration_2 = self.configuration.read(section, &())?;
+                let configuration = self.configuration.read(section, &())?;
                 let value = self
                     .constants
-                    .newest(&configuration_2, &rt::Seq::<Entry>::from([entry.clone()]))?;
+                    .newest(&configuration, &rt::Seq::<Entry>::from([entry.clone()]))?;
                 self.configuration.write(section, &(), value)?;
-                let configuration_3 = self.configuration.read(section, &())?;
+                let configuration = self.configuration.read(section, &())?;
                 let others = rt::difference(
-                    &rt::domain(&configuration_3.members),
+                    &rt::domain(&configuration.members),
                     &rt::Set::<i64>::from([self.id]),
                 );
                 self.state.next = rt::function(
@@ -5828,7 +5849,14 @@ mod model {
                 )?;
                 self.state.resent = rt::function(
                     &others,
-                    |s| Ok(self.constants.reached(&self.state.resent, *s)),
+                    |s| -> rt::Eval<i64> {
+                        Ok(
+                            match self.state.resent.get(s) {
+                                Some(tested) => *tested,
+                                None => self.state.round,
+                            },
+                        )
+                    },
                 )?;
                 self.replicate(section, &others)?;
                 Ok(())
@@ -6358,8 +6386,11 @@ mod model {
                                     &rest,
                                 )?)
                     {
+                        if !configuration.members.get(&s).is_some() {
+                            self.begin_round(section)?;
+                        }
                         // AppendChange(<<Reconfigured(configuration, order)>>)
-                        self.append_change_3(section, &configuration, m_from)?;
+                        self.append_change_3(section, m_from)?;
                     }
                 }
                 Ok(())
@@ -6421,8 +6452,11 @@ mod model {
                                     &rest,
                                 )?)
                     {
+                        if !configuration.members.get(&s).is_some() {
+                            self.begin_round(section)?;
+                        }
                         // AppendChange(<<Reconfigured(configuration, order)>>)
-                        self.append_change_4(section, &configuration, order)?;
+                        self.append_change_4(section, order)?;
                     }
                 }
                 Ok(())
@@ -6433,7 +6467,7 @@ mod model {
             /// earlier rounds. Links are FIFO, so only a rejection from that round or a later one means that the retransmission
             /// failed.
             ///
-            /// Macro `HandleAppended(m)`, raftkv.tla:763
+            /// Macro `HandleAppended(m)`, raftkv.tla:766
             fn handle_appended(
                 &mut self,
                 section: &mut rt::Section,
@@ -6527,7 +6561,7 @@ mod model {
             /// ReadIndex protocol: they wait until a quorum confirms a new heartbeat round. `leads` means that the leader holds a
             /// lease, so no other leader can have committed anything and no round is needed.
             ///
-            /// Macro `HandleRequests(batch, origin)`, raftkv.tla:795
+            /// Macro `HandleRequests(batch, origin)`, raftkv.tla:798
             fn handle_requests(
                 &mut self,
                 section: &mut rt::Section,
@@ -6637,7 +6671,7 @@ mod model {
             /// ReadIndex protocol: they wait until a quorum confirms a new heartbeat round. `leads` means that the leader holds a
             /// lease, so no other leader can have committed anything and no round is needed.
             ///
-            /// Macro `HandleRequests(batch, origin)`, raftkv.tla:795
+            /// Macro `HandleRequests(batch, origin)`, raftkv.tla:798
             fn handle_requests_2(
                 &mut self,
                 section: &mut rt::Section,
@@ -6746,7 +6780,7 @@ mod model {
             /// Passes a follower's batch of client requests on to the leader, or redirects their clients. Without a leader the
             /// requests are dropped, and their clients retry.
             ///
-            /// Macro `PassOn(batch)`, raftkv.tla:822
+            /// Macro `PassOn(batch)`, raftkv.tla:825
             fn pass_on(
                 &mut self,
                 section: &mut rt::Section,
@@ -6796,7 +6830,7 @@ mod model {
             /// Handles the leader's commit index, which is also the read index of the forwarded reads that come with it. The reads
             /// make the round trip so that a restarted follower cannot take the index for that of later reads.
             ///
-            /// Macro `HandleCommitted(m)`, raftkv.tla:835
+            /// Macro `HandleCommitted(m)`, raftkv.tla:838
             fn handle_committed(
                 &mut self,
                 section: &mut rt::Section,
@@ -6826,9 +6860,10 @@ mod model {
             }
 
             /// Binds a member to a disk that responds, and ignores any other disk. Binding waits like any change of the
-            /// configuration, so that no two leaders can rely on different disks of one member.
+            /// configuration, so that no two leaders can rely on different disks of one member. Adding a member begins a round,
+            /// because an earlier response may come from a removed server that had the same id.
             ///
-            /// Macro `HandleResponse(m, disk)`, raftkv.tla:846
+            /// Macro `HandleResponse(m, disk)`, raftkv.tla:850
             fn handle_response(
                 &mut self,
                 section: &mut rt::Section,
@@ -6845,6 +6880,7 @@ mod model {
                     if self.constants.disk_of(&configuration, m_from)? == 0
                         && self.state.commit
                             >= self.constants.max(self.state.first, configuration.index)
+                        && m_round >= *self.state.resent.at(&m_from)?
                     {
                         // AppendChange(<<Bound(configuration, m.from :> disk)>>)
                         self.append_change_2(section, &configuration, m_from, disk)?;
@@ -6860,7 +6896,7 @@ mod model {
             /// Halts if a peer has applied this server's removal. A server does not halt when it applies its own removal, because
             /// a later entry may add it again. A new server that a running cluster has yet to add must not found another one.
             ///
-            /// Macro `HandleStanding(theirs)`, raftkv.tla:859
+            /// Macro `HandleStanding(theirs)`, raftkv.tla:863
             fn handle_standing(
                 &mut self,
                 section: &mut rt::Section,
@@ -6895,7 +6931,7 @@ mod model {
 
             /// Starts an election for a leadership transfer. The heir of a removed leader may be the only voter.
             ///
-            /// Macro `HandleTimeoutNow(m)`, raftkv.tla:868
+            /// Macro `HandleTimeoutNow(m)`, raftkv.tla:872
             fn handle_timeout_now(
                 &mut self,
                 section: &mut rt::Section,
@@ -6914,7 +6950,7 @@ mod model {
 
             /// Handles a message from a server of this cluster, whose disk is `disk`.
             ///
-            /// Macro `HandleMessage(m, disk)`, raftkv.tla:878
+            /// Macro `HandleMessage(m, disk)`, raftkv.tla:882
             fn handle_message(
                 &mut self,
                 section: &mut rt::Section,
@@ -7050,7 +7086,7 @@ mod model {
             /// learned that this member was added again with a new disk, so a server that a leader has accepted ignores the peer's
             /// opinion of its disk.
             ///
-            /// Macro `Receive(envelope)`, raftkv.tla:910
+            /// Macro `Receive(envelope)`, raftkv.tla:914
             fn receive(
                 &mut self,
                 section: &mut rt::Section,
@@ -7130,7 +7166,7 @@ mod model {
 
             /// Acts on an applied configuration: tells the removed members, and hands over if the leader itself is one of them.
             ///
-            /// Macro `AnnounceRemovals(before)`, raftkv.tla:938
+            /// Macro `AnnounceRemovals(before)`, raftkv.tla:942
             fn announce_removals(
                 &mut self,
                 section: &mut rt::Section,
@@ -7275,11 +7311,11 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `idle`, raftkv.tla:1216
+            /// `idle`, raftkv.tla:1220
             Idle,
-            /// `ask`, raftkv.tla:1222
+            /// `ask`, raftkv.tla:1226
             Ask,
-            /// `answer`, raftkv.tla:1226
+            /// `answer`, raftkv.tla:1230
             Answer,
             Done,
         }
@@ -7289,17 +7325,17 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `number = 0`, raftkv.tla:1213
+            /// `number = 0`, raftkv.tla:1217
             pub number: i64,
-            /// `command`, raftkv.tla:1213
+            /// `command`, raftkv.tla:1217
             pub command: rt::Slot<Command>,
-            /// `again = FALSE`, raftkv.tla:1213
+            /// `again = FALSE`, raftkv.tla:1217
             pub again: bool,
-            /// `seen = 0`, raftkv.tla:1213
+            /// `seen = 0`, raftkv.tla:1217
             pub seen: i64,
-            /// `tried = {}`, raftkv.tla:1213
+            /// `tried = {}`, raftkv.tla:1217
             pub tried: rt::Set<i64>,
-            /// `server = 1 + ((self - NumServers - 1) % NumServers)`, raftkv.tla:1214
+            /// `server = 1 + ((self - NumServers - 1) % NumServers)`, raftkv.tla:1218
             pub server: i64,
         }
 
@@ -7308,7 +7344,7 @@ mod model {
         /// twice. `tried` holds the servers that it has turned to after a timeout, so that each gets its turn. The parameter
         /// `wish` supplies commands, `report` takes results, and `patience` is the retry timer.
         ///
-        /// Archetype `Client`, raftkv.tla:1212
+        /// Archetype `Client`, raftkv.tla:1216
         pub struct Client {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
@@ -7371,7 +7407,7 @@ mod model {
                 })
             }
 
-            /// `idle`, raftkv.tla:1216
+            /// `idle`, raftkv.tla:1220
             //   while (TRUE) {
             //     command := wish;
             //     number := number + 1;
@@ -7388,7 +7424,7 @@ mod model {
                 Ok(Label::Ask)
             }
 
-            /// `ask`, raftkv.tla:1222
+            /// `ask`, raftkv.tla:1226
             //   requests[server] := [client |-> self, number |-> number, seen |-> seen, command |-> command];
             //   patience := TRUE;
             fn ask(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
@@ -7404,7 +7440,7 @@ mod model {
                 Ok(Label::Answer)
             }
 
-            /// `answer`, raftkv.tla:1226
+            /// `answer`, raftkv.tla:1230
             //   either {
             //     with (reply = replies[self]) {
             //       if (reply.number # number) {
@@ -7485,7 +7521,7 @@ mod model {
                     }
                     _ => {
                         let patience = self.patience.read(section, &())?;
-                        section.guard(patience, "patience", "raftkv.tla:1250:19")?;
+                        section.guard(patience, "patience", "raftkv.tla:1254:19")?;
                         self.state.again = true;
                         let other = section
                             .pick(
@@ -8457,59 +8493,59 @@ mod model {
         /// The model's global variables, held in memory.
         #[derive(Clone)]
         pub struct Variables {
-            /// `network = [to \in Servers |-> [from \in Servers |-> <<>>]]`, raftkv.tla:1262
+            /// `network = [to \in Servers |-> [from \in Servers |-> <<>>]]`, raftkv.tla:1266
             pub network: rt::Shared<
                 rt::Function<i64, rt::Function<i64, rt::Seq<Envelope>>>,
             >,
-            /// `requests = [server \in Servers |-> <<>>]`, raftkv.tla:1263
+            /// `requests = [server \in Servers |-> <<>>]`, raftkv.tla:1267
             pub requests: rt::Shared<rt::Function<i64, rt::Seq<Request>>>,
-            /// `replies = [client \in Clients |-> <<>>]`, raftkv.tla:1264
+            /// `replies = [client \in Clients |-> <<>>]`, raftkv.tla:1268
             pub replies: rt::Shared<rt::Function<i64, rt::Seq<ReplyRecord>>>,
-            /// `history = <<>>`, raftkv.tla:1265
+            /// `history = <<>>`, raftkv.tla:1269
             pub history: rt::Shared<rt::Seq<History>>,
-            /// `timeouts = Timeouts`, raftkv.tla:1266
+            /// `timeouts = Timeouts`, raftkv.tla:1270
             pub timeouts: rt::Shared<i64>,
-            /// `promises = [server \in Servers |-> {}]`, raftkv.tla:1267
+            /// `promises = [server \in Servers |-> {}]`, raftkv.tla:1271
             pub promises: rt::Shared<rt::Function<i64, rt::Set<i64>>>,
-            /// `heartbeats = Heartbeats`, raftkv.tla:1268
+            /// `heartbeats = Heartbeats`, raftkv.tla:1272
             pub heartbeats: rt::Shared<i64>,
-            /// `impatience = Impatience`, raftkv.tla:1269
+            /// `impatience = Impatience`, raftkv.tla:1273
             pub impatience: rt::Shared<i64>,
-            /// `crashes = Crashes`, raftkv.tla:1270
+            /// `crashes = Crashes`, raftkv.tla:1274
             pub crashes: rt::Shared<i64>,
-            /// `changes = Changes`, raftkv.tla:1271
+            /// `changes = Changes`, raftkv.tla:1275
             pub changes: rt::Shared<i64>,
-            /// `transfers = Transfers`, raftkv.tla:1272
+            /// `transfers = Transfers`, raftkv.tla:1276
             pub transfers: rt::Shared<i64>,
-            /// `checks = Checks`, raftkv.tla:1273
+            /// `checks = Checks`, raftkv.tla:1277
             pub checks: rt::Shared<i64>,
-            /// `losses = Losses`, raftkv.tla:1274
+            /// `losses = Losses`, raftkv.tla:1278
             pub losses: rt::Shared<i64>,
-            /// `origins = [server \in Servers |-> 0]`, raftkv.tla:1275
+            /// `origins = [server \in Servers |-> 0]`, raftkv.tla:1279
             pub origins: rt::Shared<rt::Function<i64, i64>>,
-            /// `marks = [server \in Servers |-> NoMark]`, raftkv.tla:1276
+            /// `marks = [server \in Servers |-> NoMark]`, raftkv.tla:1280
             pub marks: rt::Shared<rt::Function<i64, Mark>>,
-            /// `fates = [server \in {} |-> Dismissed]`, raftkv.tla:1277
+            /// `fates = [server \in {} |-> Dismissed]`, raftkv.tla:1281
             pub fates: rt::Shared<rt::Function<i64, rt::Str>>,
-            /// `identity` of `server`, raftkv.tla:1279
+            /// `identity` of `server`, raftkv.tla:1283
             pub identity: rt::OwnVariable<i64, Identity>,
-            /// `term` of `server`, raftkv.tla:1279
+            /// `term` of `server`, raftkv.tla:1283
             pub term: rt::OwnVariable<i64, i64>,
-            /// `vote` of `server`, raftkv.tla:1279
+            /// `vote` of `server`, raftkv.tla:1283
             pub vote: rt::OwnVariable<i64, i64>,
-            /// `log` of `server`, raftkv.tla:1279
+            /// `log` of `server`, raftkv.tla:1283
             pub log: rt::OwnVariable<i64, rt::Seq<Entry>>,
-            /// `snapshot` of `server`, raftkv.tla:1279
+            /// `snapshot` of `server`, raftkv.tla:1283
             pub snapshot: rt::OwnVariable<i64, Snapshot>,
-            /// `held` of `server`, raftkv.tla:1279
+            /// `held` of `server`, raftkv.tla:1283
             pub held: rt::OwnVariable<i64, rt::Function<i64, i64>>,
-            /// `leader` of `server`, raftkv.tla:1279
+            /// `leader` of `server`, raftkv.tla:1283
             pub leader: rt::OwnVariable<i64, i64>,
-            /// `configuration` of `server`, raftkv.tla:1279
+            /// `configuration` of `server`, raftkv.tla:1283
             pub configuration: rt::OwnVariable<i64, Configuration>,
-            /// `settled` of `server`, raftkv.tla:1279
+            /// `settled` of `server`, raftkv.tla:1283
             pub settled: rt::OwnVariable<i64, Configuration>,
-            /// `machine` of `server`, raftkv.tla:1279
+            /// `machine` of `server`, raftkv.tla:1283
             pub machine: rt::OwnVariable<i64, Machine>,
         }
 

@@ -125,6 +125,14 @@ const FAULTS: &[Fault] = &[
         violates: "DiskLossUndoesNothing",
     },
     Fault {
+        description: "a late response binds a new member to the disk of a removed one",
+        config: "readmission",
+        constants: &[],
+        text: " /\\ m.round >= resent[m.from])",
+        replacement: ")",
+        violates: "DismissedStayOut",
+    },
+    Fault {
         description: "a member that no leader has reached is taken for a wiped one",
         config: "founding",
         constants: &[],
