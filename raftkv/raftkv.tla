@@ -3211,7 +3211,7 @@ CommittedIsOnDisk ==
        \/ \E c \in {ConfigurationAt(snapshot[s], All(s), commit[s])} \cup {configuration[other] : other \in Servers} :
             IsQuorum({other \in Servers : Has(other)}, c.voters)
 
-\* The removal of this disk cannot be undone. A crash can make the only server that has applied it forget so, but the removal
+\* The removal of this disk cannot be undone. A crash can make the only server that has applied it forget it, but the removal
 \* is then still in the log of every server that could be elected.
 IsRetired(disk) ==
   LET Has(s) == disk \in Newest(snapshot[s].configuration, log[s]).retired
@@ -3220,13 +3220,14 @@ IsRetired(disk) ==
         /\ \E s \in Servers : CouldLead(s)
         /\ \A s \in Servers : CouldLead(s) => Has(s)
 
-\* The operator has made enough requests to remove server `s` and add it again, which ends its disk's retirement.
+\* The operator has made enough requests to remove server `s` and add it again, after which its disk may be bound and so no
+\* longer retired. Removing a sole founder, or a server that is no founder, needs an addition first.
 MayBeReadmitted(s) ==
   /\ Operations \cap {AddVoter, AddLearner} # {}
   /\ Changes - changes >= IF s <= Founders /\ Founders > 1 THEN 2 ELSE 3
 
-\* No leader binds a member to the disk of a dismissed server. This holds with one election and reliable links, where a
-\* server receives its dismissal before any later message.
+\* No leader binds a member to the disk of a dismissed server. This holds with two servers, one election and reliable links,
+\* where a server receives its dismissal before any later message.
 DismissedStayOut ==
   \A s \in DOMAIN fates, other \in Servers : role[other] = Leader /\ term[other] = 1 => DiskOf(configuration[other], s) = 0
 

@@ -7,7 +7,8 @@ use crate::settings::ConsensusSettings;
 use crate::{model, store};
 
 /// The model's hash as servers announce it. The checked-in model can share a cluster with that of 0.1.2, so it announces
-/// the hash of that release. After a compatible edit, update the first number; after any other, old servers refuse it.
+/// the hash of that release. After a compatible edit, put the new `MODEL_HASH` in the pattern. After an incompatible one,
+/// remove this mapping and its test.
 const PROTOCOL_HASH: u64 = match MODEL_HASH {
     0xc2d6_e522_7ed0_ae80 => 0x0e84_bcda_a8d8_34bb,
     other => other,

@@ -151,7 +151,7 @@ impl<'s> Lane<'s> {
         })
     }
 
-    /// Creates a lane that looks for a shorter counterexample. It has no effects, and its states are not reported.
+    /// Creates a lane that looks for a shorter counterexample. It prints nothing, and its states are not counted.
     pub(super) fn retry(
         session: &'s Session<'s>,
         max_depth: u64,

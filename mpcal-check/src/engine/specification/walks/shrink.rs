@@ -12,13 +12,17 @@ use super::session::{Lane, Session};
 use super::walker::{Fault, Finding, Walk, Walker};
 use super::{guided, lasso};
 
-/// The least and the largest number of steps that shrinking may take. In between, it gets as many as the search took.
+/// The least and the largest number of steps for the edits of a walk. In between, they get as many as the search took.
 const MIN_BUDGET: u64 = 40_000;
 const MAX_BUDGET: u64 = 400_000;
 
-/// The same limits for one retry, and the largest number of retries.
+/// The least and the largest number of steps of one retry.
 const MIN_RETRY_STEPS: u64 = 6_000;
 const MAX_RETRY_STEPS: u64 = 60_000;
+
+/// The largest number of steps of a retry, divided by the square of the walk's length. A short walk has little to gain.
+const RETRY_FACTOR: u64 = 100;
+
 const MAX_RETRIES: usize = 4;
 
 /// The number of fruitless edits for each step of the walk, after which the local search ends.
@@ -48,12 +52,13 @@ pub(super) fn shrink<'s>(
     let retry_steps = search_steps.clamp(MIN_RETRY_STEPS, MAX_RETRY_STEPS);
 
     for _ in 0..MAX_RETRIES {
-        let len = best.walk.as_ref().map_or(0, |walk| walk.steps.len());
+        let len = best.walk.as_ref().map_or(0, |walk| walk.steps.len()) as u64;
         if len < 2 || session.deadline.stops(session.system) {
             break;
         }
 
-        let mut lane = Lane::retry(session, len as u64 - 1, retry_steps, rng.fork())?;
+        let step_count = retry_steps.min(RETRY_FACTOR * len * len);
+        let mut lane = Lane::retry(session, len - 1, step_count, rng.fork())?;
         let found = guided::search(&mut lane);
         let (Some((_, shorter)), _) = lane.finish(found) else {
             break;

@@ -18,7 +18,7 @@ use crate::engine::specification::walks::walker::Fault;
 /// The number of steps before the first round. They show which actions are stimuli, and find the shallow bugs.
 const WARM_UP_STEPS: u64 = 20_000;
 
-/// The share of the later steps that belong to rounds.
+/// The share of the later steps that belong to rounds. It must be below half, or rounds that cannot move would never end.
 const STEP_PERCENT: u64 = 35;
 
 /// The number of steps in rounds after which the quiescent states are first dropped. Each later epoch is twice as long.
