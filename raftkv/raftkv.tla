@@ -3209,7 +3209,11 @@ CommittedIsOnDisk ==
                           => log[other][commit[s] - snapshot[other].from] = At(s, commit[s]))
     IN \/ commit[s] = 0
        \/ \E c \in {ConfigurationAt(snapshot[s], All(s), commit[s])} \cup {configuration[other] : other \in Servers} :
-            IsQuorum({other \in Servers : Has(other)}, c.voters)
+            \/ IsQuorum({other \in Servers : Has(other)}, c.voters)
+            \* The change of voters under which the entry was committed can be undone. Half of the earlier voters then
+            \* have the entry, and every quorum includes one of them.
+            \/ /\ changes < Changes /\ c.voters # {}
+               /\ 2 * Cardinality({other \in c.voters : Has(other)}) = Cardinality(c.voters)
 
 \* The removal of this disk cannot be undone. A crash can make the only server that has applied it forget it, but the removal
 \* is then still in the log of every server that could be elected.
