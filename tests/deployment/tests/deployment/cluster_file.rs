@@ -105,6 +105,7 @@ mod program {
     use std::net::{SocketAddr, TcpListener};
     use std::path::Path;
     use std::process::Stdio;
+    use std::sync::atomic::{AtomicU32, Ordering};
 
     use anyhow::{Context, Result};
     use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWriteExt, BufReader, Lines};
@@ -148,7 +149,7 @@ mod program {
             let mut child = command.kill_on_drop(true).spawn()?;
             let output = BufReader::new(child.stdout.take().expect("it is piped")).lines();
             let mut log = BufReader::new(child.stderr.take().expect("it is piped")).lines();
-            line_with(&mut log, "ready").await?;
+            line_with(&mut log, " ready").await?;
             Ok(Self { child, output, log })
         }
 
@@ -187,8 +188,17 @@ mod program {
         }
     }
 
+    /// Returns an unused address. Its port is below the ephemeral range, so that no other test's socket takes it meanwhile.
     fn free_address() -> Result<SocketAddr> {
-        Ok(TcpListener::bind("127.0.0.1:0")?.local_addr()?)
+        const FIRST_PORT: u16 = 4000;
+        const PORT_COUNT: u32 = 2000;
+        static NEXT: AtomicU32 = AtomicU32::new(0);
+
+        let listener = (0..PORT_COUNT).find_map(|_| {
+            let number = std::process::id() + NEXT.fetch_add(1, Ordering::Relaxed);
+            TcpListener::bind(("127.0.0.1", FIRST_PORT + (number % PORT_COUNT) as u16)).ok()
+        });
+        Ok(listener.context("no port is free")?.local_addr()?)
     }
 
     #[tokio::test]
