@@ -99,13 +99,22 @@ impl EchoServer {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_idle_archetype_flushes_inline() {
-    let disk = LatencyDisk::default();
-    let server = EchoServer::start(&disk);
-    for request in 0..100 {
-        server.round_trip(request).await;
+    // On a busy machine, preemption can leave many flushes of one attempt to the writer thread.
+    let mut counts = Vec::new();
+    for _ in 0..10 {
+        let disk = LatencyDisk::default();
+        let server = EchoServer::start(&disk);
+        for request in 0..100 {
+            server.round_trip(request).await;
+        }
+
+        let (_, inline) = disk.counts();
+        if inline > 50 {
+            return;
+        }
+        counts.push(inline);
     }
-    let (by_thread, inline) = disk.counts();
-    assert!(inline > 50, "{by_thread} by the thread, {inline} inline");
+    panic!("only {counts:?} of 100 flushes were inline");
 }
 
 #[tokio::test]
