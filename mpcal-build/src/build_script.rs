@@ -346,6 +346,16 @@ impl Config {
                 .read_if_present(&path)
                 .map_err(|e| format!("{}: {e}", path.display()))
         };
+
+        if module.contains("::") {
+            let found = mpcal_cargo::locate(directory.unwrap_or(Path::new("")), module);
+            found
+                .manifests
+                .iter()
+                .for_each(|path| inputs.record(path, true));
+            return read(found.file?);
+        }
+
         directories
             .map(|d| d.join(format!("{module}.tla")))
             .find_map(|path| read(path).transpose())

@@ -3,6 +3,7 @@
 #![cfg(feature = "cli")]
 
 mod crashes;
+mod libraries;
 mod mistakes;
 mod project;
 

@@ -7,6 +7,8 @@
 
 #[cfg(unix)]
 mod cluster;
+#[path = "libraries/dependencies.rs"]
+mod dependencies;
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -202,6 +204,12 @@ mod scripts {
     #[ignore = "a build script that another test runs"]
     fn later() {
         config().include("library").build("M.tla");
+    }
+
+    #[test]
+    #[ignore = "a build script that another test runs"]
+    fn importer() {
+        config().build("M.tla");
     }
 }
 

@@ -32,6 +32,7 @@ use crate::base::stack::with_stack;
 use crate::base::symbol::Symbol;
 use crate::front::check::Rules;
 use crate::front::configuration::Configuration;
+use crate::front::imports::{self, Libraries};
 use crate::front::load::{Loader, ModuleReader};
 use crate::ir::normal::{Normal, ReadWriteSet};
 use crate::ir::origins::Origins;
@@ -162,7 +163,11 @@ impl<T> QueryResult<T> {
 #[derive(Debug)]
 struct ParsedModel {
     module: Module,
+    /// The block as it is written.
     block: Option<Block>,
+    /// The block with the items of its libraries.
+    linked: Option<Block>,
+    libraries: Libraries,
     /// One generated block of declarations for each `seam` that the MPCal block declares. A seam is an interface
     /// between two models: one model assumes the behaviour that the other guarantees.
     seams: Vec<Block>,
@@ -321,13 +326,14 @@ impl Compilation {
                 module,
                 block,
                 modules,
+                libraries,
                 ..
             }) = &self.parsed.value
             else {
                 return Names::default();
             };
             on_stack(&self.options, || {
-                Names::build(&self.sources, module, block.as_ref(), modules)
+                Names::build(&self.sources, module, block.as_ref(), modules, libraries)
             })
         })
     }
@@ -602,7 +608,7 @@ impl Compilation {
             let parsed = self.parsed.ok()?;
             let mut file = File {
                 module: parsed.module.clone(),
-                block: parsed.block.clone()?,
+                block: parsed.linked.clone()?,
             };
             let durable_markers =
                 crate::front::durable::annotate(&mut file.block, self.sources.model(), out);
@@ -637,6 +643,7 @@ impl Compilation {
                 &model,
                 file.block.span,
                 &durable_markers,
+                &parsed.libraries,
                 out,
             );
             Some(ResolvedModel { file, model })
@@ -660,12 +667,8 @@ impl Compilation {
         // Afterwards, the model contains the configured constant values and the author's type annotations.
         crate::front::configuration::configure(&mut model, self.configuration()?);
         self.configuration()?.warn_uncompiled(out);
-        model.annotations = crate::middle::annotations::find(
-            &self.sources,
-            &model,
-            self.files()?.0.block.span,
-            out,
-        );
+        model.annotations =
+            crate::middle::annotations::find(&self.sources, &model, &self.files()?.0.block, out);
         if self.options.untyped {
             let types = crate::middle::infer::all_dynamic(&mut model, &normal);
             self.share_reads(&model, &mut normal);
@@ -728,7 +731,7 @@ fn parse(
             out,
         );
         let mut deferred = Diagnostics::default();
-        let modules = crate::front::root::load_dependencies(
+        let mut modules = crate::front::root::load_dependencies(
             &mut module,
             checked,
             loader,
@@ -741,6 +744,14 @@ fn parse(
             .into_iter()
             .filter(|d| d.code == "module-not-found")
             .for_each(|d| out.push(d.clone()));
+
+        // Afterwards, the block imports only from the standard library.
+        let mut linked = block.clone();
+        let libraries = match &mut linked {
+            Some(block) => imports::link(&module, block, &mut modules, loader, sources, out),
+            None => Libraries::default(),
+        };
+
         sources
             .files()
             .for_each(|file| crate::syntax::portability::warn_legacy_strings(file, out));
@@ -751,6 +762,8 @@ fn parse(
         Some(ParsedModel {
             module,
             block,
+            linked,
+            libraries,
             seams,
             modules,
             configuration,

@@ -209,6 +209,12 @@ impl Snapshot {
         let read = |path: PathBuf| {
             read(&self.buffers, &path).map_err(|error| format!("{}: {error}", path.display()))
         };
+
+        if name.contains("::") {
+            let directory = self.path.parent().unwrap_or(Path::new(""));
+            return read(mpcal_cargo::locate(directory, name).file?);
+        }
+
         directories
             .map(|d| d.join(format!("{name}.tla")))
             .find_map(|path| read(path).transpose())

@@ -423,6 +423,27 @@ fn quick_fix_adds_a_missing_module() {
 }
 
 #[test]
+fn imported_names_lead_into_their_library() {
+    let library = "---- MODULE L ----\nCONSTANT N\nOne == 1\n(* --mpcal L {\narchetype A(x) { a: x := N; } } *)\n====\n";
+    let text = "---- MODULE lock ----\n(* --mpcal M {\nimport A as B from L with N <- 2;\nprocess (p = 1) == instance B(One); } *)\n====\n";
+    let mut editor = Editor::start();
+    editor.open("file:///models/L.tla", library);
+    editor.open(MODEL, text);
+    assert_eq!(editor.diagnostics(MODEL, Some(1)), "");
+
+    for (cursor, target) in [
+        ("import |A", "4:10-4:11"),
+        ("instance |B", "4:10-4:11"),
+        ("from |L", "0:12-0:13"),
+        ("with |N", "1:9-1:10"),
+        ("(O|ne", "2:0-2:3"),
+    ] {
+        let found = editor.request_at("textDocument/definition", text, cursor, json!({}));
+        assert_eq!(locations(&found), [format!("L.tla {target}")], "{cursor}");
+    }
+}
+
+#[test]
 fn unsaved_modules_are_used() {
     let module = "file:///models/Numbers.tla";
     let mut editor = Editor::start();

@@ -28,6 +28,7 @@ mod embedded;
 mod error;
 #[cfg(feature = "deploy")]
 mod json;
+mod library;
 mod links;
 mod node;
 mod plan;
@@ -61,6 +62,7 @@ pub use self::cluster::{Cluster, NodeSpec, ResourceSettings, Settings};
 pub use self::embedded::seam;
 use self::embedded::EmbeddedModel;
 pub use self::error::{BoxError, Error, Result};
+pub use self::library::{LibraryResource, ResourceContext};
 pub use self::node::{BindContext, NodeHandle, Process, ProcessHandle};
 use self::node::{NodeCore, NodeResources, HEARTBEATS};
 use self::plan::Plan;
@@ -520,6 +522,7 @@ impl<M: Wiring> Deployment<M> {
             handle.constants(),
             &mut NodeWiring::new(Mode::Start(start), &self.bindings),
         )?;
+        launches.services.append(&mut core.resources.lock().tasks);
         launches.services.extend(
             self.services
                 .iter()

@@ -43,7 +43,7 @@ impl Inputs {
         self.paths(false)
     }
 
-    fn record(&self, path: &Path, exists: bool) {
+    pub(super) fn record(&self, path: &Path, exists: bool) {
         self.tried
             .lock()
             .unwrap_or_else(PoisonError::into_inner)

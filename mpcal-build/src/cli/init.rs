@@ -87,8 +87,9 @@ fn crate_name(directory: &Path) -> Result<&str, PathError> {
     const RESERVED_BY_CARGO: [&str; 4] = ["build", "deps", "examples", "incremental"];
     /// The names of mpcal's own crates, which the new crate must not use: `Cargo.lock` cannot distinguish two local
     /// packages with the same name and version.
-    const OWN_CRATES: [&str; 11] = [
+    const OWN_CRATES: &[&str] = &[
         "mpcal-build",
+        "mpcal-cargo",
         "mpcal-check",
         "mpcal-compiler",
         "mpcal-eval",

@@ -61,12 +61,7 @@ pub(crate) fn translate(
     )?;
     clash::check_keywords(&lowered.symbols, &scope, out);
 
-    let defined = file
-        .block
-        .definition_spans
-        .iter()
-        .map(|span| copy(source.model(), *span))
-        .collect();
+    let defined = definitions(source, file);
     let mut cx = Translator::new(source, &lowered, defined);
 
     // A property that reads a constant `pc` in the archetype engine must also be valid with crashes.
@@ -113,6 +108,13 @@ fn copy(source: &Source, span: Span) -> MappedText {
         })
         .collect();
     MappedText { text, mappings }
+}
+
+/// Returns the text of the block's own and imported definitions.
+fn definitions(sources: &Sources, file: &File) -> Vec<MappedText> {
+    let copied = |text: &str| MappedText::from(format!("{text}\n"));
+    file.block
+        .definition_texts(|span| copy(sources.model(), span), copied)
 }
 
 /// Returns the offsets of each line of `text` that is not blank, without its surrounding white space. `text` starts at

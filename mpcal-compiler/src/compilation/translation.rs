@@ -190,7 +190,7 @@ impl Compilation {
                 continue;
             };
             let declared = &names.declarations[declared];
-            if declared.kind.is_variable() {
+            if declared.kind.is_variable() && block.to(declared.span) == block {
                 out.push(
                     Diagnostic::error("unknown-name", mention.span, format!("`{}` is not known here", declared.name))
                         .because("the variables of the block are declared in a separate module")

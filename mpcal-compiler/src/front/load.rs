@@ -21,6 +21,9 @@ pub type Loader<'l> = dyn Fn(&str) -> Option<(String, String)> + Sync + 'l;
 ///
 /// It must return `Ok(None)` only if there is no such file, which allows a built-in module of that name to be used. If
 /// the file cannot be read, it returns `Err` with a message that gives the path and the cause.
+///
+/// A module of a Cargo dependency is requested as `some_crate::Module`, and one of that crate's own dependencies as
+/// `some_crate::other::Module`.
 pub type ModuleReader<'l> = dyn Fn(&str) -> Result<Option<Source>, String> + Sync + 'l;
 
 /// A callback that adds a file to the sources and parses it. Its flag is `true` for a built-in module.

@@ -161,6 +161,7 @@ pub(crate) fn resolve(
         model: Model {
             name: block.name.text,
             is_fair: block.is_fair(),
+            library_arguments: block.linkage.parameters.clone(),
             end_is_deadlock,
             ..Model::default()
         },
@@ -389,7 +390,7 @@ impl<'a> ModelBuilder<'a, '_> {
 
     /// Reports duplicate names among the declarations of each kind, and within each archetype and procedure.
     fn check_unique(&mut self, block: &Block) {
-        let imports = block.imports.iter().flat_map(|import| &import.names);
+        let imports = block.imported_names();
         let (statements, mappings): (Vec<_>, Vec<_>) =
             imports.partition(|name| ast::is_standard_statement(&name.text));
         let kinds: [Vec<&Name>; 5] = [

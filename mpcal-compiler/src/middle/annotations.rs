@@ -5,13 +5,16 @@
 
 pub(crate) mod ignored;
 pub(crate) mod opaque;
+mod resource;
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Source, Sources, Span};
+use crate::base::symbol::Symbol;
 use crate::ir::resolved::{Annotations, Model};
 use crate::middle::infer::check_annotation;
+use crate::syntax::ast::Block;
 
 /// The tokens that may stand between a `@type` comment and the name that it annotates, such as `VARIABLE` in
 /// `(* @type: Int; *) VARIABLE x`.
@@ -33,20 +36,21 @@ const WORD: &str = "@type:";
 
 /// Collects the type aliases and the annotations of all declarations in `model`.
 ///
-/// Reports annotations that are malformed or precede no declaration. `block` is the span of the MPCal block.
+/// Reports annotations that are malformed or precede no declaration.
 pub(crate) fn find(
     sources: &Sources,
     model: &Model,
-    block: Span,
+    block: &Block,
     out: &mut Diagnostics,
 ) -> Annotations {
     let mut annotations = Annotations {
         opaque: opaque::find(sources, model, out),
+        resources: resource::find(sources, block, out),
         ..Annotations::default()
     };
-    for file in sources.files() {
-        collect_aliases(file, &mut annotations, out);
-    }
+    collect_all_aliases(sources, &mut annotations, out);
+    reject_captured_aliases(sources, block, &annotations, out);
+
     let mut attached = HashSet::new();
     let constants = model.constants.iter().map(|c| c.span);
     let operators = model.operators.iter().map(|o| o.span);
@@ -69,7 +73,10 @@ pub(crate) fn find(
             Err(problem) => out.push(malformed(span, &problem)),
         }
     }
-    for (span, declared) in find_markers(sources.model(), block) {
+
+    inherit_types(sources, model, &mut annotations, out);
+
+    for (span, declared) in find_markers(sources.model(), block.span) {
         if !declared && !attached.contains(&span) {
             out.push(
                 Diagnostic::error("type-annotation", span, "this type annotation belongs to no declaration")
@@ -79,6 +86,95 @@ pub(crate) fn find(
         }
     }
     annotations
+}
+
+/// Returns the declarations of the libraries' constants that `name` replaces.
+fn replaced_by(model: &Model, name: Symbol) -> impl Iterator<Item = Span> + '_ {
+    let replaced = model
+        .library_arguments
+        .iter()
+        .filter(move |(_, by)| *by == name);
+    replaced.map(|(declaration, _)| *declaration)
+}
+
+/// Gives each argument of an import that has no annotation of its own the type of the library's constant.
+fn inherit_types(
+    sources: &Sources,
+    model: &Model,
+    annotations: &mut Annotations,
+    out: &mut Diagnostics,
+) {
+    let constants = model.constants.iter().map(|it| (it.name, it.span));
+    let operators = model.operators.iter().map(|it| (it.name, it.span));
+
+    for (name, span) in constants.chain(operators) {
+        for parameter in replaced_by(model, name) {
+            let file = sources.file(parameter);
+            let Some((text, _)) = annotation_above(&file.text[..file.range(parameter).start], WORD)
+            else {
+                continue;
+            };
+
+            match check_annotation(&text, &annotations.aliases) {
+                Ok(()) => _ = annotations.types.entry(span).or_insert(text.into()),
+                Err(problem) => out.push(malformed(parameter, &problem)),
+            }
+        }
+    }
+}
+
+/// Collects the aliases of all files. A file may use those of any other, so the files are read until no alias is new.
+fn collect_all_aliases(sources: &Sources, found: &mut Annotations, out: &mut Diagnostics) {
+    loop {
+        let known_count = found.aliases.len();
+        let mut problems = Diagnostics::default();
+        for file in sources.files() {
+            collect_aliases(file, found, &mut problems);
+        }
+
+        if !problems.has_errors() || found.aliases.len() == known_count {
+            return out.append(&problems);
+        }
+    }
+}
+
+/// Reports each alias to which a library and another file give different types.
+fn reject_captured_aliases(
+    sources: &Sources,
+    block: &Block,
+    all: &Annotations,
+    out: &mut Diagnostics,
+) {
+    let libraries: Vec<_> = block
+        .linkage
+        .modules
+        .iter()
+        .map(|name| sources.file(*name).end())
+        .collect();
+    if libraries.is_empty() {
+        return;
+    }
+
+    let mut first = HashMap::new();
+    for file in sources.files() {
+        for (name, text, span) in
+            collect_aliases(file, &mut all.clone(), &mut Diagnostics::default())
+        {
+            let (known, earlier) = first.entry(name.clone()).or_insert((text.clone(), span));
+            if *known != text && libraries.contains(&file.end()) {
+                let error = Diagnostic::error(
+                    "type-annotation",
+                    span,
+                    format!("`${name}` has two meanings"),
+                );
+                out.push(
+                    error
+                        .and(*earlier, "first defined here")
+                        .help("rename one of the aliases"),
+                );
+            }
+        }
+    }
 }
 
 /// Returns the span of each `@type:` marker in `file`, with a flag that is `true` if a declaration follows the marker's
@@ -151,9 +247,15 @@ fn malformed(span: Span, problem: &str) -> Diagnostic {
 }
 
 /// Adds every `@typeAlias: name = type;` in `file` to `found`, and reports the malformed ones.
-fn collect_aliases(file: &Source, found: &mut Annotations, out: &mut Diagnostics) {
+/// Returns the name, the type without spaces, and the marker of each added alias.
+fn collect_aliases(
+    file: &Source,
+    found: &mut Annotations,
+    out: &mut Diagnostics,
+) -> Vec<(String, String, Span)> {
     const WORD: &str = "@typeAlias:";
     let offsets: Vec<usize> = file.text.match_indices(WORD).map(|(at, _)| at).collect();
+    let mut added = Vec::new();
     for at in offsets {
         let rest = &file.text[at + WORD.len()..];
         let span = file.span(at..at + WORD.len());
@@ -169,6 +271,7 @@ fn collect_aliases(file: &Source, found: &mut Annotations, out: &mut Diagnostics
                 match check_annotation(value, &found.aliases) {
                     Ok(()) => {
                         found.aliases.insert(name.into(), value.into());
+                        added.push((name.to_owned(), value.replace(' ', ""), span));
                     }
                     Err(problem) => out.push(malformed(span, &problem)),
                 }
@@ -179,6 +282,7 @@ fn collect_aliases(file: &Source, found: &mut Annotations, out: &mut Diagnostics
             )),
         }
     }
+    added
 }
 
 /// Finds the annotation in the comment directly above a declaration. `before` is the text up to the declared name.

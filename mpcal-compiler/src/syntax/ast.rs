@@ -61,6 +61,24 @@ pub(crate) enum Unit {
     Opaque,
 }
 
+impl Unit {
+    /// Returns an approximate source range of the unit. The syntax tree lacks full ranges for
+    /// some of them: for `CONSTANT A, B`, the result covers only the names.
+    pub(crate) fn span(&self) -> Option<Span> {
+        match self {
+            Unit::Constants(list) | Unit::Recursive(list) => {
+                list.iter().map(|(n, _)| n.span).reduce(Span::to)
+            }
+            Unit::Variables(list) => list.iter().map(|n| n.span).reduce(Span::to),
+            Unit::Definition(d) => Some(d.span),
+            Unit::Assume(e) => Some(e.span),
+            Unit::Instance(instance) => Some(instance.module.span),
+            Unit::Module(module) => module.units.iter().filter_map(Unit::span).reduce(Span::to),
+            Unit::Statement(_) | Unit::Opaque => None,
+        }
+    }
+}
+
 /// An assumption, axiom or theorem, without its proof: `THEOREM Name == e`.
 #[derive(Clone, Debug)]
 #[cfg_attr(
@@ -245,6 +263,8 @@ pub(crate) struct Block {
     pub fair: bool,
     /// The `import` declarations.
     pub imports: Vec<Import>,
+    /// The result of linking, after which `imports` has only the items of the standard library.
+    pub linkage: Linkage,
     /// The definitions of all `define` sections.
     pub definitions: Vec<Unit>,
     /// The span between the braces of each `define` section.
@@ -269,6 +289,34 @@ pub(crate) struct Block {
 }
 
 impl Block {
+    /// Returns the names under which the block knows its imported items.
+    pub(crate) fn imported_names(&self) -> impl Iterator<Item = &Name> {
+        let items = self.imports.iter().flat_map(|import| &import.items);
+        items.map(|item| &item.local)
+    }
+
+    /// Returns the contents of the translation's `define` section in order. `written` converts a `define` section of the
+    /// block, and `copied` the text of a library's definition.
+    pub(crate) fn definition_texts<T>(
+        &self,
+        written: impl Fn(Span) -> T,
+        copied: impl Fn(&str) -> T,
+    ) -> Vec<T> {
+        let own = self
+            .definition_spans
+            .iter()
+            .map(|span| (span.start, written(*span)));
+        let imported = self
+            .linkage
+            .definitions
+            .iter()
+            .map(|(at, text)| (*at, copied(text)));
+
+        let mut all: Vec<_> = own.chain(imported).collect();
+        all.sort_by_key(|(position, _)| *position);
+        all.into_iter().map(|(_, text)| text).collect()
+    }
+
     /// Returns `true` if fairness is declared for the whole algorithm. Either the block starts with `--mpcal fair`, or
     /// the algorithm has a single body instead of processes, and that body is marked `fair`.
     #[must_use]
@@ -293,13 +341,46 @@ pub(crate) fn is_standard_statement(name: &str) -> bool {
     [RESTART, HOLD, FAULT].contains(&name)
 }
 
-/// An import of items from the standard library: `import A, B`.
+/// An import of items from a library: `import A, B as C from M with N <- 3`.
 #[derive(Clone, Debug)]
 pub(crate) struct Import {
-    /// The imported names.
-    pub names: Vec<Name>,
+    /// The imported items.
+    pub items: Vec<ImportedItem>,
+    /// The `from` clause, without which the items come from the standard library.
+    pub from: Option<ImportSource>,
     /// The span of the whole declaration.
     pub whole: Span,
+}
+
+/// An entry in the list of an import: `A` or `B as C`.
+#[derive(Clone, Debug)]
+pub(crate) struct ImportedItem {
+    /// The item's name in the library.
+    pub name: Name,
+    /// The item's name in the importing block.
+    pub local: Name,
+}
+
+/// The library of an import, with its arguments: `from some_crate::M with N <- 3`.
+#[derive(Clone, Debug)]
+pub(crate) struct ImportSource {
+    /// The Cargo dependency that has the module.
+    pub package: Option<Name>,
+    /// The name of the module.
+    pub module: Name,
+    /// The substitutions for the module's constants.
+    pub with: Vec<(Name, Expr)>,
+}
+
+/// The facts that a block keeps about its libraries after their items have been copied into it.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Linkage {
+    /// The name in the header of each module that was read for an import.
+    pub modules: Vec<Span>,
+    /// The text of each copied definition, with the position of its `import`.
+    pub definitions: Vec<(u32, String)>,
+    /// The declaration of each constant of a library, with the name that replaces it and inherits its annotations.
+    pub parameters: Vec<(Span, Symbol)>,
 }
 
 /// A macro declaration: `macro M(a) { … }`.

@@ -12,15 +12,16 @@ use nom::Parser;
 use super::expr::expr;
 use super::header::{self, Dialect};
 use super::lex::{LexerOutput, Token, TokenKind};
-use super::module::definitions;
+use super::module::{definitions, with_argument};
 use super::p_syntax::{self, Replacement};
 use super::stmt::{arguments, body};
 use super::tokens::{name, symbol, wildcards, word, ParseContext, Res, Tokens};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Source, Span};
 use crate::syntax::ast::{
-    Archetype, Block, Fairness, Import, Initial, Instance, Macro, Mapping, MappingMacro,
-    MappingTarget, Name, Parameter, Procedure, Process, ProcessKind, Seam, Stmt, Variable,
+    Archetype, Block, Fairness, Import, ImportSource, ImportedItem, Initial, Instance, Linkage,
+    Macro, Mapping, MappingMacro, MappingTarget, Name, Parameter, Procedure, Process, ProcessKind,
+    Seam, Stmt, Variable,
 };
 
 /// Parses an MPCal block or a PlusCal algorithm, whose declarations may come in any order. Returns `None` if the header
@@ -78,6 +79,7 @@ fn parts(
         name: block_name,
         fair,
         imports: Vec::new(),
+        linkage: Linkage::default(),
         definitions: Vec::new(),
         definition_spans: Vec::new(),
         macros: Vec::new(),
@@ -204,11 +206,8 @@ fn part<'a>(i: Tokens<'a>, block: &mut Block) -> Res<'a, ()> {
     };
     let rest = match i.text(token) {
         "import" => {
-            let (rest, names) = separated_list1(symbol(","), name).parse(i.skip(1))?;
-            block.imports.push(Import {
-                names,
-                whole: i.span_to(rest),
-            });
+            let (rest, found) = import(i)?;
+            block.imports.push(found);
             symbol(";")(rest)?.0
         }
         "define" => {
@@ -322,6 +321,43 @@ pub(super) fn semicolons(mut i: Tokens<'_>) -> Tokens<'_> {
         i = i.skip(1);
     }
     i
+}
+
+/// Parses `import A, B as C from some_crate::M with N <- 3`.
+fn import(start: Tokens<'_>) -> Res<'_, Import> {
+    let item = (name, opt(preceded(word("as"), name))).map(|(name, alias)| ImportedItem {
+        local: alias.unwrap_or_else(|| name.clone()),
+        name,
+    });
+    let (i, items) = separated_list1(symbol(","), item).parse(start.skip(1))?;
+    let (i, from) = opt(preceded(word("from"), import_source)).parse(i)?;
+
+    let whole = start.span_to(i);
+    Ok((i, Import { items, from, whole }))
+}
+
+fn import_source(i: Tokens<'_>) -> Res<'_, ImportSource> {
+    if i.skip(1).is_symbol("-") {
+        return i.skip(1).fail("`_` instead of `-` in the name of a crate");
+    }
+    let (i, (package, module)) = (opt(terminated(name, symbol("::"))), name).parse(i)?;
+
+    let substitution = (name, preceded(symbol("<-"), with_argument));
+    let (i, with) = opt(preceded(
+        word("with"),
+        separated_list1(symbol(","), substitution),
+    ))
+    .parse(i)?;
+
+    let with = with.unwrap_or_default();
+    Ok((
+        i,
+        ImportSource {
+            package,
+            module,
+            with,
+        },
+    ))
 }
 
 fn macro_(start: Tokens<'_>) -> Res<'_, Macro> {

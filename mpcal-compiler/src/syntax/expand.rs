@@ -33,11 +33,7 @@ pub(crate) fn expand(block: &mut Block, out: &mut Diagnostics) -> bool {
         .iter()
         .map(|m| (m.name.text, m.clone()))
         .collect();
-    let imports = block
-        .imports
-        .iter()
-        .flat_map(|import| &import.names)
-        .map(|name| name.text);
+    let imports = block.imported_names().map(|name| name.text);
     let imported = imports.filter(|name| is_standard_statement(name)).collect();
     let mut expander = Expander {
         macros: &macros,

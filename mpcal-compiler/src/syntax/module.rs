@@ -335,7 +335,7 @@ fn prefix_symbol(i: Tokens<'_>) -> Res<'_, Name> {
 ///
 /// Such a symbol must not take the next definition as its operand. For example, if `INSTANCE M WITH A <- ~` is followed
 /// by `y == 2`, the substitution is `~`, not `~ y`.
-fn with_argument(i: Tokens<'_>) -> Res<'_, Expr> {
+pub(super) fn with_argument(i: Tokens<'_>) -> Res<'_, Expr> {
     let Ok((rest, found)) = alt((operator_symbol, prefix_symbol)).parse(i) else {
         return argument(i);
     };

@@ -258,14 +258,44 @@ impl Printer<'_> {
     /// Prints an import, whose names fill as many lines as they need.
     fn import(&mut self, import: &Import, gap: Gap) {
         self.take(gap);
-        for _ in &import.names {
-            let print = |p: &mut Self, gap: Gap| {
-                p.take(gap);
-                p.take(Gap::None);
+        for item in &import.items {
+            let word_count = if item.local.span == item.name.span {
+                1
+            } else {
+                3
             };
-            if !self.try_within(WIDTH, |p| print(p, Gap::Space)) {
-                print(self, Gap::line(2));
+            self.import_clause(|p, gap| {
+                p.take(gap);
+                (1..word_count).for_each(|_| p.take(Gap::Space));
+            });
+        }
+
+        let Some(from) = &import.from else { return };
+        self.import_clause(|p, gap| {
+            p.take(gap);
+            p.take(Gap::Space);
+            p.take_adjacent(if from.package.is_some() { 2 } else { 0 });
+        });
+        for (_, value) in &from.with {
+            self.import_clause(|p, gap| {
+                let is_first = p.is_word("with");
+                p.take(gap);
+                (0..=usize::from(is_first)).for_each(|_| p.take(Gap::Space));
+                p.verbatim(Gap::Space, value.span.end);
+            });
+        }
+    }
+
+    /// Prints a part of an import and its separator, on a new line if they do not fit on the current one.
+    fn import_clause(&mut self, clause: impl Fn(&mut Self, Gap)) {
+        let print = |p: &mut Self, gap: Gap| {
+            clause(p, gap);
+            if p.is_symbol(",") || p.is_symbol(";") {
+                p.take(Gap::None);
             }
+        };
+        if !self.try_within(WIDTH, |p| print(p, Gap::Space)) {
+            print(self, Gap::line(2));
         }
     }
 

@@ -15,6 +15,7 @@ use std::collections::HashMap;
 use crate::base::operators::{Operator, OPERATORS};
 use crate::base::source::{Sources, Span};
 use crate::base::symbol::Symbol;
+use crate::front::imports::Libraries;
 use crate::syntax::ast::{Block, Module};
 
 pub use crate::front::standard::Importable;
@@ -187,6 +188,8 @@ pub struct Names {
     instances: HashMap<DeclarationId, Symbol>,
     /// The spans of the names after `import`.
     imports: Vec<Span>,
+    /// The items of libraries, each with its local name and the block that imports it.
+    library_items: Vec<(DeclarationId, Symbol, Span)>,
 }
 
 impl Names {
@@ -197,10 +200,11 @@ impl Names {
         own: &Module,
         block: Option<&Block>,
         modules: &[Module],
+        libraries: &Libraries,
     ) -> Self {
         let mut names = Self::default();
-        declare::collect_declarations(&mut names, sources, own, block, modules);
-        mention::collect_mentions(&mut names, sources);
+        declare::collect_declarations(&mut names, sources, own, block, modules, libraries);
+        mention::collect_mentions(&mut names, sources, &libraries.references);
         names
     }
 
@@ -242,7 +246,13 @@ impl Names {
     ) -> impl Iterator<Item = (DeclarationId, &Declaration)> + '_ {
         let module = self.module_at(position);
         let all = self.declarations.iter().enumerate();
-        all.filter(move |(_, d)| contains(d.scope, position) || self.is_imported(d, module))
+        all.filter(move |(id, d)| {
+            contains(d.scope, position)
+                || self.is_imported(d, module)
+                || self
+                    .library_items_at(&d.name, position)
+                    .any(|item| item == *id)
+        })
     }
 
     /// Returns the innermost TLA+ module that contains the source offset `position`.
@@ -288,7 +298,25 @@ impl Names {
         }
         let in_scope = all().filter(|id| contains(self.declarations[*id].scope, position));
         let in_scope = in_scope.min_by_key(|id| length(self.declarations[*id].scope));
-        in_scope.or_else(|| all().find(|id| self.is_imported(&self.declarations[*id], module)))
+        let item = || {
+            self.library_items_at(name, position)
+                .find(|id| self.declarations[*id].kind.category() == category)
+        };
+        in_scope
+            .or_else(item)
+            .or_else(|| all().find(|id| self.is_imported(&self.declarations[*id], module)))
+    }
+
+    /// Returns the items that the block at `position` imports from libraries as `name`.
+    fn library_items_at<'n>(
+        &'n self,
+        name: &'n str,
+        position: u32,
+    ) -> impl Iterator<Item = DeclarationId> + 'n {
+        self.library_items
+            .iter()
+            .filter(move |(_, local, block)| *local == name && contains(*block, position))
+            .map(|(id, ..)| *id)
     }
 
     fn add(&mut self, declaration: Declaration) -> DeclarationId {

@@ -55,6 +55,8 @@ pub(super) struct NodeCore {
 pub(super) struct NodeResources {
     pub(super) channels: Option<Channels>,
     pub(super) wal: Option<Wal>,
+    /// The tasks of library resources, until the node starts them as services.
+    pub(super) tasks: Vec<Boxed<Result<(), BoxError>>>,
     /// The values that [`NodeCore::shared`] has created, by name.
     shared: BTreeMap<String, Box<dyn Any + Send>>,
     /// The processes of the node, by their position in the plan, each with the handles of its parameters.
@@ -112,7 +114,7 @@ impl NodeCore {
             .unwrap_or(&self.cluster.settings.data)
     }
 
-    fn ended(&self) -> Error {
+    pub(super) fn ended(&self) -> Error {
         Error::new(format!("the node `{}` has ended", self.spec().name))
     }
 

@@ -23,7 +23,7 @@ struct Membership {
 
 impl NodeCore {
     /// Returns the positions of the processes whose parameters over the variable of `target` the program binds.
-    fn members(&self, target: &Target) -> &BTreeSet<usize> {
+    pub(super) fn members(&self, target: &Target) -> &BTreeSet<usize> {
         self.plan
             .members
             .get(target.channel())

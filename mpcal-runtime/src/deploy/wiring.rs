@@ -30,6 +30,7 @@ pub use self::variables::Variable;
 use super::aliasing::{Alias, Provider};
 use super::cluster::ResourceSettings;
 use super::error::{BoxError, Error, Result};
+use super::library::{LibraryResource, ResourceContext};
 use super::node::{NodeCore, Target, FINAL_STATE};
 use super::plan::{Claim, Plan, PlannedProcess};
 use super::status::PROBE;
@@ -499,6 +500,25 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
             }
         };
         self.bind(survey, |usage, _| Ok(usage.in_memory(mapping, in_memory)))
+    }
+
+    /// Binds a parameter whose mapping macro names the resource `T`.
+    pub fn library<T: LibraryResource<Index = I, Read = R, Write = W>>(
+        mut self,
+    ) -> Result<Erased<I, R, W>> {
+        self.usage.provider = Provider::Program;
+        let survey = |usage: &Usage, plan: &mut Plan| {
+            usage.configurable(plan, ResourceSettings::ALL);
+            let members = plan.members.entry(usage.target.channel()).or_default();
+            members.insert(usage.target.process);
+        };
+
+        self.bind(survey, |usage, start| {
+            let opened = T::open(&ResourceContext::new(start.core, &usage.target)?);
+            opened
+                .map(Erased::new)
+                .map_err(|error| Error::of_user(&error))
+        })
     }
 
     /// Returns the program's resource if it supplies one. Otherwise calls `survey` or `open`, depending on the mode.

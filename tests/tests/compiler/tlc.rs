@@ -625,3 +625,25 @@ fn assert_verify_agrees(directory: &Path, file: &str, tlc_output: &str) {
         mpcal_tests::text(&output)
     );
 }
+
+#[test]
+#[cfg_attr(not(tlc), ignore = "needs TLA2TOOLS_JAR and Java")]
+fn a_translation_needs_no_file_of_its_libraries() {
+    let tools = Tools::get();
+    let copy = mpcal_tests::copy_of_models(&fixtures("libraries"));
+    let directory = copy.path();
+    command(directory, &["verify", "capture.tla"]);
+    translate(directory, "capture.tla");
+    command(directory, &["tla", "squares.tla"]);
+
+    for library in ["Clashing.tla", "Pipeline.tla"] {
+        fs::remove_file(directory.join(library)).expect("the file was copied");
+    }
+    tools.translate(directory, "capture.tla");
+
+    for (name, state_count) in [("capture", 15), ("squares", 9)] {
+        let output = tools.check(directory, &format!("{name}.tla"), &format!("{name}.cfg"));
+        assert!(output.contains("No error has been found"), "{output}");
+        assert_eq!(distinct_states(&output), Some(state_count));
+    }
+}

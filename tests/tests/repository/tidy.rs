@@ -35,6 +35,7 @@ fn name(path: &Path) -> String {
 fn dependencies_are_confined_to_wrapper_modules() {
     let wrappers: &[(&str, &[&str])] = &[
         ("nom::", &["mpcal-compiler/src/syntax/"]),
+("tinyjson::", &["mpcal-cargo/src/metadata.rs"]),
         ("annotate_snippets", &["mpcal-compiler/src/base/render.rs"]),
         (
             "quote::",
@@ -332,6 +333,7 @@ fn a_cycle_through_a_re_export_is_found() {
 fn files_have_a_module_comment() {
     for krate in [
         "mpcal-build",
+        "mpcal-cargo",
         "mpcal-check",
         "mpcal-compiler",
         "mpcal-eval",

@@ -39,8 +39,12 @@ impl Scope {
             .ok()
             .flatten()
             .or_else(|| route::bundled_configuration(&root));
+
+        // The sources of a translated model lack its libraries.
+        let model = config.compilation(file);
         let modules = sources
             .files()
+            .chain(model.iter().flat_map(|model| model.sources().files()))
             .filter_map(|module| config.source(Path::new(&module.path)).ok())
             .collect();
         Self {
@@ -64,8 +68,9 @@ impl Scope {
             Some(self.configuration.clone()),
             vec![expression.to_owned()],
         );
-        let is_named =
-            |module: &Source, name: &str| module.file_name().strip_suffix(".tla") == Some(name);
+        let is_named = |module: &Source, name: &str| {
+            module.file_name().strip_suffix(".tla") == name.rsplit("::").next()
+        };
         let read = |name: &str| {
             Ok(self
                 .modules

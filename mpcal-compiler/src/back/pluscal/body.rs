@@ -165,7 +165,8 @@ impl<'p> BodyBuilder<'p> {
 ///
 /// The result is empty unless `at` is the first token on its line.
 pub(crate) fn comments(sources: &Sources, at: Span) -> Vec<String> {
-    let before = &sources.model().text[..sources.model().range(at).start];
+    let file = sources.file(at);
+    let before = &file.text[..file.range(at).start];
     let (above, own) = before.rsplit_once('\n').unwrap_or(("", before));
     let is_comment = |line: &&str| {
         let one_line = line.starts_with("(*") && line.find("*)") == Some(line.len() - 2);

@@ -10,7 +10,7 @@ use std::collections::{HashMap, HashSet};
 use crate::base::operators::{extended_by, OPERATORS, STANDARD_MODULES};
 use crate::base::source::{Source, Sources, Span};
 use crate::base::symbol::Symbol;
-use crate::syntax::ast::{Binding, Block, Expr, ExprKind, Module, Name, Unit};
+use crate::syntax::ast::{Binding, Block, Expr, ExprKind, Module, ModuleInstance, Name, Unit};
 use crate::syntax::lex::{is_marker, markers, BEGIN_TRANSLATION, END_TRANSLATION};
 
 /// The place where a name that is already in use in the TLA+ module was declared or defined.
@@ -100,6 +100,9 @@ impl FileScope {
         let source = sources.model();
         let mut scope = Self::default();
         scope.read_words(source);
+        for library in &block.linkage.modules {
+            scope.read_words(sources.file(*library));
+        }
         let at = source
             .span(translation_offset(source, block)..source.text.len())
             .start;
@@ -121,6 +124,18 @@ impl FileScope {
             scope.unit(unit, at, modules);
         }
         for unit in &block.definitions {
+            if let Unit::Instance(ModuleInstance {
+                name: None, module, ..
+            }) = unit
+            {
+                collect_exported(
+                    &module.text,
+                    modules,
+                    false,
+                    &mut HashSet::new(),
+                    &mut scope.define,
+                );
+            }
             for_each_name(unit, true, &mut |n| {
                 scope.define.insert(n.text, NameSource::Text(n.span));
             });

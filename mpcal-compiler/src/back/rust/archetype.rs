@@ -247,10 +247,13 @@ impl<'m> Emitter<'m> {
 
     /// Generates the critical sections of archetype `n`, followed by those of each procedure instance that it can call.
     fn sections(&self, n: usize, scope: &Scope, mut names: LabelNames) -> Vec<EmittedSection> {
-        let quoted = |body| quotations(self.source.model(), body);
+        let quoted = |span, body| quotations(self.source.file(span), body);
         let mut bodies = vec![(
             &self.normal.archetypes[n],
-            quoted(&self.model.archetypes[n].body),
+            quoted(
+                self.model.archetypes[n].span,
+                &self.model.archetypes[n].body,
+            ),
             scope.clone(),
         )];
         for instance in scope.instances.iter() {
@@ -258,7 +261,10 @@ impl<'m> Emitter<'m> {
             let scope = self.instance_scope(instance, scope);
             bodies.push((
                 &self.normal.procedures[id],
-                quoted(&self.model.procedures[id].body),
+                quoted(
+                    self.model.procedures[id].span,
+                    &self.model.procedures[id].body,
+                ),
                 scope,
             ));
         }

@@ -34,12 +34,13 @@ use crate::ir::storage::{Backing, Delivery, ParameterStorage, ProcessStorage};
 use crate::ir::types::Type;
 use crate::middle::infer::{MappingUse, RefType};
 
-/// Returns `true` if `model` imports a standard mapping macro or marks something as durable.
+/// Returns `true` if `model` has a mapping macro with a resource, or marks something as durable.
 pub(super) fn is_implied(model: &Model) -> bool {
     model
         .mapping_macros
         .iter()
         .any(|mapping| mapping.standard.is_some())
+        || !model.annotations.resources.is_empty()
         || model.variables.iter().any(|variable| variable.is_durable)
         || model
             .archetypes
@@ -92,6 +93,8 @@ struct Slot<'m> {
     global: Option<VariableId>,
     mapping: Option<MappingMacroId>,
     standard: Option<Standard>,
+    /// The type in the mapping macro's `@resource`.
+    resource: Option<TokenStream>,
     types: &'m RefType,
     usage: &'m MappingUse,
     accesses: Vec<Access<'m>>,
@@ -289,6 +292,10 @@ impl Emitter<'_> {
                 global,
                 mapping: *mapping,
                 standard: mapping.and_then(|id| self.model.mapping_macros[id.index()].standard),
+                resource: mapping.and_then(|id| {
+                    let name = self.model.mapping_macros[id.index()].span;
+                    self.model.annotations.resources.get(&name)?.parse().ok()
+                }),
                 types: self.types.refs.get(parameter)?,
                 usage: self.find_mapping_use(
                     *mapping,
@@ -588,6 +595,9 @@ impl Emitter<'_> {
         let initial = self.initial_variable(instance, slot);
         let in_memory = || self.in_memory(instance, slot);
         let Some(standard) = slot.standard else {
+            if let Some(resource) = &slot.resource {
+                return quote!(library::<#resource>());
+            }
             if let Some(mapping) = slot.mapping {
                 let mapping = &*self.model.mapping_macros[mapping.index()].name;
                 let in_memory = in_memory();

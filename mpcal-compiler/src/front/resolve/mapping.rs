@@ -60,7 +60,7 @@ impl ModelBuilder<'_, '_> {
             );
             self.declare_macro(m.clone(), None, read, write);
         }
-        for name in block.imports.iter().flat_map(|import| &import.names) {
+        for name in block.imported_names() {
             self.model.imports.push(name.text);
             if let Some(standard) = standard::find(&name.text) {
                 let m = ast::MappingMacro {
@@ -68,18 +68,6 @@ impl ModelBuilder<'_, '_> {
                     ..standard::parse(standard)
                 };
                 self.declare_macro(m, Some(standard), Vec::new(), Vec::new());
-            } else if !ast::is_standard_statement(&name.text) {
-                let known: Vec<_> = Importable::all().map(Importable::name).collect();
-                self.out.push(
-                    Diagnostic::error(
-                        "unknown-import",
-                        name.span,
-                        format!("cannot import `{}`", name.text),
-                    )
-                    .because("the standard library has no such item")
-                    .help(format!("it has {}", known.join(", ")))
-                    .suggest(&name.text, known),
-                );
             }
         }
     }

@@ -6,6 +6,7 @@
 use super::{annotation_above, opaque, starts_with_declaration, DECLARATION_PREFIXES};
 use crate::base::diagnostic::{nearest, Diagnostic, Diagnostics};
 use crate::base::source::{Source, Sources, Span};
+use crate::front::imports::Libraries;
 use crate::ir::resolved::Model;
 use crate::syntax::region::{find_region, PLUSCAL, TLA};
 
@@ -14,6 +15,7 @@ enum Keyword {
     Crashes,
     Default,
     Durable,
+    Resource,
     Rust,
     Specialize,
     Type,
@@ -29,7 +31,7 @@ struct Form {
     place: &'static str,
 }
 
-static FORMS: [Form; 7] = [
+static FORMS: [Form; 8] = [
     Form {
         keyword: Keyword::Crashes,
         name: "crashes",
@@ -47,6 +49,12 @@ static FORMS: [Form; 7] = [
         name: "durable",
         value: "",
         place: "directly above a variable or an archetype",
+    },
+    Form {
+        keyword: Keyword::Resource,
+        name: "resource",
+        value: ": some_crate::Type;",
+        place: "directly above a mapping macro",
     },
     Form {
         keyword: Keyword::Rust,
@@ -92,6 +100,7 @@ struct Context<'m> {
     model: &'m Model,
     block: Span,
     durable_markers: &'m [Span],
+    libraries: &'m Libraries,
 }
 
 /// Warns of each ignored annotation. `block` is the span of the MPCal block.
@@ -100,6 +109,7 @@ pub(crate) fn warn(
     model: &Model,
     block: Span,
     durable_markers: &[Span],
+    libraries: &Libraries,
     out: &mut Diagnostics,
 ) {
     let context = Context {
@@ -107,13 +117,13 @@ pub(crate) fn warn(
         model,
         block,
         durable_markers,
+        libraries,
     };
 
     // The annotations of another model are checked when that model is compiled.
-    for file in sources
-        .files()
-        .filter(|file| context.is_model(file) || !crate::syntax::has_block(file))
-    {
+    for file in sources.files().filter(|file| {
+        context.is_model(file) || context.is_library(file) || !crate::syntax::has_block(file)
+    }) {
         let (effective, ignored): (Vec<_>, Vec<_>) = mentions(file)
             .into_iter()
             .partition(|(mention, target)| context.is_in_effect(mention, *target));
@@ -309,6 +319,15 @@ impl Context<'_> {
         std::ptr::eq(file, self.sources.model())
     }
 
+    fn is_library(&self, file: &Source) -> bool {
+        let mut headers = self
+            .libraries
+            .files
+            .iter()
+            .flat_map(|(module, _)| &module.name);
+        headers.any(|name| std::ptr::eq(file, self.sources.file(name.span)))
+    }
+
     fn in_block(&self, mention: &Mention<'_>) -> bool {
         (self.block.start..self.block.end).contains(&mention.span.start)
     }
@@ -335,9 +354,24 @@ impl Context<'_> {
         });
 
         match mention.form.keyword {
+            // These describe the library's own model.
+            Keyword::Crashes | Keyword::Specialize if self.is_library(file) => true,
+            Keyword::Durable if self.is_library(file) => {
+                self.libraries.durable_markers.contains(&mention.span)
+            }
+            Keyword::Rust if self.is_library(file) => annotated.is_some(),
             Keyword::Crashes => self.is_model(file) || !file.path.ends_with(".tla"),
             Keyword::Default => after.starts_with(':') && mention.follows_comment_marker(),
             Keyword::Durable => self.durable_markers.contains(&mention.span),
+            Keyword::Resource => {
+                mention.is_first_word()
+                    && annotated.is_some_and(|next| {
+                        file.text[file.range(next).start..]
+                            .split_whitespace()
+                            .take(2)
+                            .eq(["mapping", "macro"])
+                    })
+            }
             Keyword::Rust => {
                 self.model
                     .constants

@@ -31,14 +31,12 @@ pub(crate) fn find(sources: &Sources, model: &Model, out: &mut Diagnostics) -> V
     let mut found = Vec::<OpaqueType>::new();
     let mut attached = HashSet::new();
     for (id, constant) in (0..).map(ConstantId).zip(&model.constants) {
-        let file = sources.file(constant.span);
-        let before = &file.text[..file.range(constant.span).start];
-        let Some((_, at)) =
-            annotation_above(before, WORD).filter(|(_, at)| is_annotation(&file.text, *at))
+        let mut declarations =
+            std::iter::once(constant.span).chain(super::replaced_by(model, constant.name));
+        let Some((marker, before, at)) = declarations.find_map(|name| marker_above(sources, name))
         else {
             continue;
         };
-        let marker = file.span(at..at + WORD.len());
         attached.insert(marker);
         let rust = rust_type(&before[at + WORD.len()..]).map_err(|problem| {
             error(marker, format!("malformed Rust type: {problem}"))
@@ -61,6 +59,21 @@ pub(crate) fn find(sources: &Sources, model: &Model, out: &mut Diagnostics) -> V
             Err(problem) => out.push(problem),
         }
     }
+
+    for (parameter, argument) in &model.library_arguments {
+        let is_constant = model.constants.iter().any(|it| it.name == *argument);
+        if let Some((marker, ..)) = marker_above(sources, *parameter).filter(|_| !is_constant) {
+            let message = format!(
+                "the argument for `{}` must be a constant",
+                sources.slice(*parameter)
+            );
+            out.push(
+                error(marker, message)
+                    .help("declare a constant in the importing module, and pass its name"),
+            );
+        }
+    }
+
     let file = sources.model();
     for (at, _) in file
         .text
@@ -80,6 +93,14 @@ pub(crate) fn find(sources: &Sources, model: &Model, out: &mut Diagnostics) -> V
     }
     reject_named_samples(model, &found, out);
     found
+}
+
+/// Returns the marker that annotates the declared `name`, the file's text before `name`, and the marker's offset.
+fn marker_above(sources: &Sources, name: Span) -> Option<(Span, &str, usize)> {
+    let file = sources.file(name);
+    let before = &file.text[..file.range(name).start];
+    let (_, at) = annotation_above(before, WORD)?;
+    is_annotation(&file.text, at).then(|| (file.span(at..at + WORD.len()), before, at))
 }
 
 fn error(span: Span, message: String) -> Diagnostic {
@@ -102,13 +123,13 @@ pub(super) fn is_annotation(text: &str, at: usize) -> bool {
 }
 
 /// Returns `true` if a marker that follows the text `before` is the first word of a comment or of one of its lines.
-fn starts_comment(before: &str) -> bool {
+pub(super) fn starts_comment(before: &str) -> bool {
     let line = before.rsplit('\n').next().unwrap_or_default().trim_end();
     line.is_empty() || line.ends_with("\\*") || line.ends_with("(*")
 }
 
 /// Returns the type at the start of `text`, or `None` if it is `Bytes`. Fails with a description of the problem.
-fn rust_type(text: &str) -> Result<Option<Symbol>, String> {
+pub(super) fn rust_type(text: &str) -> Result<Option<Symbol>, String> {
     let mut depth = 0;
     let end = text.find(|c| {
         depth += i32::from(c == '[') - i32::from(c == ']');

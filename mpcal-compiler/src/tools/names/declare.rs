@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use super::{Declaration, DeclarationId, Kind, Names};
 use crate::base::source::{Sources, Span};
 use crate::base::symbol::Symbol;
+use crate::front::imports::{library_of, Libraries};
 use crate::syntax::ast::{
     is_standard_statement, Binding, Block, Definition, Expr, ExprKind, Initial, Module, Name,
     Parameter, Process, ProcessKind, Stmt, StmtKind, Unit, Variable,
@@ -18,6 +19,7 @@ pub(super) fn collect_declarations(
     own: &Module,
     block: Option<&Block>,
     modules: &[Module],
+    libraries: &Libraries,
 ) {
     let mut cx = DeclarationCollector {
         names,
@@ -29,11 +31,22 @@ pub(super) fn collect_declarations(
     cx.module(own, model.span(0..model.text.len()), |cx| {
         block.into_iter().for_each(|block| cx.block(block))
     });
-    for module in modules {
+    let plain = modules.iter().map(|module| (module, None));
+    let imported = libraries
+        .files
+        .iter()
+        .map(|(module, block)| (module, block.as_ref()));
+    for (module, block) in plain.chain(imported.clone()) {
         if let Some(name) = &module.name {
             let file = sources.file(name.span);
-            cx.module(module, file.span(0..file.text.len()), |_| {});
+            cx.module(module, file.span(0..file.text.len()), |cx| {
+                block.into_iter().for_each(|block| cx.block(block))
+            });
         }
+    }
+
+    for block in imported.filter_map(|(_, block)| block).chain(block) {
+        cx.library_items(block, libraries);
     }
     cx.find_visible();
 }
@@ -145,7 +158,7 @@ impl DeclarationCollector<'_> {
                 let spans = module
                     .units
                     .iter()
-                    .filter_map(unit_span)
+                    .filter_map(Unit::span)
                     .chain(module.name.iter().map(|n| n.span));
                 let whole = spans.reduce(Span::to).unwrap_or_default();
                 // The name of a nested module is declared in the enclosing scope.
@@ -211,7 +224,21 @@ impl DeclarationCollector<'_> {
         let outside = std::mem::replace(&mut self.scope, rest);
         self.variables(&block.variables, Kind::Global);
         self.scope = block.span;
-        for name in block.imports.iter().flat_map(|import| &import.names) {
+        if let Some(module) = self.within {
+            let libraries = block.imports.iter().filter_map(library_of);
+            self.extends
+                .entry(module)
+                .or_default()
+                .extend(libraries.map(|from| from.module.text));
+        }
+        let standard = block
+            .imports
+            .iter()
+            .filter(|import| library_of(import).is_none());
+        for name in standard
+            .flat_map(|import| &import.items)
+            .map(|item| &item.name)
+        {
             self.add(
                 name,
                 if is_standard_statement(&name.text) {
@@ -252,6 +279,25 @@ impl DeclarationCollector<'_> {
             self.item(&s.process, Kind::Process, s.whole, |_, _| {});
         }
         self.scope = outside;
+    }
+
+    /// Makes the items that `block` imports from libraries visible in it.
+    fn library_items(&mut self, block: &Block, libraries: &Libraries) {
+        for name in block.imported_names() {
+            let reference = libraries
+                .references
+                .iter()
+                .find(|(mention, _)| *mention == name.span);
+            let id = reference.and_then(|(_, target)| {
+                self.names
+                    .declarations
+                    .iter()
+                    .position(|it| it.span == *target)
+            });
+            self.names
+                .library_items
+                .extend(id.map(|id| (id, name.text, block.span)));
+        }
     }
 
     fn process(&mut self, p: &Process) {
@@ -361,21 +407,5 @@ impl DeclarationCollector<'_> {
             visible.insert(*start, found);
         }
         self.names.visible = visible;
-    }
-}
-
-/// Returns an approximate source range of the declaration or definition `unit`. The syntax tree lacks full ranges for
-/// some of them: for `CONSTANT A, B`, the result covers only the names.
-fn unit_span(unit: &Unit) -> Option<Span> {
-    match unit {
-        Unit::Constants(list) | Unit::Recursive(list) => {
-            list.iter().map(|(n, _)| n.span).reduce(Span::to)
-        }
-        Unit::Variables(list) => list.iter().map(|n| n.span).reduce(Span::to),
-        Unit::Definition(d) => Some(d.span),
-        Unit::Assume(e) => Some(e.span),
-        Unit::Instance(instance) => Some(instance.module.span),
-        Unit::Module(module) => module.units.iter().filter_map(unit_span).reduce(Span::to),
-        Unit::Statement(_) | Unit::Opaque => None,
     }
 }

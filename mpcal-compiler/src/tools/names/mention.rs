@@ -18,13 +18,19 @@ const MAX_EXTENDED_MODULES: usize = 256;
 
 /// Finds each occurrence of a name in `sources`, and looks up the declaration or built-in operator that it refers to.
 /// Stores the results in `names.mentions`.
-pub(super) fn collect_mentions(names: &mut Names, sources: &Sources) {
-    let declared: HashMap<Span, DeclarationId> = names
+pub(super) fn collect_mentions(names: &mut Names, sources: &Sources, references: &[(Span, Span)]) {
+    let mut declared: HashMap<Span, DeclarationId> = names
         .declarations
         .iter()
         .enumerate()
         .map(|(id, d)| (d.span, id))
         .collect();
+    for (mention, declaration) in references {
+        if let Some(id) = declared.get(declaration).copied() {
+            declared.insert(*mention, id);
+        }
+    }
+
     let bodies = Bodies::of(names);
     let mut found = Vec::new();
     let mut deferred = Vec::new();

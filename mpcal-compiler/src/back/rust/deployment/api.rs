@@ -99,6 +99,9 @@ impl Emitter<'_> {
             (Some(mapping), Some(_)) => {
                 format!(" Replaces the standard resource of `{parameter}`, a `{mapping}`.")
             }
+            (Some(mapping), None) if slot.resource.is_some() => {
+                format!(" Replaces the resource of `{parameter}` that comes with `{mapping}`.")
+            }
             (Some(mapping), None) => {
                 format!(" Supplies the resource of `{parameter}`, which is mapped via `{mapping}`.")
             }

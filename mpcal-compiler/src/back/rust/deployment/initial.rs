@@ -77,7 +77,9 @@ fn initial_value<'m>(model: &'m Model, argument: &'m Argument) -> Option<&'m Exp
 impl Slot<'_> {
     /// Returns `true` if the parameter has no default resource, so that its mapping macro may run in memory.
     fn may_run_in_memory(&self) -> bool {
-        self.mapping.is_some() && matches!(self.standard, None | Some(Standard::Call))
+        self.mapping.is_some()
+            && self.resource.is_none()
+            && matches!(self.standard, None | Some(Standard::Call))
     }
 
     /// Returns `true` if the default resource needs the domain of the variable's initial value.

@@ -7,7 +7,7 @@
 use super::{actions, free_name, Crashes};
 use crate::back::pluscal::control_flow::pc_varies;
 use crate::back::pluscal::lower::TargetLanguage;
-use crate::back::tla::{copy, with_default_constant, Translator};
+use crate::back::tla::{definitions, with_default_constant, Translator};
 use crate::base::diagnostic::Diagnostics;
 use crate::base::source::{MappedText, Sources};
 use crate::ir::trees::Trees;
@@ -35,12 +35,7 @@ pub(crate) fn wrapper(
     let [module, instance] =
         ["PlusCalTranslation", "PlusCal"].map(|wanted| free_name(&lowered, &scope, wanted));
 
-    let defined = file
-        .block
-        .definition_spans
-        .iter()
-        .map(|span| copy(sources.model(), *span))
-        .collect();
+    let defined = definitions(sources, file);
     let mut translator = Translator::new(sources, &lowered, defined);
 
     // `pcal.trans` has its own rule for omitting a constant `pc`, and the instance needs every variable that it declares.

@@ -1,0 +1,94 @@
+//! Tests of build scripts whose models import from path, Git and registry dependencies.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use crate::{model, module, scratch, stderr, Crate};
+
+/// Writes the crate `the-lib`, whose macro `Set` assigns `value`.
+fn write_library(directory: &Path, value: u32) {
+    fs::create_dir_all(directory.join("src")).unwrap();
+    let block = "EXTENDS Base\n(* --mpcal L { macro Set(x) { x := Value; } } *)";
+    for (file, text) in [
+        (
+            "Cargo.toml",
+            "[package]\nname = \"the-lib\"\nversion = \"1.0.0\"\nedition = \"2021\"\n",
+        ),
+        ("src/lib.rs", ""),
+        (".cargo-checksum.json", r#"{"files":{}}"#),
+        ("L.tla", &module("L", block)),
+        ("Base.tla", &module("Base", &format!("Value == {value}"))),
+    ] {
+        if fs::read_to_string(directory.join(file)).ok().as_deref() != Some(text) {
+            fs::write(directory.join(file), text).unwrap();
+        }
+    }
+}
+
+fn run(program: &str, arguments: &str, directory: &Path) -> String {
+    let output = Command::new(program)
+        .args(arguments.split(' '))
+        .current_dir(directory)
+        .env("CARGO_HOME", directory.join("home"))
+        .env("CARGO_TARGET_DIR", directory.join("target"))
+        .env_remove("CARGO_NET_OFFLINE")
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{arguments}: {}", stderr(&output));
+    String::from_utf8(output.stdout).unwrap()
+}
+
+#[test]
+fn a_build_script_imports_from_each_kind_of_dependency() {
+    let krate = Crate::with_script("importer");
+    let text =
+        model("", "a: Set(x);").replace("archetype", "import Set from renamed::L; archetype");
+    krate.write("M.tla", text);
+    krate.assert_fails("`renamed` is not a dependency");
+
+    let manifest = fs::read_to_string(krate.0.join("Cargo.toml")).unwrap();
+    let depend = |keys: &str| {
+        krate.write(
+            "Cargo.toml",
+            format!("{manifest}[dependencies]\nrenamed = {{ package = \"the-lib\", {keys} }}\n"),
+        );
+    };
+
+    depend("path = \"beside\"");
+    for value in [7001, 7002] {
+        write_library(&krate.0.join("beside"), value);
+        assert!(krate.generated().contains(&value.to_string()));
+    }
+    krate.assert_fresh();
+
+    write_library(&krate.0.join("vendor/the-lib"), 7003);
+    fs::create_dir(krate.0.join(".cargo")).unwrap();
+    krate.write(
+        ".cargo/config.toml",
+        "source.crates-io.replace-with = \"local\"\nsource.local.directory = \"vendor\"\n",
+    );
+    depend("version = \"1\"");
+    assert!(krate.generated().contains("7003"));
+    krate.assert_fresh();
+
+    let repository = scratch("importer-repository");
+    write_library(&repository.join("nested"), 7004);
+    for arguments in [
+        "init",
+        "add .",
+        "-c user.name=a -c user.email=a@example.org commit --no-gpg-sign -m a",
+    ] {
+        run("git", arguments, &repository);
+    }
+
+    // Cargo's resolved graph lacks an optional dependency, so that one is found among the downloads.
+    for is_optional in [false, true] {
+        depend(&format!(
+            "git = 'file://{}', optional = {is_optional}",
+            repository.display()
+        ));
+        run(env!("CARGO"), "fetch", &krate.0);
+        assert!(run(env!("CARGO"), "run --offline --all-features", &krate.0).contains("7004"));
+    }
+}

@@ -1,0 +1,176 @@
+//! Tests of `import … from`, through the command.
+
+use crate::project::Project;
+
+const COPY: &str = "archetype A(ref x) { a: x := N; }";
+
+fn module(name: &str, head: &str, block: &str) -> String {
+    format!("---- MODULE {name} ----\nEXTENDS Naturals\n{head}\n(* --mpcal {name} {{\n{block}\n}}\n*)\n\\* BEGIN TRANSLATION\n\\* END TRANSLATION\n====\n")
+}
+
+/// Creates the library `L` and the model `M`, which runs `A`. Each is given as the text above its block and inside it.
+fn project(library: [&str; 2], [head, block]: [&str; 2]) -> Project {
+    let block = format!("{block}\nvariables v; process (p = 1) == instance A(ref v);");
+    Project::new(&[
+        ("L.tla", &module("L", library[0], library[1])),
+        ("M.tla", &module("M", head, &block)),
+        (
+            "M.cfg",
+            "SPECIFICATION Spec CONSTANT defaultInitValue = defaultInitValue",
+        ),
+    ])
+}
+
+#[test]
+fn moving_code_into_a_library_keeps_the_hash() {
+    let hash = |project: Project| {
+        let rust = project.expect("rust M.tla", 0, "MODEL_HASH");
+        rust.lines()
+            .find(|line| line.contains("const MODEL_HASH"))
+            .unwrap()
+            .to_owned()
+    };
+
+    let head = "CONSTANT N\nTwice(n) == 2 * n";
+    let whole = project(["", ""], [head, "archetype A(ref x) { a: x := Twice(N); }"]);
+    let library = ["CONSTANTS N, F(_)", "archetype A(ref x) { a: x := F(N); }"];
+    let split = project(library, [head, "import A from L with F <- Twice;"]);
+    assert_eq!(hash(whole), hash(split));
+}
+
+#[test]
+fn annotations_and_assumptions_follow_the_arguments() {
+    let typed = ["\\* @type: Str;\nCONSTANT N", COPY];
+    for import in [
+        "import A from L with N <- 1;",
+        "import A from L with N <- One;",
+    ] {
+        project(typed, ["One == 1", import]).expect("check M.tla", 1, "annotation-mismatch");
+    }
+
+    let opaque = [
+        "\\* @rust: uuid::Uuid;\nCONSTANT N",
+        "archetype A(ref x) { a: await x \\in N; }",
+    ];
+    project(opaque, ["CONSTANT Ids", "import A from L with N <- Ids;"]).expect(
+        "rust M.tla",
+        0,
+        "uuid::Uuid",
+    );
+    project(opaque, ["", "import A from L with N <- {};"]).expect(
+        "check M.tla",
+        1,
+        "must be a constant",
+    );
+
+    let assuming = project(
+        ["CONSTANT N ASSUME N > 1", COPY],
+        ["", "import A from L with N <- 1;"],
+    );
+    assuming.expect("verify M.tla", 1, "L.tla:3");
+}
+
+#[test]
+fn mistakes_in_an_import_are_explained() {
+    let library = ["CONSTANT N\nDouble == 2 * N", COPY];
+    for (head, import, message) in [
+        ("", "import A from L;", "needs a value for `N`"),
+        ("", "import A from L with M <- 1;", "has no parameter `M`"),
+        ("", "import A from L with N <- 1, N <- 2;", "defined twice"),
+        ("N(a) == a", "import A from L;", "its replacement takes 1"),
+        (
+            "",
+            "import A from L; define { N == 1 }",
+            "move the definition",
+        ),
+        ("", "import A from L with N <- Double;", "not known here"),
+        (
+            "N == 1 Early == Double",
+            "import A from L;",
+            "not known here",
+        ),
+        (
+            "N == 1",
+            "import A, Double from L;",
+            "remove it from the list",
+        ),
+        (
+            "N == 1",
+            "import A from L; import A from L;",
+            "defined twice",
+        ),
+        ("", "import A from K;", "there is no module `K`"),
+        ("", "import A from M;", "module-cycle"),
+        ("", "import A from some-crate::L;", "`_` instead of `-`"),
+    ] {
+        project(library, [head, import]).expect("check M.tla", 1, message);
+    }
+}
+
+#[test]
+fn mistakes_in_a_library_are_reported_in_its_file() {
+    let importer = [
+        "\\* @typeAlias: id = Int;\nN == 1",
+        "import A from L; macro Own() { skip; }",
+    ];
+    for (block, code, message) in [
+        (COPY, 1, "does not see the names of its importer"),
+        (
+            "archetype A(ref x) { a: Own(); }",
+            1,
+            "no macro or procedure `Own`",
+        ),
+        ("archetype A(ref x) { x := 1; }", 1, "label-required"),
+        ("import A from M;", 1, "module-cycle"),
+        (
+            "(* @typeAlias: id = Str; *) archetype A(ref x) { a: x := 1; }",
+            1,
+            "two meanings",
+        ),
+        (
+            "\\* @durabel\narchetype A(ref x) { a: x := 1; }",
+            0,
+            "spelt `@durable`",
+        ),
+        (
+            "\\* @resorce: a::B;\narchetype A(ref x) { a: x := 1; }",
+            0,
+            "spelt `@resource`",
+        ),
+    ] {
+        let report = project(["", block], importer).expect("check M.tla", code, message);
+        assert!(report.contains("L.tla:5"), "{report}");
+    }
+}
+
+#[test]
+fn an_importer_sees_only_the_items_that_it_names() {
+    let library = [
+        "",
+        "import restart; macro Inner() { restart(); } archetype A(ref x) { a: Inner(); }",
+    ];
+    for call in ["restart", "Inner"] {
+        let block = format!("import A from L; archetype B() {{ b: {call}(); }}");
+        project(library, ["", &block]).expect("check M.tla", 1, &format!("no macro `{call}`"));
+    }
+}
+
+#[test]
+fn a_library_alone_has_no_warnings() {
+    let library = include_str!("../../../tests/fixtures/libraries/Pipeline.tla");
+    let project = Project::new(&[("Pipeline.tla", library)]);
+    assert_eq!(project.run("check Pipeline.tla"), (Some(0), String::new()));
+}
+
+#[test]
+fn imports_are_formatted() {
+    let project = project(
+        ["", ""],
+        ["", "import A  as B,C from  c :: L with N<-1 + 1,F<-G ;"],
+    );
+    project.expect(
+        "fmt --stdout M.tla",
+        0,
+        "  import A as B, C from c::L with N <- 1 + 1, F <- G;\n",
+    );
+}

@@ -1,0 +1,66 @@
+//! The search for a locked package among Cargo's downloads.
+//!
+//! `cargo metadata --offline` fails if any package of the workspace is missing, and `cargo build` downloads only those
+//! that it compiles. A build script therefore cannot always ask Cargo.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+/// The depth to which a Git checkout is searched for a package.
+const MAX_DEPTH: usize = 5;
+
+/// Returns the manifest of `package`, or `None` unless it has exactly one locked version and one download.
+pub(crate) fn find(lock_file: &Path, package: &str) -> Option<PathBuf> {
+    let locked = fs::read_to_string(lock_file).ok()?;
+    let entries = locked.split("[[package]]");
+    let entry = single(entries.filter(|entry| value(entry, "name") == Some(package)))?;
+    let source = value(entry, "source")?;
+
+    let home = std::env::var_os("CARGO_HOME").map(PathBuf::from);
+    let home = home.or_else(|| Some(std::env::home_dir()?.join(".cargo")))?;
+
+    if source.starts_with("git+") {
+        let (_, commit) = source.rsplit_once('#')?;
+        let is_locked = |checkout: &PathBuf| {
+            let name = checkout.file_name().and_then(|name| name.to_str());
+            name.is_some_and(|prefix| commit.starts_with(prefix))
+        };
+
+        let checkouts = children(home.join("git/checkouts")).flat_map(children);
+        return checkouts
+            .filter(is_locked)
+            .find_map(|checkout| search(checkout, package, MAX_DEPTH));
+    }
+
+    let manifest = format!("{package}-{}/Cargo.toml", value(entry, "version")?);
+    let candidates = children(home.join("registry/src")).map(|registry| registry.join(&manifest));
+    single(candidates.filter(|path| path.is_file()))
+}
+
+fn search(directory: PathBuf, package: &str, depth: usize) -> Option<PathBuf> {
+    let manifest = directory.join("Cargo.toml");
+    let text = fs::read_to_string(&manifest).unwrap_or_default();
+    let table = text.split_once("[package]").unwrap_or_default().1;
+    if value(table, "name") == Some(package) {
+        return Some(manifest);
+    }
+
+    let depth = depth.checked_sub(1)?;
+    children(directory).find_map(|child| search(child, package, depth))
+}
+
+/// Returns the string in the first line of the form `key = "…"`.
+fn value<'t>(table: &'t str, key: &str) -> Option<&'t str> {
+    let mut pairs = table.lines().filter_map(|line| line.split_once('='));
+    let (_, quoted) = pairs.find(|(name, _)| name.trim() == key)?;
+    quoted.split('"').nth(1)
+}
+
+fn children(directory: PathBuf) -> impl Iterator<Item = PathBuf> {
+    let entries = fs::read_dir(directory).into_iter().flatten().flatten();
+    entries.map(|entry| entry.path())
+}
+
+fn single<T>(mut items: impl Iterator<Item = T>) -> Option<T> {
+    items.next().filter(|_| items.next().is_none())
+}

@@ -1,0 +1,166 @@
+//! Linking: replaces each `import` of a block by copies of the library's items and definitions.
+//!
+//! In: a parsed block. Out: a block that needs no library, so that later passes and TLC see a single model. The copies
+//! keep their spans, and diagnostics therefore point into the library's file.
+//!
+//! For each `import`, [`library`] reads the module, [`selection`] drops the parts that are not imported, and
+//! [`substitution`] binds the constants and renames whatever would clash with the [`importer`]. [`text`] prints the
+//! copied definitions for the translations. Items of the standard library stay in the block as names, because the
+//! compiler has their bodies and further rules for them.
+
+mod importer;
+mod library;
+mod occurrences;
+mod selection;
+mod substitution;
+mod text;
+
+use self::importer::Importer;
+use crate::base::diagnostic::{Diagnostic, Diagnostics};
+use crate::base::source::{Sources, Span};
+use crate::front::load::{self, ModuleReader};
+use crate::front::standard::Importable;
+use crate::syntax::ast::{Block, Import, ImportSource, Module, Name, Unit};
+
+/// The name after `from` that denotes the standard library.
+const STANDARD: &str = "Standard";
+
+/// The libraries of a model as they are written.
+#[derive(Debug, Default)]
+pub(crate) struct Libraries {
+    /// The libraries, and the modules that they extend.
+    pub(crate) files: Vec<(Module, Option<Block>)>,
+    /// Each module, item and parameter that an `import` names, with the name in its declaration.
+    pub(crate) references: Vec<(Span, Span)>,
+    /// The `@durable` markers that took effect.
+    pub(crate) durable_markers: Vec<Span>,
+}
+
+/// The state of linking one model.
+struct Linker<'l> {
+    reader: &'l ModuleReader<'l>,
+    sources: &'l mut Sources,
+    /// The names in the headers of the modules that are being read, outermost first.
+    chain: Vec<Span>,
+    libraries: Libraries,
+    out: &'l mut Diagnostics,
+}
+
+/// Links `block`, which belongs to the module `own`. Adds the built-in modules that its libraries need to `modules`.
+pub(crate) fn link(
+    own: &Module,
+    block: &mut Block,
+    modules: &mut Vec<Module>,
+    reader: &ModuleReader<'_>,
+    sources: &mut Sources,
+    out: &mut Diagnostics,
+) -> Libraries {
+    if block.imports.is_empty() {
+        return Libraries::default();
+    }
+
+    let mut importer = Importer::of_model(own, block, modules);
+    let mut linker = Linker {
+        reader,
+        sources,
+        chain: vec![importer.block.name.span],
+        libraries: Libraries::default(),
+        out,
+    };
+    linker.link(&mut importer, "");
+    let libraries = linker.libraries;
+    let headers = libraries.files.iter().flat_map(|(module, _)| &module.name);
+    importer.block.linkage.modules = headers.map(|name| name.span).collect();
+
+    let mut printer = text::Printer::new(sources);
+    let mut built_in = Module::default();
+    for (import, mut unit) in importer.copies {
+        if let Unit::Instance(instance) = &unit {
+            built_in.instantiates.push(instance.module.clone());
+        }
+        let text = printer.unit(&mut unit);
+        block.linkage.definitions.push((import, text));
+        block.definitions.push(unit);
+    }
+
+    let name = |module: &Module| module.name.as_ref().map(|name| name.text);
+    for module in load::load(&built_in, &|_| Ok(None), sources, out) {
+        if modules.iter().all(|known| name(known) != name(&module)) {
+            modules.push(module);
+        }
+    }
+    libraries
+}
+
+impl Linker<'_> {
+    /// Links each `import` of `importer`. `package` is the path of the importer's crate, such as `a::b::`.
+    fn link(&mut self, importer: &mut Importer<'_>, package: &str) {
+        for import in importer.block.imports.clone() {
+            match library_of(&import) {
+                Some(from) => _ = self.import(importer, &import, from, package),
+                None => self.check_standard(&import),
+            }
+        }
+
+        let imports = &mut importer.block.imports;
+        imports.retain(|import| library_of(import).is_none());
+    }
+
+    /// Links one `import`. Returns `None` if an error was reported.
+    fn import(
+        &mut self,
+        importer: &mut Importer<'_>,
+        import: &Import,
+        from: &ImportSource,
+        package: &str,
+    ) -> Option<()> {
+        let mut library = self.read_library(from, package, &importer.extended)?;
+        self.select_items(&mut library, import)?;
+
+        let scope = importer.scope(import.whole);
+        let arguments = self.arguments(&library, from, &scope)?;
+        self.select_definitions(&mut library, from, &arguments, &scope);
+        substitution::apply(&mut library, import, arguments, &scope);
+
+        importer.absorb(library, import.whole, &scope, self.out);
+        Some(())
+    }
+
+    fn check_standard(&mut self, import: &Import) {
+        let known: Vec<_> = Importable::all().map(Importable::name).collect();
+        for item in &import.items {
+            if !known.contains(&&*item.name.text) {
+                let error = unknown_item(&item.name, "the standard library", &known);
+                self.out.push(error);
+            } else if item.local.text != item.name.text {
+                let message = "an item of the standard library cannot be renamed";
+                let error = Diagnostic::error("unknown-import", item.local.span, message);
+                self.out.push(error.help("remove the `as` clause"));
+            }
+        }
+
+        for (name, _) in import.from.iter().flat_map(|from| &from.with) {
+            let error = substitution::unknown_parameter(name, STANDARD, &[]);
+            self.out.push(error);
+        }
+    }
+}
+
+/// Returns the `from` clause of `import`, or `None` if it imports from the standard library.
+pub(crate) fn library_of(import: &Import) -> Option<&ImportSource> {
+    let from = import.from.as_ref()?;
+    (from.package.is_some() || from.module.text != STANDARD).then_some(from)
+}
+
+fn unknown_item(name: &Name, library: &str, known: &[&str]) -> Diagnostic {
+    let message = format!("cannot import `{}`", name.text);
+    let help = match known {
+        [] => "it has no archetype, procedure, macro or mapping macro".to_owned(),
+        _ => format!("it has {}", known.join(", ")),
+    };
+
+    Diagnostic::error("unknown-import", name.span, message)
+        .because(format!("{library} has no such item"))
+        .help(help)
+        .suggest(&name.text, known.iter().copied())
+}

@@ -1,0 +1,282 @@
+//! The choice of the parts of a library that an `import` copies.
+//!
+//! The items are the named ones and those that they call. The definitions are all that have a meaning in the importer,
+//! so that a configuration or an extending module can use them too.
+
+use std::collections::{BTreeMap, HashSet};
+
+use super::importer::Scope;
+use super::library::Library;
+use super::occurrences::{items, NameSet, Occurrences};
+use super::substitution::{constants, Argument};
+use super::{unknown_item, Linker};
+use crate::base::diagnostic::Diagnostic;
+use crate::base::operators;
+use crate::base::source::Span;
+use crate::base::symbol::Symbol;
+use crate::syntax::ast::{is_standard_statement, Import, ImportSource, Name, Unit};
+
+/// The names that each definition or item uses.
+struct Dependencies(BTreeMap<Symbol, NameSet>);
+
+impl Dependencies {
+    /// Returns `names` and everything that they use, directly or indirectly.
+    fn closure(&self, mut names: NameSet) -> NameSet {
+        let mut pending: Vec<_> = names.keys().copied().collect();
+        while let Some(user) = pending.pop() {
+            for (name, span) in self.0.get(&user).into_iter().flatten() {
+                names.entry(*name).or_insert_with(|| {
+                    pending.push(*name);
+                    *span
+                });
+            }
+        }
+        names
+    }
+}
+
+impl Linker<'_> {
+    /// Removes the items that `import` does not need. Returns `None` if an error was reported.
+    pub(super) fn select_items(&mut self, library: &mut Library, import: &Import) -> Option<()> {
+        let block = &mut library.block;
+        let mut declared = NameSet::new();
+        let mut calls = Dependencies(BTreeMap::new());
+        for (name, item) in items(block) {
+            declared.insert(name.text, name.span);
+            let callees = calls.0.entry(name.text).or_default();
+            callees.extend(Occurrences::of(item).items);
+        }
+
+        let mut named = NameSet::new();
+        for item in &import.items {
+            let name = &item.name;
+            let Some(declaration) = declared.get(&name.text) else {
+                self.out.push(not_an_item(library, name, &declared));
+                continue;
+            };
+
+            let mentions = [name.span, item.local.span];
+            self.libraries
+                .references
+                .extend(mentions.map(|span| (span, *declaration)));
+            if let Some(first) = named.insert(name.text, name.span) {
+                self.out.push(crate::front::modules::defined_twice(
+                    name.text, name.span, first,
+                ));
+            }
+        }
+        if named.len() < import.items.len() {
+            return None;
+        }
+
+        let needed = calls.closure(named);
+        let block = &mut library.block;
+        block
+            .archetypes
+            .retain(|it| needed.contains_key(&it.name.text));
+        block
+            .procedures
+            .retain(|it| needed.contains_key(&it.name.text));
+        block
+            .mapping_macros
+            .retain(|it| needed.contains_key(&it.name.text));
+        block.macros.retain(|it| needed.contains_key(&it.name.text));
+        for import in &mut block.imports {
+            let is_called = |name: &str| is_standard_statement(name) && needed.contains_key(name);
+            import.items.retain(|item| is_called(&item.name.text));
+        }
+
+        // An unknown callee must not resolve to an item of the importer.
+        declared.extend(block.imported_names().map(|name| (name.text, name.span)));
+        for (name, span) in needed
+            .iter()
+            .filter(|(name, _)| !declared.contains_key(*name))
+        {
+            let message = format!(
+                "module `{}` has no macro or procedure `{name}`",
+                library.name
+            );
+            let error = Diagnostic::error("unknown-name", *span, message);
+            self.out
+                .push(error.suggest(name, declared.keys().map(|known| &**known)));
+        }
+        Some(())
+    }
+
+    /// Removes the definitions that depend on a constant without an argument, or on the library's own model. Reports
+    /// those that the importer needs.
+    pub(super) fn select_definitions(
+        &mut self,
+        library: &mut Library,
+        from: &ImportSource,
+        arguments: &[Argument],
+        scope: &Scope,
+    ) {
+        let mut uses = Dependencies(BTreeMap::new());
+        for unit in &mut library.units {
+            if let Unit::Definition(definition) = unit {
+                uses.0
+                    .insert(definition.name.text, Occurrences::of(unit).free());
+            }
+        }
+        self.check_order(from, &uses, scope);
+
+        let constants: NameSet = constants(library)
+            .map(|(name, _)| (name.text, name.span))
+            .collect();
+        let needed = needed_names(library, &uses, &constants, scope);
+
+        let supplied: HashSet<_> = arguments.iter().map(|it| it.constant.text).collect();
+        let is_missing = |name: &Symbol| {
+            let is_defined = uses.0.contains_key(name)
+                || supplied.contains(name)
+                || library.shared.contains_key(name);
+            let is_foreign = scope.names.globals.get(name).is_some_and(|span| {
+                let path = &self.sources.file(*span).path;
+                !path.starts_with("CommunityModules/")
+            });
+            !is_defined
+                && (is_foreign
+                    || constants.contains_key(name)
+                    || library.private.contains_key(name))
+        };
+
+        for (name, span) in needed.iter().filter(|(name, _)| is_missing(name)) {
+            self.out.push(match constants.get(name) {
+                Some(declaration) => missing_argument(*name, *declaration, from, scope),
+                None => unavailable(*name, *span, library),
+            });
+        }
+
+        let is_usable = |names: NameSet| {
+            let is_state = |name: &Symbol| matches!(&**name, "pc" | "stack");
+            !uses
+                .closure(names)
+                .keys()
+                .any(|name| is_missing(name) || is_state(name))
+        };
+        library.units.retain_mut(|unit| {
+            if let Unit::Recursive(list) = unit {
+                list.retain(|(name, _)| is_usable(NameSet::from([(name.text, name.span)])));
+                return !list.is_empty();
+            }
+            !matches!(unit, Unit::Constants(_)) && is_usable(Occurrences::of(unit).free())
+        });
+    }
+
+    /// Reports the uses of the library's definitions that precede their copies in the translation.
+    fn check_order(&mut self, from: &ImportSource, definitions: &Dependencies, scope: &Scope) {
+        let mut early_uses = scope.early_uses.clone();
+        for (_, value) in &from.with {
+            early_uses.extend(Occurrences::of(&mut value.clone()).free());
+        }
+
+        for (name, span) in early_uses {
+            if definitions.0.contains_key(&name)
+                && !scope.names.declares(&name)
+                && operators::call(&name).is_none()
+            {
+                self.out.push(
+                    Diagnostic::error("unknown-name", span, format!("`{name}` is not known here"))
+                        .and(from.module.span, "it is known after this import")
+                        .help("use it in a `define` section after the import"),
+                );
+            }
+        }
+    }
+}
+
+/// Returns the names on which the library's items, the importer, and the assumptions about their constants depend.
+fn needed_names(
+    library: &mut Library,
+    uses: &Dependencies,
+    constants: &NameSet,
+    scope: &Scope,
+) -> NameSet {
+    let is_declared = |name: &Symbol| uses.0.contains_key(name) || constants.contains_key(name);
+    let mut roots = scope.names.free();
+    roots.retain(|name, _| uses.0.contains_key(name));
+
+    let locals = Occurrences::of(&mut library.block).locals;
+    let macros: HashSet<_> = library.block.macros.iter().map(|it| it.name.span).collect();
+    for (name, item) in items(&mut library.block) {
+        let mut free = Occurrences::of(item).free();
+        if macros.contains(&name.span) {
+            // A macro may use the variables of its caller, but not the importer's definitions.
+            free.retain(|name, _| {
+                let is_captured =
+                    scope.earlier.contains_key(name) || scope.later.contains_key(name);
+                is_declared(name) || (is_captured && !locals.contains_key(name))
+            });
+        }
+        roots.extend(free);
+    }
+
+    let mut needed = uses.closure(roots);
+    let mut assumed = NameSet::new();
+    for unit in library
+        .units
+        .iter_mut()
+        .filter(|unit| matches!(unit, Unit::Assume(_)))
+    {
+        let names = uses.closure(Occurrences::of(unit).free());
+        if names
+            .keys()
+            .any(|name| constants.contains_key(name) && needed.contains_key(name))
+        {
+            assumed.extend(names);
+        }
+    }
+    needed.extend(assumed);
+    needed
+}
+
+fn not_an_item(library: &mut Library, name: &Name, declared: &NameSet) -> Diagnostic {
+    let known: Vec<_> = declared.keys().map(|name| &**name).collect();
+    let error = unknown_item(name, &format!("module `{}`", library.name), &known);
+
+    match Occurrences::of(&mut library.units)
+        .globals
+        .contains_key(&name.text)
+    {
+        true => {
+            error.help("remove it from the list: every import includes the library's definitions")
+        }
+        false => error,
+    }
+}
+
+fn missing_argument(
+    name: Symbol,
+    declaration: Span,
+    from: &ImportSource,
+    scope: &Scope,
+) -> Diagnostic {
+    let message = format!("module `{}` needs a value for `{name}`", from.module.text);
+    let error = Diagnostic::error("import-parameter", from.module.span, message)
+        .and(declaration, "the parameter is declared here");
+
+    match scope.later.get(&name) {
+        Some(late) => error
+            .and(*late, "this definition comes after the import")
+            .help("move the definition before the import"),
+        None => error.help(format!(
+            "add `with {name} <- …`, or declare `{name}` above the block"
+        )),
+    }
+}
+
+fn unavailable(name: Symbol, span: Span, library: &Library) -> Diagnostic {
+    let error = |message| Diagnostic::error("unknown-name", span, message);
+    match library.private.get(&name) {
+        Some(declaration) => error(format!("imported code cannot use `{name}`"))
+            .and(
+                *declaration,
+                "variables, named instances and definitions below the block are not imported",
+            )
+            .help("pass it as a parameter"),
+        None => error(format!("there is no `{name}` in module `{}`", library.name))
+            .because("a library does not see the names of its importer")
+            .help("declare it as a constant of the library, or pass it as a parameter"),
+    }
+}

@@ -1,0 +1,147 @@
+//! Resources that a model library ships with its mapping macros, and that generated nodes open by themselves.
+
+use std::path::PathBuf;
+
+use super::cluster::ResourceSettings;
+use super::error::{BoxError, Error, Result};
+use super::node::{NodeCore, Target};
+use super::Task;
+use crate::host::{Address, Channels};
+use crate::resource::MailboxConfig;
+use crate::txn::mapping::MappingMacro;
+use crate::value::Value;
+use crate::wal::Wal;
+
+/// The resource of a mapping macro that has the annotation `@resource: some_crate::Type;`.
+///
+/// A generated node opens one for each of its processes that maps a variable via that macro, unless the program calls
+/// the parameter's `bind_` method. The model checker assumes that a crash leaves the mapped variable unchanged.
+pub trait LibraryResource: MappingMacro + Sized {
+    /// Opens the resource while the node starts. This method must not wait for peers.
+    ///
+    /// # Errors
+    /// An error prevents the node from starting.
+    fn open(context: &ResourceContext<'_>) -> Result<Self, BoxError>;
+}
+
+/// The process and the node for which a [`LibraryResource`] is being opened.
+pub struct ResourceContext<'n> {
+    core: &'n NodeCore,
+    target: &'n Target,
+}
+
+impl<'n> ResourceContext<'n> {
+    /// Fails if another parameter of the process has opened the variable, because the two would share their storage.
+    pub(super) fn new(core: &'n NodeCore, target: &'n Target) -> Result<Self> {
+        let context = Self { core, target };
+        let name = format!("the resource {}[{}]", target.channel(), context.id());
+
+        let owner = core.shared(&name, || Ok::<_, Error>(target.parameter))?;
+        if owner != target.parameter {
+            return Err(Error::new(format!(
+                "`{owner}` has opened {name} already: pass the variable only once"
+            )));
+        }
+        Ok(context)
+    }
+
+    /// Returns the id of the process, which the model calls `self`.
+    #[must_use]
+    pub fn id(&self) -> &Value {
+        &self.core.plan.processes[self.target.process].id
+    }
+
+    /// Returns the name of the mapped variable, which is unique among the models of the node.
+    #[must_use]
+    pub fn name(&self) -> String {
+        self.core.qualified(self.target.channel())
+    }
+
+    /// Returns the ids of all processes that share the variable, in order, each with the address of its node.
+    ///
+    /// # Errors
+    /// Fails if one of the processes has no node.
+    pub fn members(&self) -> Result<Vec<(Value, Address)>> {
+        let NodeCore {
+            plan,
+            placement,
+            cluster,
+            ..
+        } = self.core;
+        let shares =
+            |process: &&usize| self.target.variable.is_some() || **process == self.target.process;
+
+        let mut members = Vec::new();
+        for &process in self.core.members(self.target).iter().filter(shares) {
+            let node = placement[process].ok_or_else(|| {
+                Error::new(format!(
+                    "each process that uses `{}` needs a node: add `{}` to the cluster",
+                    self.name(),
+                    plan.describe(process)
+                ))
+            })?;
+            members.push((
+                plan.processes[process].id.clone(),
+                cluster.nodes[node].address.clone(),
+            ));
+        }
+
+        members.sort_by(|(a, _), (b, _)| a.cmp(b));
+        Ok(members)
+    }
+
+    /// Returns the node's port. The resource may use the channels whose names are [`name`](Self::name), or that name
+    /// followed by `-` and a suffix.
+    ///
+    /// # Errors
+    /// Fails if the node has ended.
+    pub fn port(&self) -> Result<Channels> {
+        let port = self.core.resources.lock().channels.clone();
+        port.ok_or_else(|| self.core.ended())
+    }
+
+    /// Returns the node's write-ahead log.
+    ///
+    /// # Errors
+    /// Fails if the log cannot be opened.
+    pub fn wal(&self) -> Result<Wal> {
+        self.core.wal()
+    }
+
+    /// Returns a directory for the variable's files on this node, which may not exist yet.
+    #[must_use]
+    pub fn directory(&self) -> PathBuf {
+        self.core
+            .data()
+            .join(format!("{}.{}.d", self.core.spec().name, self.name()))
+    }
+
+    /// Returns the cluster's settings for this resource.
+    #[must_use]
+    pub fn settings(&self) -> ResourceSettings {
+        self.target.settings(self.core)
+    }
+
+    /// Returns the cluster's network settings, including its secret and certificates.
+    #[must_use]
+    pub fn mailbox_config(&self) -> MailboxConfig {
+        self.core.mailbox_config(&self.settings())
+    }
+
+    /// Runs `task` from the node's start until the node ends. An error stops the node.
+    pub fn spawn(&self, task: impl Task<()>) {
+        self.core.resources.lock().tasks.push(Box::pin(task));
+    }
+
+    /// Makes the node await the result of `finished` at shutdown, within its [time limit](super::Settings::drain).
+    pub fn drain<F>(&self, finished: impl Fn() -> F + Send + 'static)
+    where
+        F: std::future::Future<Output = ()> + Send + 'static,
+    {
+        self.core
+            .resources
+            .lock()
+            .drains
+            .push(Box::new(move || Box::pin(finished())));
+    }
+}
