@@ -62,7 +62,7 @@ pub(super) fn explain(
     let compilation = report::compile(config, file, format, |c| c.origins().is_some())?;
     let origins = compilation.origins().ok_or(Exit::Failure)?;
     let standard_input = Some(Path::new("standard input"));
-    match counterexample::explain(output, origins, compilation.sources().model()) {
+    match counterexample::explain_in(output, origins, compilation.sources()) {
         Verdict::Error(text) => {
             print(&text, format)?;
             Ok(Exit::Failure)

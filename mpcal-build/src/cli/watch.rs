@@ -35,7 +35,7 @@ impl Watch {
 }
 
 /// Calls `run` now, and again whenever a `.tla` or `.cfg` file is saved in a watched directory. The watched directories
-/// are those of `files`, that of the TLC configuration, and the include directories.
+/// are those of `files` and their libraries, that of the TLC configuration, and the include directories.
 pub(super) fn on_each_save(
     files: &[PathBuf],
     config: &Config,
@@ -67,13 +67,23 @@ pub(super) fn on_each_save(
     }
 }
 
-/// Returns the directories of `files` and of the TLC configuration, and the include directories.
+/// Returns the directories of `files`, of their libraries and of the TLC configuration, and the include directories.
 pub(super) fn directories(files: &[PathBuf], config: &Config) -> Vec<PathBuf> {
     let beside = files
         .iter()
         .chain(&config.configuration)
         .map(|file| directory(file).to_owned());
-    beside.chain(config.include.iter().cloned()).collect()
+    let mut all: Vec<_> = beside.chain(config.include.iter().cloned()).collect();
+
+    for model in files.iter().flat_map(|file| config.compilation(file)) {
+        for module in model.sources().modules() {
+            let library = directory(module.as_ref()).to_owned();
+            if !all.contains(&library) {
+                all.push(library);
+            }
+        }
+    }
+    all
 }
 
 /// The modification time and length of each watched file.

@@ -174,3 +174,37 @@ fn imports_are_formatted() {
         "  import A as B, C from c::L with N <- 1 + 1, F <- G;\n",
     );
 }
+
+#[test]
+fn a_counterexample_of_tlc_quotes_the_library() {
+    let project = project(["CONSTANT N", COPY], ["N == 1", "import A from L;"]);
+    let output = "Error: Invariant I is violated.\nState 1: <Initial predicate>\n/\\ v = 0\n/\\ pc = <<\"a\">>\n\n\
+                  State 2: <a line 1, col 1 to line 1, col 1 of module M>\n/\\ v = 1\n/\\ pc = <<\"Done\">>\n\n";
+    std::fs::write(project.path("stdin"), output).unwrap();
+
+    let report = project.expect("explain-trace M.tla", 1, "L.tla:5");
+    assert!(report.contains(COPY), "{report}");
+}
+
+#[test]
+fn a_library_brings_its_modules_and_shares_those_of_the_importer() {
+    let library = [
+        ", Common, FiniteSetsExt",
+        "archetype A(ref x) { a: await Max({Limit}) = 2; }",
+    ];
+    let project = project(library, [", Common\nTwo == 2", "import A from L;"]);
+    std::fs::write(
+        project.path("Common.tla"),
+        "---- MODULE Common ----\nLimit == 1\n====\n",
+    )
+    .unwrap();
+    std::fs::write(
+        project.path("M.cfg"),
+        "SPECIFICATION Spec CONSTANT Limit <- Two defaultInitValue = none",
+    )
+    .unwrap();
+
+    for command in ["verify M.tla", "verify --as-tla M.tla"] {
+        project.expect(command, 0, "no error was found");
+    }
+}

@@ -150,7 +150,10 @@ pub(crate) fn translate(
     }
 
     // `pcal.trans` accepts only one `define` section.
-    let written = block.definition_texts(|span| source.model().aligned(span), str::to_owned);
+    let written = block.definition_texts(
+        |span| source.model().aligned(span),
+        |text, _| text.to_owned(),
+    );
     let definitions: Vec<_> = lowered.definitions.iter().cloned().chain(written).collect();
     if !definitions.is_empty() {
         text.push_str("  define {\n");

@@ -296,11 +296,11 @@ impl Block {
     }
 
     /// Returns the contents of the translation's `define` section in order. `written` converts a `define` section of the
-    /// block, and `copied` the text of a library's definition.
+    /// block, and `copied` the text of a library's definition with the position of its `import`.
     pub(crate) fn definition_texts<T>(
         &self,
         written: impl Fn(Span) -> T,
-        copied: impl Fn(&str) -> T,
+        copied: impl Fn(&str, u32) -> T,
     ) -> Vec<T> {
         let own = self
             .definition_spans
@@ -310,7 +310,7 @@ impl Block {
             .linkage
             .definitions
             .iter()
-            .map(|(at, text)| (*at, copied(text)));
+            .map(|(at, text)| (*at, copied(text, *at)));
 
         let mut all: Vec<_> = own.chain(imported).collect();
         all.sort_by_key(|(position, _)| *position);

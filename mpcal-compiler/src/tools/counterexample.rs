@@ -11,7 +11,7 @@ mod tool_mode;
 use std::fmt::Write;
 
 pub use self::behaviour::{behaviour, Behaviour, PrintedState};
-use crate::base::source::Source;
+use crate::base::source::{Source, Sources};
 pub use crate::ir::origins::{LabelOrigin, Origins};
 
 /// The outcome of a TLC run, as read from its output.
@@ -78,6 +78,12 @@ fn error_message(line: &str) -> Option<&str> {
 /// ```
 #[must_use]
 pub fn explain(output: &str, origins: &Origins, source: &Source) -> Verdict {
+    explain_in(output, origins, &Sources::new(source.clone()))
+}
+
+/// Explains TLC's output like [`explain`], for a model whose labels may be in any of its `sources`, such as a library.
+#[must_use]
+pub fn explain_in(output: &str, origins: &Origins, sources: &Sources) -> Verdict {
     let output = &*tool_mode::plain(output);
     let cause = evaluation::cause(output);
     let mut errors: Vec<&str> = output.lines().filter_map(error_message).collect();
@@ -111,12 +117,12 @@ pub fn explain(output: &str, origins: &Origins, source: &Source) -> Verdict {
         if is_continuation && states.is_empty() && cause.is_none() {
             let _ = writeln!(out, "       {line}");
         }
-        if let Some(text) = explain_assertion(line, origins, source) {
+        if let Some(text) = explain_assertion(line, origins, sources) {
             let _ = writeln!(out, "       {text}");
         }
     }
-    if let Some((text, origin)) = evaluation::failed_expression(output, origins, source) {
-        let location = format!("{}:{}", source.path, source.line(origin.span.start));
+    if let Some((text, origin)) = evaluation::failed_expression(output, origins, sources.model()) {
+        let location = location(origin, sources);
         let actor = describe_process(
             origin,
             process_at(states.last(), origin, origins).as_deref(),
@@ -134,7 +140,7 @@ pub fn explain(output: &str, origins: &Origins, source: &Source) -> Verdict {
         let _ = writeln!(out);
         match before {
             None => write_initial_state(n + 1, state, origins, &mut out),
-            Some(before) => write_step(n + 1, before, state, &states, origins, source, &mut out),
+            Some(before) => write_step(n + 1, before, state, &states, origins, sources, &mut out),
         }
         before = Some(state);
     }
@@ -261,11 +267,11 @@ fn describe_process(
 /// Returns a sentence that quotes a failed assertion and names the label that contains it.
 ///
 /// `line` is a line of TLC's output, such as `Failure of assertion at line 22, column 7.` The line number in that
-/// message points into the generated PlusCal translation, which is part of the model's file `source`.
-fn explain_assertion(line: &str, origins: &Origins, source: &Source) -> Option<String> {
+/// message points into the generated PlusCal translation, which is part of the model's file.
+fn explain_assertion(line: &str, origins: &Origins, sources: &Sources) -> Option<String> {
     let (_, rest) = line.split_once("Failure of assertion at line ")?;
     let number: usize = rest.split(',').next()?.parse().ok()?;
-    let lines: Vec<&str> = source.text.lines().take(number).collect();
+    let lines: Vec<&str> = sources.model().text.lines().take(number).collect();
     let failed = lines
         .get(number.checked_sub(1)?)?
         .trim()
@@ -285,7 +291,7 @@ fn explain_assertion(line: &str, origins: &Origins, source: &Source) -> Option<S
             .and_then(|(name, _)| origins.labels.get(name))
     };
     let origin = enclosing.copied().find_map(|l| label(&l))?;
-    let location = format!("{}:{}", source.path, source.line(origin.span.start));
+    let location = location(origin, sources);
     Some(format!(
         "That is `{failed}` in {} of {}  ({location})",
         origin.label, origin.owner
@@ -408,7 +414,7 @@ fn write_step(
     state: &TlcState,
     states: &[TlcState],
     origins: &Origins,
-    source: &Source,
+    sources: &Sources,
     out: &mut String,
 ) {
     let action: String = state
@@ -444,9 +450,9 @@ fn write_step(
         Some(origin) => {
             let process = process.or_else(|| process_at(Some(before), origin, origins));
             let actor = describe_process(origin, process.as_deref(), states, origins);
-            let location = format!("{}:{}", source.path, source.line(origin.span.start));
+            let location = location(origin, sources);
             let _ = writeln!(out, "{n:3}  {actor} does {}  ({location})", origin.label);
-            write_section(origin, &changes, to, origins, source, out);
+            write_section(origin, &changes, to, origins, sources, out);
         }
         None => {
             let _ = writeln!(out, "{n:3}  {}", state.action);
@@ -479,7 +485,7 @@ fn write_section(
     changes: &[ValueChange],
     to: Option<&str>,
     origins: &Origins,
-    source: &Source,
+    sources: &Sources,
     out: &mut String,
 ) {
     let mut changed: Vec<(&str, &str)> = Vec::new();
@@ -500,7 +506,8 @@ fn write_section(
                 .map(|name| (name, &change.new[..])),
         );
     }
-    let (lines, is_unambiguous) = excerpt::excerpt(origin, origins, source, &changed, to);
+    let (lines, is_unambiguous) =
+        excerpt::excerpt(origin, origins, sources.file(origin.span), &changed, to);
     for line in lines {
         let _ = match line {
             excerpt::ExcerptLine::Shown(number, text) => {
@@ -641,6 +648,11 @@ fn split(text: &str, separator: &str) -> Vec<String> {
         parts.push(last.to_owned());
     }
     parts
+}
+
+fn location(origin: &LabelOrigin, sources: &Sources) -> String {
+    let file = sources.file(origin.span);
+    format!("{}:{}", file.path, file.line(origin.span.start))
 }
 
 #[cfg(test)]

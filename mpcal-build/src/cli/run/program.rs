@@ -123,7 +123,7 @@ impl Build {
         let mut build = krate.build_command(format);
         cargo::executables(build.args(self.release.then_some("--release")), "run")?.pop().ok_or_else(|| {
             path_error(&krate.directory, "cargo failed to build the generated node program")
-                .with_help("a model that names Rust types of its own needs a crate; `mpcal-build init` creates one")
+                .with_help("a model that names Rust types or resources needs a crate; `mpcal-build init` creates one")
         })
     }
 }

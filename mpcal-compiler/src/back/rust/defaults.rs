@@ -41,10 +41,15 @@ impl Defaults {
         types: &Types,
         out: &mut Diagnostics,
     ) -> Self {
+        let is_library =
+            |file: &Source| !std::ptr::eq(file, sources.model()) && crate::syntax::has_block(file);
+
         let mut found = Self(Vec::new());
         for (span, text) in sources.files().flat_map(annotations) {
             match text.and_then(|text| parse(text, model)).and_then(|default| found.validate(default, types)) {
                 Ok(default) => found.0.push(default),
+                // A library's default may be for a part that is not imported, or be read once for each import.
+                Err(_) if is_library(sources.file(span)) => {}
                 Err(problem) => out.push(
                     Diagnostic::warning("default-annotation", span, "this default is ignored")
                         .because(problem)

@@ -292,7 +292,8 @@ impl Emitter<'_> {
                 global,
                 mapping: *mapping,
                 standard: mapping.and_then(|id| self.model.mapping_macros[id.index()].standard),
-                resource: mapping.and_then(|id| {
+                // A closed model is compiled without the crates of its libraries.
+                resource: mapping.filter(|_| !self.model.is_closed).and_then(|id| {
                     let name = self.model.mapping_macros[id.index()].span;
                     self.model.annotations.resources.get(&name)?.parse().ok()
                 }),

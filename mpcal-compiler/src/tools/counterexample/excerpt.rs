@@ -71,6 +71,7 @@ fn section_lines<'s>(
     let next = origins
         .labels
         .values()
+        .filter(|o| o.span.end <= source.end().end)
         .map(|o| source.line(o.span.start))
         .filter(|l| *l > first)
         .min();
