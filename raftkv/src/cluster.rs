@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{anyhow, bail, ensure, Context, Result};
+use mpcal_raft::parts::heartbeat;
 use mpcal_runtime::host::{self, Address, Channels, Listener};
 use mpcal_runtime::resource::{input, output, InputSender, Shared};
 use mpcal_runtime::{Node, StepLog};
@@ -15,6 +16,7 @@ use crate::consensus::applied_file::AppliedFile;
 use crate::consensus::compaction::GatedSnapshot;
 use crate::consensus::data_directory::DataDirectory;
 use crate::consensus::fate::Fate;
+use crate::consensus::heartbeat::AdmittedHeartbeats;
 use crate::consensus::members::Details;
 use crate::consensus::orders::Orders;
 use crate::consensus::peers::{self, PeerPort};
@@ -22,7 +24,7 @@ use crate::consensus::recovery::RecoveryGate;
 use crate::consensus::requests::{Answers, Requests};
 use crate::consensus::sessions::Sessions;
 use crate::consensus::timer::ElectionTimer;
-use crate::consensus::{heartbeat, join, pacemaker, probes, progress};
+use crate::consensus::{join, pacemaker, probes, progress};
 use crate::defaults;
 use crate::etcd::EtcdGateway;
 use crate::gateway::{Gateway, GatewayContext};
@@ -201,7 +203,11 @@ impl Server {
         tasks.spawn(publisher.run(local_replies, sessions.clone()));
         tasks.spawn(sessions.serve_barriers());
         tasks.spawn(timer.clone().tick(beat.clone()));
-        let (heartbeat, linger) = heartbeat::start(beat.clone(), beats, inbox.admission(id));
+        let (beats, linger) = heartbeat::start(beat.clone(), beats);
+        let heartbeat = AdmittedHeartbeats {
+            beats,
+            admission: inbox.admission(id),
+        };
         tasks.spawn(linger);
         tasks.spawn(pacemaker::start(id, &port, &leader, &timer)?);
         tasks.spawn(probes::start(id, &port, configuration.clone())?);

@@ -8,7 +8,6 @@ pub(crate) mod applied_file;
 pub(crate) mod compaction;
 pub(crate) mod data_directory;
 pub(crate) mod fate;
-pub(crate) mod followers;
 pub(crate) mod heartbeat;
 pub(crate) mod join;
 pub(crate) mod members;

@@ -27,7 +27,7 @@ mod model {
     const _: () = rt::assert_version("0.1.3");
 
     /// The hash that identifies this model. A node rejects peers whose hash differs.
-    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0xc2d6_e522_7ed0_ae80);
+    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0xdb1a_d5df_4f1f_af7f);
     pub use self::opaque_types::*;
     mod opaque_types {
         use ::mpcal_runtime::generated as rt;
@@ -47,7 +47,7 @@ mod model {
 
     /// The reasons for halting.
     ///
-    /// `Dismissed == "dismissed"`, raftkv.tla:57
+    /// `Dismissed == "dismissed"`, Raft.tla:64
     pub const DISMISSED: rt::Str = rt::Str::literal("dismissed");
 
     /// Actions.
@@ -86,34 +86,34 @@ mod model {
     /// `Nobody == 0`, store.tla:40
     pub const NOBODY: i64 = 0;
 
-    /// `OtherCluster == "other-cluster"`, raftkv.tla:60
+    /// `OtherCluster == "other-cluster"`, Raft.tla:67
     pub const OTHER_CLUSTER: rt::Str = rt::Str::literal("other-cluster");
 
-    /// `OtherDisk == "other-disk"`, raftkv.tla:58
+    /// `OtherDisk == "other-disk"`, Raft.tla:65
     pub const OTHER_DISK: rt::Str = rt::Str::literal("other-disk");
 
-    /// `OldCopy == "old-copy"`, raftkv.tla:59
+    /// `OldCopy == "old-copy"`, Raft.tla:66
     pub const OLD_COPY: rt::Str = rt::Str::literal("old-copy");
 
-    /// `Promote == "promote"`, raftkv.tla:66
+    /// `Promote == "promote"`, Raft.tla:73
     pub const PROMOTE: rt::Str = rt::Str::literal("promote");
 
-    /// `MoveLeader == "move-leader"`, raftkv.tla:69
+    /// `MoveLeader == "move-leader"`, Raft.tla:76
     pub const MOVE_LEADER: rt::Str = rt::Str::literal("move-leader");
 
     /// The operations that an operator can request. A server that is added with `AddVoter` is a learner until it has caught
     /// up. `Describe` changes a member's details, such as its address.
     ///
-    /// `AddVoter == "add-voter"`, raftkv.tla:64
+    /// `AddVoter == "add-voter"`, Raft.tla:71
     pub const ADD_VOTER: rt::Str = rt::Str::literal("add-voter");
 
-    /// `AddLearner == "add-learner"`, raftkv.tla:65
+    /// `AddLearner == "add-learner"`, Raft.tla:72
     pub const ADD_LEARNER: rt::Str = rt::Str::literal("add-learner");
 
-    /// `Remove == "remove"`, raftkv.tla:67
+    /// `Remove == "remove"`, Raft.tla:74
     pub const REMOVE: rt::Str = rt::Str::literal("remove");
 
-    /// `Describe == "describe"`, raftkv.tla:68
+    /// `Describe == "describe"`, Raft.tla:75
     pub const DESCRIBE: rt::Str = rt::Str::literal("describe");
 
     /// A function in the generated code can keep a removed value in memory for a while, so large values are overwritten
@@ -171,75 +171,75 @@ mod model {
         pub history: i64,
         /// `Sessions`, store.tla:36
         pub sessions: i64,
-        /// `NumServers`, raftkv.tla:26
+        /// `NumServers`, raftkv.tla:10
         pub num_servers: i64,
-        /// `NumClients`, raftkv.tla:27
+        /// `NumClients`, raftkv.tla:11
         pub num_clients: i64,
-        /// `PreVote`, raftkv.tla:28
+        /// `PreVote`, raftkv.tla:12
         pub pre_vote: bool,
-        /// `LeaseReads`, raftkv.tla:29
+        /// `LeaseReads`, raftkv.tla:13
         pub lease_reads: bool,
-        /// `Window`, raftkv.tla:30
+        /// `Window`, raftkv.tla:14
         pub window: i64,
-        /// `Batch`, raftkv.tla:31
+        /// `Batch`, raftkv.tla:15
         pub batch: i64,
-        /// `Keep`, raftkv.tla:32
+        /// `Keep`, raftkv.tla:16
         pub keep: i64,
         /// The same three limits in bytes. One entry may exceed the first two.
         ///
-        /// `WindowBytes`, raftkv.tla:34
+        /// `WindowBytes`, raftkv.tla:18
         pub window_bytes: i64,
-        /// `BatchBytes`, raftkv.tla:34
+        /// `BatchBytes`, raftkv.tla:18
         pub batch_bytes: i64,
-        /// `KeepBytes`, raftkv.tla:34
+        /// `KeepBytes`, raftkv.tla:18
         pub keep_bytes: i64,
         /// For model checking only: the clients' workload, the capacity and reliability of channels, and bounds on events.
         /// `Impatience` bounds the number of client timeouts, and `Rounds` the number of commands per client.
         ///
-        /// `Asking`, raftkv.tla:37
+        /// `Asking`, raftkv.tla:21
         pub asking: rt::Set<rt::Str>,
-        /// `Keys`, raftkv.tla:37
+        /// `Keys`, raftkv.tla:21
         pub keys: rt::Set<Blob>,
-        /// `Values`, raftkv.tla:37
+        /// `Values`, raftkv.tla:21
         pub values: rt::Set<Blob>,
-        /// `Rounds`, raftkv.tla:37
+        /// `Rounds`, raftkv.tla:21
         pub rounds: i64,
-        /// `Capacity`, raftkv.tla:37
+        /// `Capacity`, raftkv.tla:21
         pub capacity: i64,
-        /// `Lossy`, raftkv.tla:37
+        /// `Lossy`, raftkv.tla:21
         pub lossy: bool,
-        /// `Timeouts`, raftkv.tla:37
+        /// `Timeouts`, raftkv.tla:21
         pub timeouts: i64,
-        /// `Heartbeats`, raftkv.tla:37
+        /// `Heartbeats`, raftkv.tla:21
         pub heartbeats: i64,
-        /// `Impatience`, raftkv.tla:37
+        /// `Impatience`, raftkv.tla:21
         pub impatience: i64,
-        /// `Crashes`, raftkv.tla:37
+        /// `Crashes`, raftkv.tla:21
         pub crashes: i64,
-        /// `Changes`, raftkv.tla:37
+        /// `Changes`, raftkv.tla:21
         pub changes: i64,
-        /// `Transfers`, raftkv.tla:37
+        /// `Transfers`, raftkv.tla:21
         pub transfers: i64,
         /// For model checking only. `Checks` bounds the leaders' quorum checks, and `Losses` the losses of a disk, which is
         /// empty afterwards if `Wipes` and otherwise an old copy. The first `Founders` servers are the initial members, and
         /// know each other's disks if `Founded`. Followers forward requests if `Forwarding`. `Operations` is the set of
         /// operations that an operator may request, and `Beats` the set of values that the mapping macro `Beat` yields.
         ///
-        /// `Checks`, raftkv.tla:42
+        /// `Checks`, raftkv.tla:26
         pub checks: i64,
-        /// `Losses`, raftkv.tla:42
+        /// `Losses`, raftkv.tla:26
         pub losses: i64,
-        /// `Wipes`, raftkv.tla:42
+        /// `Wipes`, raftkv.tla:26
         pub wipes: bool,
-        /// `Founders`, raftkv.tla:42
+        /// `Founders`, raftkv.tla:26
         pub founders: i64,
-        /// `Founded`, raftkv.tla:42
+        /// `Founded`, raftkv.tla:26
         pub founded: bool,
-        /// `Forwarding`, raftkv.tla:42
+        /// `Forwarding`, raftkv.tla:26
         pub forwarding: bool,
-        /// `Operations`, raftkv.tla:42
+        /// `Operations`, raftkv.tla:26
         pub operations: rt::Set<rt::Str>,
-        /// `Beats`, raftkv.tla:42
+        /// `Beats`, raftkv.tla:26
         pub beats: rt::Set<bool>,
     }
 
@@ -304,13 +304,17 @@ mod model {
         /// Checks every `ASSUME` of the model, and returns an error for the first that does not hold.
         pub fn check(&self) -> rt::Eval<()> {
             rt::assume(
+                self.sessions >= self.batch,
+                "ASSUME Sessions >= Batch (raftkv.tla:28:8)",
+            )?;
+            rt::assume(
                 self.num_servers > 0 && self.num_clients >= 0 && self.window > 0
-                    && self.batch > 0 && self.keep >= 0 && self.sessions >= self.batch,
-                "ASSUME NumServers > 0 /\\ NumClients >= 0 /\\ Window > 0 /\\ Batch > 0 /\\ Keep >= 0 /\\ Sessions >= Batch (raftkv.tla:44:8)",
+                    && self.batch > 0 && self.keep >= 0,
+                "ASSUME NumServers > 0 /\\ NumClients >= 0 /\\ Window > 0 /\\ Batch > 0 /\\ Keep >= 0 (Raft.tla:51:8)",
             )?;
             rt::assume(
                 self.window_bytes > 0 && self.batch_bytes > 0 && self.keep_bytes >= 0,
-                "ASSUME WindowBytes > 0 /\\ BatchBytes > 0 /\\ KeepBytes >= 0 (raftkv.tla:45:8)",
+                "ASSUME WindowBytes > 0 /\\ BatchBytes > 0 /\\ KeepBytes >= 0 (Raft.tla:52:8)",
             )
         }
 
@@ -387,27 +391,21 @@ mod model {
 
         /// Checks the parts of each `ASSUME` that mention no checker-only constant.
         pub fn check_production(&self) -> rt::Eval<()> {
-            rt::assume(self.num_servers > 0, "ASSUME NumServers > 0 (raftkv.tla:44:8)")?;
-            rt::assume(
-                self.num_clients >= 0,
-                "ASSUME NumClients >= 0 (raftkv.tla:44:26)",
-            )?;
-            rt::assume(self.window > 0, "ASSUME Window > 0 (raftkv.tla:44:45)")?;
-            rt::assume(self.batch > 0, "ASSUME Batch > 0 (raftkv.tla:44:59)")?;
-            rt::assume(self.keep >= 0, "ASSUME Keep >= 0 (raftkv.tla:44:72)")?;
             rt::assume(
                 self.sessions >= self.batch,
-                "ASSUME Sessions >= Batch (raftkv.tla:44:85)",
+                "ASSUME Sessions >= Batch (raftkv.tla:28:8)",
             )?;
+            rt::assume(self.num_servers > 0, "ASSUME NumServers > 0 (Raft.tla:51:8)")?;
             rt::assume(
-                self.window_bytes > 0,
-                "ASSUME WindowBytes > 0 (raftkv.tla:45:8)",
+                self.num_clients >= 0,
+                "ASSUME NumClients >= 0 (Raft.tla:51:26)",
             )?;
-            rt::assume(
-                self.batch_bytes > 0,
-                "ASSUME BatchBytes > 0 (raftkv.tla:45:27)",
-            )?;
-            rt::assume(self.keep_bytes >= 0, "ASSUME KeepBytes >= 0 (raftkv.tla:45:45)")
+            rt::assume(self.window > 0, "ASSUME Window > 0 (Raft.tla:51:45)")?;
+            rt::assume(self.batch > 0, "ASSUME Batch > 0 (Raft.tla:51:59)")?;
+            rt::assume(self.keep >= 0, "ASSUME Keep >= 0 (Raft.tla:51:72)")?;
+            rt::assume(self.window_bytes > 0, "ASSUME WindowBytes > 0 (Raft.tla:52:8)")?;
+            rt::assume(self.batch_bytes > 0, "ASSUME BatchBytes > 0 (Raft.tla:52:27)")?;
+            rt::assume(self.keep_bytes >= 0, "ASSUME KeepBytes >= 0 (Raft.tla:52:45)")
         }
 
         /// Returns a fingerprint of the model and of the constants that production uses.
@@ -433,12 +431,12 @@ mod model {
             )
         }
 
-        /// `Servers == 1..NumServers`, raftkv.tla:47
+        /// `Servers == 1..NumServers`, Raft.tla:54
         pub fn servers(&self) -> rt::Eval<rt::Set<i64>> {
             rt::range(1, self.num_servers)
         }
 
-        /// `Clients == (NumServers + 1)..(NumServers + NumClients)`, raftkv.tla:48
+        /// `Clients == (NumServers + 1)..(NumServers + NumClients)`, Raft.tla:55
         pub fn clients(&self) -> rt::Eval<rt::Set<i64>> {
             rt::range(
                 rt::add(self.num_servers, 1)?,
@@ -448,7 +446,7 @@ mod model {
 
         /// The progress of the state machine: the index and term of the last applied entry, and the commit index.
         ///
-        /// `NoMark == [index |-> 0, term |-> 0, commit |-> 0]`, raftkv.tla:230
+        /// `NoMark == [index |-> 0, term |-> 0, commit |-> 0]`, Raft.tla:231
         pub fn no_mark(&self) -> Mark {
             Mark {
                 index: 0,
@@ -459,7 +457,7 @@ mod model {
 
         /// An operator's request. It applies only to the configuration with the index `base`, unless that is 0.
         ///
-        /// `NewOrder`, raftkv.tla:149
+        /// `NewOrder`, Raft.tla:150
         pub fn new_order(&self, operation: &rt::Str, server: i64) -> Order {
             Order {
                 operation: operation.clone(),
@@ -473,7 +471,7 @@ mod model {
         /// voter by itself if it `promotes`. A member's `disk` is 0 until a leader has reached it. Its `details` are for the
         /// surrounding program. `retired` holds the disks of removed members.
         ///
-        /// `NewMember == [disk |-> 0, promotes |-> FALSE, details |-> ""]`, raftkv.tla:120
+        /// `NewMember == [disk |-> 0, promotes |-> FALSE, details |-> ""]`, Raft.tla:121
         pub fn new_member(&self) -> Member {
             Member {
                 disk: 0,
@@ -484,7 +482,7 @@ mod model {
 
         /// The clients' workload for model checking. `Asking` is a set of command kinds.
         ///
-        /// `Commands == UNION {Workload(kind, Keys, Values) : kind \in Asking}`, raftkv.tla:92
+        /// `Commands == UNION {Workload(kind, Keys, Values) : kind \in Asking}`, raftkv.tla:31
         pub fn commands(&self) -> rt::Eval<rt::Set<Command>> {
             Ok(
                 rt::big_union(
@@ -814,14 +812,14 @@ mod model {
             }
         }
 
-        /// `NoneReached == [x \in {} |-> 0]`, raftkv.tla:99
+        /// `NoneReached == [x \in {} |-> 0]`, Raft.tla:100
         pub fn none_reached(&self) -> rt::Eval<rt::Function<i64, i64>> {
             rt::function(&rt::Set::<i64>::new(), |x_2| Ok(0))
         }
 
         /// The identity of a disk, the server that owns it, and the identity that this server gives to a cluster without one.
         ///
-        /// `NoIdentity == [server |-> Nobody, disk |-> 0, cluster |-> 0]`, raftkv.tla:112
+        /// `NoIdentity == [server |-> Nobody, disk |-> 0, cluster |-> 0]`, Raft.tla:113
         pub fn no_identity(&self) -> Identity {
             Identity {
                 server: NOBODY,
@@ -830,7 +828,7 @@ mod model {
             }
         }
 
-        /// `NoConfiguration`, raftkv.tla:122
+        /// `NoConfiguration`, Raft.tla:123
         pub fn no_configuration(&self) -> rt::Eval<Configuration> {
             Ok(Configuration {
                 index: 0,
@@ -847,7 +845,7 @@ mod model {
         /// The commit index of a server which knew `commit`, and learns that the leader of `term` had committed `index`. An
         /// entry of that term shows that the log is the same as that leader's up to the entry.
         ///
-        /// `Learned`, raftkv.tla:205
+        /// `Learned`, Raft.tla:206
         pub fn learned(
             &self,
             snapshot: &Snapshot,
@@ -872,17 +870,17 @@ mod model {
         /// An entry's `origin` is the server that answers its request, and its `end` is the total size of all entries up to it.
         /// Its `change` is empty, or holds a new configuration.
         ///
-        /// `Last(snapshot, log) == snapshot.from + Len(log)`, raftkv.tla:170
+        /// `Last(snapshot, log) == snapshot.from + Len(log)`, Raft.tla:171
         pub fn last(&self, snapshot: &Snapshot, log: &rt::Seq<Entry>) -> rt::Eval<i64> {
             rt::add(snapshot.from, rt::len(log))
         }
 
-        /// `Min(a, b) == IF a < b THEN a ELSE b`, raftkv.tla:94
+        /// `Min(a, b) == IF a < b THEN a ELSE b`, Raft.tla:95
         pub fn min(&self, a: i64, b: i64) -> i64 {
             if a < b { a } else { b }
         }
 
-        /// `TermAt`, raftkv.tla:171
+        /// `TermAt`, Raft.tla:172
         pub fn term_at(
             &self,
             snapshot: &Snapshot,
@@ -898,33 +896,33 @@ mod model {
             )
         }
 
-        /// `Newest`, raftkv.tla:191
+        /// `Newest`, Raft.tla:192
         pub fn newest(
             &self,
             configuration: &Configuration,
             entries: &rt::Seq<Entry>,
         ) -> rt::Eval<Configuration> {
-            let changes = rt::select_seq(entries, |item1| Ok(self.is_change(item1)))?;
+            let changes_2 = rt::select_seq(entries, |item1| Ok(self.is_change(item1)))?;
             Ok(
-                if changes.is_empty()
-                    || changes.at(rt::len(&changes))?.change.at(1)?.index
+                if changes_2.is_empty()
+                    || changes_2.at(rt::len(&changes_2))?.change.at(1)?.index
                         < configuration.index
                 {
                     configuration.clone()
                 } else {
-                    changes.at(rt::len(&changes))?.change.at(1)?.clone()
+                    changes_2.at(rt::len(&changes_2))?.change.at(1)?.clone()
                 },
             )
         }
 
         /// The newest among `configuration` and those in `entries`.
         ///
-        /// `IsChange(entry) == entry.change # <<>>`, raftkv.tla:190
+        /// `IsChange(entry) == entry.change # <<>>`, Raft.tla:191
         pub fn is_change(&self, entry: &Entry) -> bool {
             !entry.change.is_empty()
         }
 
-        /// `ConfigurationAt`, raftkv.tla:195
+        /// `ConfigurationAt`, Raft.tla:196
         pub fn configuration_at(
             &self,
             snapshot: &Snapshot,
@@ -937,7 +935,7 @@ mod model {
             )
         }
 
-        /// `Entries(snapshot, log, from, to) == SubSeq(log, from - snapshot.from, to - snapshot.from)`, raftkv.tla:174
+        /// `Entries(snapshot, log, from, to) == SubSeq(log, from - snapshot.from, to - snapshot.from)`, Raft.tla:175
         pub fn entries(
             &self,
             snapshot: &Snapshot,
@@ -952,7 +950,7 @@ mod model {
             )
         }
 
-        /// `DiskOf`, raftkv.tla:124
+        /// `DiskOf`, Raft.tla:125
         pub fn disk_of(&self, configuration: &Configuration, s: i64) -> rt::Eval<i64> {
             Ok(
                 if configuration.members.get(&s).is_some() {
@@ -965,7 +963,7 @@ mod model {
 
         /// The value of the function `f` at `x`, or 0 outside its domain.
         ///
-        /// `Reached(f, x) == IF x \in DOMAIN f THEN f[x] ELSE 0`, raftkv.tla:98
+        /// `Reached(f, x) == IF x \in DOMAIN f THEN f[x] ELSE 0`, Raft.tla:99
         pub fn reached(&self, f: &rt::Function<i64, i64>, x_2: i64) -> i64 {
             match f.get(&x_2) {
                 Some(tested) => *tested,
@@ -973,12 +971,12 @@ mod model {
             }
         }
 
-        /// `Max(a, b) == IF a > b THEN a ELSE b`, raftkv.tla:95
+        /// `Max(a, b) == IF a > b THEN a ELSE b`, Raft.tla:96
         pub fn max(&self, a: i64, b: i64) -> i64 {
             if a > b { a } else { b }
         }
 
-        /// `IsQuorum(servers, members) == 2 * Cardinality(servers \cap members) > Cardinality(members)`, raftkv.tla:101
+        /// `IsQuorum(servers, members) == 2 * Cardinality(servers \cap members) > Cardinality(members)`, Raft.tla:102
         pub fn is_quorum(
             &self,
             servers: &rt::Set<i64>,
@@ -990,7 +988,7 @@ mod model {
             )
         }
 
-        /// `LastTerm(snapshot, log) == TermAt(snapshot, log, Last(snapshot, log))`, raftkv.tla:172
+        /// `LastTerm(snapshot, log) == TermAt(snapshot, log, Last(snapshot, log))`, Raft.tla:173
         pub fn last_term(
             &self,
             snapshot: &Snapshot,
@@ -1001,7 +999,7 @@ mod model {
 
         /// TRUE if the vote of server `s` with the given disk counts. In the election that founds a cluster, any disk does.
         ///
-        /// `Counts`, raftkv.tla:127
+        /// `Counts`, Raft.tla:128
         pub fn counts(
             &self,
             configuration: &Configuration,
@@ -1018,7 +1016,7 @@ mod model {
 
         /// The configuration with the members in the domain of `disks` bound to those disks.
         ///
-        /// `Bound`, raftkv.tla:132
+        /// `Bound`, Raft.tla:133
         pub fn bound(
             &self,
             configuration: Configuration,
@@ -1061,7 +1059,7 @@ mod model {
             }
         }
 
-        /// `EndAt`, raftkv.tla:173
+        /// `EndAt`, Raft.tla:174
         pub fn end_at(
             &self,
             snapshot: &Snapshot,
@@ -1077,7 +1075,7 @@ mod model {
             )
         }
 
-        /// `Within`, raftkv.tla:178
+        /// `Within`, Raft.tla:179
         pub fn within(
             &self,
             snapshot: &Snapshot,
@@ -1103,7 +1101,7 @@ mod model {
 
         /// The snapshot adjusted for a log that starts after entry `from`.
         ///
-        /// `Behind`, raftkv.tla:223
+        /// `Behind`, Raft.tla:224
         pub fn behind(
             &self,
             snapshot: Snapshot,
@@ -1121,7 +1119,7 @@ mod model {
 
         /// TRUE if the log already contains `entries`, starting after `index`.
         ///
-        /// `Holds`, raftkv.tla:199
+        /// `Holds`, Raft.tla:200
         pub fn holds(
             &self,
             snapshot: &Snapshot,
@@ -1144,7 +1142,7 @@ mod model {
 
         /// The greatest value that a quorum of `members` has reached, where `reached` maps each server to an index or a round.
         ///
-        /// `ByQuorum`, raftkv.tla:104
+        /// `ByQuorum`, Raft.tla:105
         pub fn by_quorum(
             &self,
             reached: &rt::Function<i64, i64>,
@@ -1166,27 +1164,29 @@ mod model {
             )
         }
 
-        /// Group commit. While the leader has few unstable entries `fresh`, it holds them back until it has applied its earlier
+        /// Group commit. While the leader has few `unstable` entries, it holds them back until it has applied its earlier
         /// entries. They then share one message and one fsync, and the replies to the earlier entries do not wait for that
         /// fsync. Nothing is held back before the index `change` is applied, because that entry may change the quorum. A
         /// `Window` below 16 turns group commit off.
         ///
-        /// `IsFew`, raftkv.tla:213
-        pub fn is_few(&self, fresh: &rt::Seq<Entry>) -> rt::Eval<bool> {
+        /// `IsFew`, Raft.tla:214
+        pub fn is_few(&self, unstable: &rt::Seq<Entry>) -> rt::Eval<bool> {
             Ok(
-                rt::len(fresh) < rt::divide(self.window, 8)?
-                    && (if fresh.is_empty() {
+                rt::len(unstable) < rt::divide(self.window, 8)?
+                    && (if unstable.is_empty() {
                         true
                     } else {
-                        rt::subtract(fresh.at(rt::len(fresh))?.end, fresh.at(1)?.end)?
-                            < rt::divide(self.window_bytes, 8)?
+                        rt::subtract(
+                            unstable.at(rt::len(unstable))?.end,
+                            unstable.at(1)?.end,
+                        )? < rt::divide(self.window_bytes, 8)?
                     }),
             )
         }
 
         /// The configuration after an operator's `order`.
         ///
-        /// `Reconfigured`, raftkv.tla:153
+        /// `Reconfigured`, Raft.tla:154
         pub fn reconfigured(
             &self,
             configuration: Configuration,
@@ -1251,7 +1251,7 @@ mod model {
             )
         }
 
-        /// `IsWrite(submission) == ~submission.request.command.reads`, raftkv.tla:235
+        /// `IsWrite(submission) == ~submission.request.command.reads`, Raft.tla:236
         pub fn is_write(&self, submission: &Submission) -> bool {
             !submission.request.command.reads
         }
@@ -1259,29 +1259,29 @@ mod model {
         /// A request in a batch. A follower `forwards` it, or else redirects its client. Its `end` is the total size of the
         /// batch's writes up to it.
         ///
-        /// `IsRead(submission) == submission.request.command.reads`, raftkv.tla:234
+        /// `IsRead(submission) == submission.request.command.reads`, Raft.tla:235
         pub fn is_read(&self, submission: &Submission) -> bool {
             submission.request.command.reads
         }
 
-        /// `IsHeldBack`, raftkv.tla:216
+        /// `IsHeldBack`, Raft.tla:217
         pub fn is_held_back(
             &self,
             snapshot: &Snapshot,
             log: &rt::Seq<Entry>,
-            fresh: &rt::Seq<Entry>,
+            unstable: &rt::Seq<Entry>,
             applied: i64,
             change: i64,
         ) -> rt::Eval<bool> {
             Ok(
-                self.is_few(fresh)? && change <= applied
+                self.is_few(unstable)? && change <= applied
                     && applied < self.last(snapshot, log)?,
             )
         }
 
         /// The committed index that each bound member's disk holds, given the index that each member has `reached`.
         ///
-        /// `Holdings`, raftkv.tla:138
+        /// `Holdings`, Raft.tla:139
         pub fn holdings(
             &self,
             configuration: &Configuration,
@@ -1315,19 +1315,19 @@ mod model {
             )
         }
 
-        /// `IsForwarded(submission) == submission.forwards`, raftkv.tla:236
+        /// `IsForwarded(submission) == submission.forwards`, Raft.tla:237
         pub fn is_forwarded(&self, submission: &Submission) -> bool {
             submission.forwards
         }
 
-        /// `IsRedirected(submission) == ~submission.forwards`, raftkv.tla:237
+        /// `IsRedirected(submission) == ~submission.forwards`, Raft.tla:238
         pub fn is_redirected(&self, submission: &Submission) -> bool {
             !submission.forwards
         }
 
-        /// Replies to clients: a redirect to the leader, the outcome of an applied command, or the result of a read.
+        /// The reply of a follower that does not forward a request.
         ///
-        /// `RedirectFor`, raftkv.tla:240
+        /// `RedirectFor`, Raft.tla:241
         pub fn redirect_for(&self, request: &Request, leader: i64) -> ReplyRecord {
             ReplyRecord::Redirect {
                 client: request.client,
@@ -2730,7 +2730,9 @@ mod model {
             }
         }
 
-        /// `AnswerFor`, raftkv.tla:243
+        /// Replies to clients: the outcome of an applied command, or the result of a read.
+        ///
+        /// `AnswerFor`, raftkv.tla:38
         pub fn answer_for(
             &self,
             machine: &Machine,
@@ -2756,7 +2758,7 @@ mod model {
 
         /// The server among `servers` that has reached the greatest index.
         ///
-        /// `Best(reached, servers) == CHOOSE s \in servers : \A other \in servers : reached[other] <= reached[s]`, raftkv.tla:144
+        /// `Best(reached, servers) == CHOOSE s \in servers : \A other \in servers : reached[other] <= reached[s]`, Raft.tla:145
         pub fn best(
             &self,
             reached: &rt::Function<i64, i64>,
@@ -2771,7 +2773,7 @@ mod model {
             )
         }
 
-        /// `ReadFor`, raftkv.tla:250
+        /// `ReadFor`, raftkv.tla:45
         pub fn read_for(
             &self,
             machine: Machine,
@@ -2786,7 +2788,7 @@ mod model {
             })
         }
 
-        /// `NoSnapshot`, raftkv.tla:219
+        /// `NoSnapshot`, Raft.tla:220
         pub fn no_snapshot(&self) -> rt::Eval<Snapshot> {
             Ok(Snapshot {
                 index: 0,
@@ -3923,7 +3925,7 @@ mod model {
 
     /// The receiving side of the network: one FIFO link per sender, on which later messages may overtake a snapshot.
     ///
-    /// Mapping macro `Inbox`, raftkv.tla:257. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Inbox`, Raft.tla:247. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Inbox`",
         label = "the parameter is mapped via `Inbox`",
@@ -3934,7 +3936,7 @@ mod model {
     /// The sending side of the network. A write maps each recipient to its message. A full link drops the message, and
     /// with `Lossy` any link may.
     ///
-    /// Mapping macro `Post`, raftkv.tla:273. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Post`, Raft.tla:263. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Post`",
         label = "the parameter is mapped via `Post`",
@@ -3944,7 +3946,7 @@ mod model {
 
     /// The receiving side of a server's queue of client requests. A read takes all of them as a batch. Each has size 1.
     ///
-    /// Mapping macro `Submitted`, raftkv.tla:289. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Submitted`, Raft.tla:279. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Submitted`",
         label = "the parameter is mapped via `Submitted`",
@@ -3954,7 +3956,7 @@ mod model {
 
     /// The sending side of that queue. A request may be lost.
     ///
-    /// Mapping macro `Queued`, raftkv.tla:303. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Queued`, Raft.tla:293. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Queued`",
         label = "the parameter is mapped via `Queued`",
@@ -3965,7 +3967,7 @@ mod model {
     /// An event that can occur at any time, such as a timeout or a crash. The variable bounds its occurrences for the
     /// checker. A write restarts the timer in a deployment, and has no effect in the model.
     ///
-    /// Mapping macro `Sometimes`, raftkv.tla:318. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Sometimes`, Raft.tla:308. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Sometimes`",
         label = "the parameter is mapped via `Sometimes`",
@@ -3976,7 +3978,7 @@ mod model {
     /// An event like those of `Sometimes`: a heartbeat, which is regular (TRUE) or early (FALSE). In a deployment, a write
     /// schedules (TRUE) or cancels (FALSE) an early one.
     ///
-    /// Mapping macro `Beat`, raftkv.tla:331. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Beat`, Raft.tla:321. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Beat`",
         label = "the parameter is mapped via `Beat`",
@@ -3986,7 +3988,7 @@ mod model {
 
     /// An operator's request to change the membership or the leader.
     ///
-    /// Mapping macro `Wanted`, raftkv.tla:345. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Wanted`, Raft.tla:335. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Wanted`",
         label = "the parameter is mapped via `Wanted`",
@@ -3997,7 +3999,7 @@ mod model {
     /// The source of a new identity for an empty disk, and of the initial configuration. The variable counts the disks
     /// that each server has had.
     ///
-    /// Mapping macro `Origin`, raftkv.tla:360. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Origin`, Raft.tla:350. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Origin`",
         label = "the parameter is mapped via `Origin`",
@@ -4007,7 +4009,7 @@ mod model {
 
     /// A server's record of its progress. It is written without waiting for the disk, so a crash may lose it.
     ///
-    /// Mapping macro `Marked`, raftkv.tla:377. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Marked`, Raft.tla:367. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Marked`",
         label = "the parameter is mapped via `Marked`",
@@ -4017,7 +4019,7 @@ mod model {
 
     /// The reason for which each server has halted.
     ///
-    /// Mapping macro `Reported`, raftkv.tla:389. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Reported`, Raft.tla:379. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Reported`",
         label = "the parameter is mapped via `Reported`",
@@ -4028,7 +4030,7 @@ mod model {
     /// The sending side of the replies to clients. A write is a batch of replies, of which each client gets at most its
     /// last. The batch may be lost.
     ///
-    /// Mapping macro `Told`, raftkv.tla:400. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Told`, Raft.tla:390. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Told`",
         label = "the parameter is mapped via `Told`",
@@ -4038,7 +4040,7 @@ mod model {
 
     /// The receiving side of one client's replies.
     ///
-    /// Mapping macro `Reply`, raftkv.tla:418. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Reply`, Raft.tla:408. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Reply`",
         label = "the parameter is mapped via `Reply`",
@@ -4046,30 +4048,10 @@ mod model {
     )]
     pub trait Reply: rt::MappingMacro {}
 
-    /// The application's next command. Each read appends an invocation to the history that `Linearizable` checks.
-    ///
-    /// Mapping macro `Asked`, raftkv.tla:432. Implement this marker trait only for resources that behave like the macro.
-    #[diagnostic::on_unimplemented(
-        message = "`{Self}` is not declared to implement the mapping macro `Asked`",
-        label = "the parameter is mapped via `Asked`",
-        note = "if the resource behaves like the macro, declare that with `impl Asked for …`"
-    )]
-    pub trait Asked: rt::MappingMacro {}
-
-    /// The result for the application. Each write appends a response to the history.
-    ///
-    /// Mapping macro `Answered`, raftkv.tla:446. Implement this marker trait only for resources that behave like the macro.
-    #[diagnostic::on_unimplemented(
-        message = "`{Self}` is not declared to implement the mapping macro `Answered`",
-        label = "the parameter is mapped via `Answered`",
-        note = "if the resource behaves like the macro, declare that with `impl Answered for …`"
-    )]
-    pub trait Answered: rt::MappingMacro {}
-
     /// The follower's side of a read lease. A write promises the given leader not to vote or campaign for a while. A read
     /// yields TRUE if all promises have expired, which can happen at any time. Promises survive a crash.
     ///
-    /// Mapping macro `Promise`, raftkv.tla:458. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Promise`, Raft.tla:423. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Promise`",
         label = "the parameter is mapped via `Promise`",
@@ -4080,7 +4062,7 @@ mod model {
     /// The leader's side of a read lease: a read yields some of the servers whose promises to this leader still hold. This
     /// is the model's only assumption about clocks: a leader never relies on a promise after it has expired.
     ///
-    /// Mapping macro `Promised`, raftkv.tla:475. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Promised`, Raft.tla:440. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Promised`",
         label = "the parameter is mapped via `Promised`",
@@ -4088,17 +4070,37 @@ mod model {
     )]
     pub trait Promised: rt::MappingMacro {}
 
+    /// The application's next command. Each read appends an invocation to the history that `Linearizable` checks.
+    ///
+    /// Mapping macro `Asked`, raftkv.tla:55. Implement this marker trait only for resources that behave like the macro.
+    #[diagnostic::on_unimplemented(
+        message = "`{Self}` is not declared to implement the mapping macro `Asked`",
+        label = "the parameter is mapped via `Asked`",
+        note = "if the resource behaves like the macro, declare that with `impl Asked for …`"
+    )]
+    pub trait Asked: rt::MappingMacro {}
+
+    /// The result for the application. Each write appends a response to the history.
+    ///
+    /// Mapping macro `Answered`, raftkv.tla:69. Implement this marker trait only for resources that behave like the macro.
+    #[diagnostic::on_unimplemented(
+        message = "`{Self}` is not declared to implement the mapping macro `Answered`",
+        label = "the parameter is mapped via `Answered`",
+        note = "if the resource behaves like the macro, declare that with `impl Answered for …`"
+    )]
+    pub trait Answered: rt::MappingMacro {}
+
     pub mod server {
         use super::*;
 
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `start`, raftkv.tla:1019
+            /// `start`, Raft.tla:986
             Start,
-            /// `serve`, raftkv.tla:1039
+            /// `serve`, Raft.tla:1007
             Serve,
-            /// `leave`, raftkv.tla:1208
+            /// `leave`, Raft.tla:1176
             Leave,
             Done,
         }
@@ -4108,68 +4110,68 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `role = Follower`, raftkv.tla:985
+            /// `role = Follower`, Raft.tla:952
             pub role: Role,
             /// The term for which this server is collecting votes: `term` + 1 during a pre-vote, and otherwise `term`.
             ///
-            /// `ballot = 0`, raftkv.tla:987
+            /// `ballot = 0`, Raft.tla:954
             pub ballot: i64,
             /// The disk of each server that has granted its vote.
             ///
-            /// `votes = NoneReached`, raftkv.tla:989
+            /// `votes = NoneReached`, Raft.tla:956
             pub votes: rt::Function<i64, i64>,
             /// Leader only: the unstable entries, which follow `log` and may have been sent but are not yet on the leader's
             /// disk.
             ///
-            /// `fresh = <<>>`, raftkv.tla:992
-            pub fresh: rt::Seq<Entry>,
+            /// `unstable = <<>>`, Raft.tla:959
+            pub unstable: rt::Seq<Entry>,
             /// Leader only: nextIndex and matchIndex of each other member.
             ///
-            /// `next = NoneReached`, raftkv.tla:994
+            /// `next = NoneReached`, Raft.tla:961
             pub next: rt::Function<i64, i64>,
-            /// `match = NoneReached`, raftkv.tla:995
+            /// `match = NoneReached`, Raft.tla:962
             pub r#match: rt::Function<i64, i64>,
             /// Leader only: the index of the entry that began this term.
             ///
-            /// `first = 0`, raftkv.tla:997
+            /// `first = 0`, Raft.tla:964
             pub first: i64,
             /// Leader only: the current heartbeat round, and the latest round that each follower has acknowledged.
             ///
-            /// `round = 0`, raftkv.tla:999
+            /// `round = 0`, Raft.tla:966
             pub round: i64,
-            /// `heard = NoneReached`, raftkv.tla:1000
+            /// `heard = NoneReached`, Raft.tla:967
             pub heard: rt::Function<i64, i64>,
             /// Leader only: the round of the latest retransmission to each follower, or else of the first transmission.
             ///
-            /// `resent = NoneReached`, raftkv.tla:1002
+            /// `resent = NoneReached`, Raft.tla:969
             pub resent: rt::Function<i64, i64>,
             /// Leader only: the members that have responded since the last quorum check, and those that have not responded since
             /// the check before it.
             ///
-            /// `active = {}`, raftkv.tla:1005
+            /// `active = {}`, Raft.tla:972
             pub active: rt::Set<i64>,
-            /// `silent = {}`, raftkv.tla:1006
+            /// `silent = {}`, Raft.tla:973
             pub silent: rt::Set<i64>,
-            /// Leader only: the target of the current leadership transfer. `handing` is TRUE once a target has been told to
-            /// start an election, after which the lease must not be used.
+            /// Leader only: the target of the current leadership transfer. `sentTimeoutNow` is TRUE once a target has been told
+            /// to start an election, after which the lease must not be used.
             ///
-            /// `heir = Nobody`, raftkv.tla:1009
-            pub heir: i64,
-            /// `handing = FALSE`, raftkv.tla:1010
-            pub handing: bool,
+            /// `transferee = Nobody`, Raft.tla:976
+            pub transferee: i64,
+            /// `sentTimeoutNow = FALSE`, Raft.tla:977
+            pub sent_timeout_now: bool,
             /// Pending batches of reads, each with the round that confirms it, its read index (`from`) and its `origin`.
             ///
-            /// `reads = <<>>`, raftkv.tla:1012
+            /// `reads = <<>>`, Raft.tla:979
             pub reads: rt::Seq<Read>,
             /// The servers whose last message came from another cluster.
             ///
-            /// `strangers = {}`, raftkv.tla:1014
+            /// `strangers = {}`, Raft.tla:981
             pub strangers: rt::Set<i64>,
             /// commitIndex and lastApplied.
             ///
-            /// `commit = 0`, raftkv.tla:1016
+            /// `commit = 0`, Raft.tla:983
             pub commit: i64,
-            /// `applied = 0`, raftkv.tla:1017
+            /// `applied = 0`, Raft.tla:984
             pub applied: i64,
         }
 
@@ -4178,7 +4180,7 @@ mod model {
         /// surrounding program can read them. `configuration` is the last one in the log, which is in effect even if it is not
         /// committed, and `settled` is the last one that is applied.
         ///
-        /// Archetype `Server`, raftkv.tla:956
+        /// Archetype `Server`, Raft.tla:923
         pub struct Server {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
@@ -4310,7 +4312,7 @@ mod model {
                         role: Role::Follower,
                         ballot: 0,
                         votes: constants.none_reached()?,
-                        fresh: rt::Seq::<Entry>::new(),
+                        unstable: rt::Seq::<Entry>::new(),
                         next: constants.none_reached()?,
                         r#match: constants.none_reached()?,
                         first: 0,
@@ -4319,8 +4321,8 @@ mod model {
                         resent: constants.none_reached()?,
                         active: rt::Set::<i64>::new(),
                         silent: rt::Set::<i64>::new(),
-                        heir: NOBODY,
-                        handing: false,
+                        transferee: NOBODY,
+                        sent_timeout_now: false,
                         reads: rt::Seq::<Read>::new(),
                         strangers: rt::Set::<i64>::new(),
                         commit: 0,
@@ -4358,9 +4360,10 @@ mod model {
                 })
             }
 
-            /// `start`, raftkv.tla:1019
+            /// `start`, Raft.tla:986
             //   role := Follower || leader := Nobody || ballot := 0 || votes := NoneReached || strangers := {};
-            //   fresh := <<>> || reads := <<>> || handing := FALSE || heir := Nobody || active := {} || silent := {};
+            //   unstable := <<>> || reads := <<>> || sentTimeoutNow := FALSE || transferee := Nobody
+            //   || active := {} || silent := {};
             //   next := NoneReached || match := NoneReached || heard := NoneReached || resent := NoneReached;
             //   if (identity = NoIdentity) {
             //     with (beginning = origin) {
@@ -4383,10 +4386,10 @@ mod model {
                 self.state.ballot = 0;
                 self.state.votes = self.constants.none_reached()?;
                 self.state.strangers = rt::Set::<i64>::new();
-                self.state.fresh = rt::Seq::<Entry>::new();
+                self.state.unstable = rt::Seq::<Entry>::new();
                 self.state.reads = rt::Seq::<Read>::new();
-                self.state.handing = false;
-                self.state.heir = NOBODY;
+                self.state.sent_timeout_now = false;
+                self.state.transferee = NOBODY;
                 self.state.active = rt::Set::<i64>::new();
                 self.state.silent = rt::Set::<i64>::new();
                 self.state.next = self.constants.none_reached()?;
@@ -4446,7 +4449,7 @@ mod model {
                 Ok(Label::Serve)
             }
 
-            /// `serve`, raftkv.tla:1039
+            /// `serve`, Raft.tla:1007
             fn serve(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 if self.state.role != Role::Halted {
                     match section
@@ -4458,7 +4461,7 @@ mod model {
                                 self.state.role == Role::Leader,
                                 true,
                                 true,
-                                !self.state.fresh.is_empty(),
+                                !self.state.unstable.is_empty(),
                                 self.state.applied < self.state.commit,
                                 !self.state.reads.is_empty(),
                                 true,
@@ -4491,17 +4494,17 @@ mod model {
 
             /// Leave time for the last messages and replies to get out.
             ///
-            /// `leave`, raftkv.tla:1208
+            /// `leave`, Raft.tla:1176
             //   await election;
             fn leave(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 let election = self.election.read(section, &())?;
-                section.guard(election, "election", "raftkv.tla:1209:13")?;
+                section.guard(election, "election", "Raft.tla:1177:13")?;
                 Ok(Label::Done)
             }
 
             /// Handle one message from another server.
             ///
-            /// A branch of `serve`, raftkv.tla:1041
+            /// A branch of `serve`, Raft.tla:1009
             fn handle_one_message(
                 &mut self,
                 section: &mut rt::Section,
@@ -4514,7 +4517,7 @@ mod model {
             /// Election timeout: forget the leader, once any lease promise has expired. A voter then starts a pre-vote or an
             /// election. So does a voter whose removal is not yet committed, because no other log may be good enough.
             ///
-            /// A branch of `serve`, raftkv.tla:1046
+            /// A branch of `serve`, Raft.tla:1014
             fn election_timeout(
                 &mut self,
                 section: &mut rt::Section,
@@ -4523,12 +4526,12 @@ mod model {
                     .guard(
                         self.state.role != Role::Leader,
                         "role # Leader",
-                        "raftkv.tla:1049:17",
+                        "Raft.tla:1017:17",
                     )?;
                 let election = self.election.read(section, &())?;
-                section.guard(election, "election", "raftkv.tla:1050:17")?;
+                section.guard(election, "election", "Raft.tla:1018:17")?;
                 let promise = self.promise.read(section, &())?;
-                section.guard(promise, "promise", "raftkv.tla:1051:17")?;
+                section.guard(promise, "promise", "Raft.tla:1019:17")?;
                 self.election.write(section, &(), true)?;
                 self.step_down(section)?;
                 let configuration = self.configuration.read(section, &())?;
@@ -4539,12 +4542,12 @@ mod model {
                 {
                     if configuration.voters == rt::Set::<i64>::from([self.id]) {
                         self.start_election(section, false)?;
-                        self.lead(section)?;
+                        self.become_leader(section)?;
                     } else if self.constants.pre_vote {
                         self.state.role = Role::Candidate;
                         let term = self.term.read(section, &())?;
                         self.state.ballot = rt::add(term, 1)?;
-                        self.ask_for_votes(section, false)?;
+                        self.request_votes(section, false)?;
                     } else {
                         self.start_election(section, false)?;
                     }
@@ -4554,16 +4557,16 @@ mod model {
 
             /// Check the quorum: step down unless one has responded since the last check. Abandon any transfer.
             ///
-            /// A branch of `serve`, raftkv.tla:1067
+            /// A branch of `serve`, Raft.tla:1035
             fn check_quorum(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 section
                     .guard(
                         self.state.role == Role::Leader,
                         "role = Leader",
-                        "raftkv.tla:1069:17",
+                        "Raft.tla:1037:17",
                     )?;
                 let quorum = self.quorum.read(section, &())?;
-                section.guard(quorum, "quorum", "raftkv.tla:1070:17")?;
+                section.guard(quorum, "quorum", "Raft.tla:1038:17")?;
                 let configuration = self.configuration.read(section, &())?;
                 if self
                     .constants
@@ -4578,7 +4581,7 @@ mod model {
                     );
                     self.state.silent = value_2;
                     self.state.active = rt::Set::<i64>::new();
-                    self.state.heir = NOBODY;
+                    self.state.transferee = NOBODY;
                     self.quorum.write(section, &(), true)?;
                 } else {
                     self.step_down(section)?;
@@ -4588,13 +4591,13 @@ mod model {
 
             /// Send a heartbeat. A regular one also records how far each member's disk has come.
             ///
-            /// A branch of `serve`, raftkv.tla:1077
+            /// A branch of `serve`, Raft.tla:1045
             fn send_heartbeat(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 section
                     .guard(
                         self.state.role == Role::Leader,
                         "role = Leader",
-                        "raftkv.tla:1079:17",
+                        "Raft.tla:1047:17",
                     )?;
                 let regular = self.heartbeat.read(section, &())?;
                 if regular {
@@ -4624,14 +4627,13 @@ mod model {
 
             /// Greet the other members while there is no leader.
             ///
-            /// A branch of `serve`, raftkv.tla:1089
+            /// A branch of `serve`, Raft.tla:1057
             fn greet_other_members_while_there(
                 &mut self,
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
                 let leader = self.leader.read(section, &())?;
-                section
-                    .guard(leader == NOBODY, "leader = Nobody", "raftkv.tla:1091:17")?;
+                section.guard(leader == NOBODY, "leader = Nobody", "Raft.tla:1059:17")?;
                 let regular = self.heartbeat.read(section, &())?;
                 if regular {
                     let configuration = self.configuration.read(section, &())?;
@@ -4652,16 +4654,16 @@ mod model {
 
             /// Handle all queued client requests.
             ///
-            /// A branch of `serve`, raftkv.tla:1097
+            /// A branch of `serve`, Raft.tla:1065
             fn handle_all_queued_client_requests(
                 &mut self,
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
                 section
                     .guard(
-                        self.state.heir == NOBODY,
-                        "heir = Nobody",
-                        "raftkv.tla:1099:17",
+                        self.state.transferee == NOBODY,
+                        "transferee = Nobody",
+                        "Raft.tla:1067:17",
                     )?;
                 let batch = rt::read_for_later(|| {
                     self.requests.read(section, &self.id)
@@ -4669,7 +4671,7 @@ mod model {
                 if self.state.role == Role::Leader {
                     self.handle_requests_2(section, self.id, batch.clone())?;
                 } else {
-                    self.pass_on(section, &batch.clone()?)?;
+                    self.forward_requests(section, &batch.clone()?)?;
                 }
                 Ok(Label::Serve)
             }
@@ -4677,16 +4679,16 @@ mod model {
             /// Persist the leader's unstable entries, in parallel with their replication. With group commit, first send
             /// them to each follower whose window has room.
             ///
-            /// A branch of `serve`, raftkv.tla:1107
+            /// A branch of `serve`, Raft.tla:1075
             fn persist_leader_unstable_entries(
                 &mut self,
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
                 section
                     .guard(
-                        !self.state.fresh.is_empty(),
-                        "fresh # <<>>",
-                        "raftkv.tla:1110:17",
+                        !self.state.unstable.is_empty(),
+                        "unstable # <<>>",
+                        "Raft.tla:1078:17",
                     )?;
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
@@ -4696,22 +4698,22 @@ mod model {
                     .is_held_back(
                         &snapshot,
                         &log,
-                        &self.state.fresh,
+                        &self.state.unstable,
                         self.state.applied,
                         self.constants.max(self.state.first, configuration.index),
                     )?;
                 section
                     .guard(
                         condition,
-                        "~IsHeldBack(snapshot, log, fresh, applied, Max(first, configuration.index))",
-                        "raftkv.tla:1111:17",
+                        "~IsHeldBack(snapshot, log, unstable, applied, Max(first, configuration.index))",
+                        "Raft.tla:1079:17",
                     )?;
                 self.heartbeat.write(section, &(), false)?;
                 let log = self.log.read(section, &())?;
-                let all = rt::concat(&log, &self.state.fresh);
+                let all = rt::concat(&log, &self.state.unstable);
                 let snapshot = self.snapshot.read(section, &())?;
                 let due = rt::filter(
-                    &if self.constants.is_few(&self.state.fresh)? {
+                    &if self.constants.is_few(&self.state.unstable)? {
                         rt::domain(&self.state.next)
                     } else {
                         rt::Set::<i64>::new()
@@ -4749,7 +4751,7 @@ mod model {
                     self.replicate(section, &due)?;
                 } else {
                     self.log.write(section, &(), all.clone())?;
-                    self.state.fresh = rt::Seq::<Entry>::new();
+                    self.state.unstable = rt::Seq::<Entry>::new();
                     self.commit(section)?;
                 }
                 Ok(Label::Serve)
@@ -4757,7 +4759,7 @@ mod model {
 
             /// Apply a batch of committed entries, and answer this server's clients. The leader tells the other origins.
             ///
-            /// A branch of `serve`, raftkv.tla:1124
+            /// A branch of `serve`, Raft.tla:1092
             fn apply_batch_of_committed_entries(
                 &mut self,
                 section: &mut rt::Section,
@@ -4766,7 +4768,7 @@ mod model {
                     .guard(
                         self.state.applied < self.state.commit,
                         "applied < commit",
-                        "raftkv.tla:1126:17",
+                        "Raft.tla:1094:17",
                     )?;
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
@@ -4774,7 +4776,7 @@ mod model {
                     if self.state.commit <= self.constants.last(&snapshot, &log)? {
                         log.clone()
                     } else {
-                        rt::concat(&log, &self.state.fresh)
+                        rt::concat(&log, &self.state.unstable)
                     },
                 ));
                 let done = self
@@ -4892,7 +4894,7 @@ mod model {
             /// Answer the oldest batch of reads, or return it to its origin, once its round is confirmed and its read index
             /// is applied. A read with round 0 needs no confirmation.
             ///
-            /// A branch of `serve`, raftkv.tla:1146
+            /// A branch of `serve`, Raft.tla:1114
             fn answer_oldest_batch_of_reads(
                 &mut self,
                 section: &mut rt::Section,
@@ -4901,7 +4903,7 @@ mod model {
                     .guard(
                         !self.state.reads.is_empty(),
                         "reads # <<>>",
-                        "raftkv.tla:1149:17",
+                        "Raft.tla:1117:17",
                     )?;
                 let read = rt::head(&self.state.reads)?;
                 let configuration = self.configuration.read(section, &())?;
@@ -4923,13 +4925,13 @@ mod model {
                     .guard(
                         condition,
                         "IF read.round = 0 THEN TRUE ELSE ByQuorum((self :> round) @@ heard, configuration.voters) >= read.round",
-                        "raftkv.tla:1151:19",
+                        "Raft.tla:1119:19",
                     )?;
                 section
                     .guard(
                         self.state.applied >= read.from,
                         "applied >= read.from",
-                        "raftkv.tla:1153:19",
+                        "Raft.tla:1121:19",
                     )?;
                 self.state.reads = rt::tail(&self.state.reads)?;
                 if read.origin == self.id {
@@ -4965,7 +4967,7 @@ mod model {
             /// Take a snapshot and compact the log. This is frequent, because an old snapshot keeps replaced values in
             /// memory.
             ///
-            /// A branch of `serve`, raftkv.tla:1162
+            /// A branch of `serve`, Raft.tla:1130
             fn take_snapshot_and_compact_log(
                 &mut self,
                 section: &mut rt::Section,
@@ -4978,7 +4980,7 @@ mod model {
                     .guard(
                         condition,
                         "applied <= Last(snapshot, log)",
-                        "raftkv.tla:1165:17",
+                        "Raft.tla:1133:17",
                     )?;
                 let end: rt::Eval<i64> = rt::deferred(|| {
                     self.constants.end_at(&snapshot, &log, self.state.applied)
@@ -4993,7 +4995,7 @@ mod model {
                     .guard(
                         condition,
                         "applied - snapshot.from > 2 * Keep \\/ end - EndAt(snapshot, log, snapshot.index) > KeepBytes \\div 64",
-                        "raftkv.tla:1167:19",
+                        "Raft.tla:1135:19",
                     )?;
                 let from = self
                     .constants
@@ -5043,7 +5045,7 @@ mod model {
 
             /// Handle an operator's request. A follower forwards one that cannot take effect twice.
             ///
-            /// A branch of `serve`, raftkv.tla:1176
+            /// A branch of `serve`, Raft.tla:1144
             fn handle_operator_request(
                 &mut self,
                 section: &mut rt::Section,
@@ -5056,7 +5058,7 @@ mod model {
                     .guard(
                         condition,
                         "role = Leader => commit >= Max(first, configuration.index)",
-                        "raftkv.tla:1178:17",
+                        "Raft.tla:1146:17",
                     )?;
                 let order = self.change.read(section, &())?;
                 if self.state.role == Role::Leader {
@@ -5081,23 +5083,23 @@ mod model {
 
             /// Transfer leadership to the voter with the longest log.
             ///
-            /// A branch of `serve`, raftkv.tla:1186
+            /// A branch of `serve`, Raft.tla:1154
             fn transfer_leadership_to_voter(
                 &mut self,
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
                 let configuration = self.configuration.read(section, &())?;
                 let condition = self.state.role == Role::Leader
-                    && self.state.heir == NOBODY
+                    && self.state.transferee == NOBODY
                     && configuration.voters != rt::Set::<i64>::from([self.id]);
                 section
                     .guard(
                         condition,
-                        "role = Leader /\\ heir = Nobody /\\ configuration.voters # {self}",
-                        "raftkv.tla:1188:17",
+                        "role = Leader /\\ transferee = Nobody /\\ configuration.voters # {self}",
+                        "Raft.tla:1156:17",
                     )?;
                 let transfer = self.transfer.read(section, &())?;
-                section.guard(transfer, "transfer", "raftkv.tla:1189:17")?;
+                section.guard(transfer, "transfer", "Raft.tla:1157:17")?;
                 let to = self
                     .constants
                     .best(
@@ -5107,28 +5109,28 @@ mod model {
                             &rt::Set::<i64>::from([self.id]),
                         ),
                     )?;
-                self.hand_over(section, to)?;
+                self.transfer_leadership(section, to)?;
                 Ok(Label::Serve)
             }
 
             /// Crash and restart, which resets all volatile state.
             ///
-            /// A branch of `serve`, raftkv.tla:1191
+            /// A branch of `serve`, Raft.tla:1159
             fn crash_and_restart(
                 &mut self,
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
                 let crash = self.crash.read(section, &())?;
-                section.guard(crash, "crash", "raftkv.tla:1193:17")?;
+                section.guard(crash, "crash", "Raft.tla:1161:17")?;
                 Ok(Label::Start)
             }
 
             /// Lose the disk, and restart with an empty one or with a copy that lacks the log.
             ///
-            /// A branch of `serve`, raftkv.tla:1195
+            /// A branch of `serve`, Raft.tla:1163
             fn lose_disk(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 let loss = self.loss.read(section, &())?;
-                section.guard(loss, "loss", "raftkv.tla:1197:17")?;
+                section.guard(loss, "loss", "Raft.tla:1165:17")?;
                 if self.constants.wipes {
                     self.identity.write(section, &(), self.constants.no_identity())?;
                     self.term.write(section, &(), 0)?;
@@ -5149,7 +5151,7 @@ mod model {
                         snapshot.index,
                     )?;
                 self.log.write(section, &(), value)?;
-                self.state.fresh = rt::Seq::<Entry>::new();
+                self.state.unstable = rt::Seq::<Entry>::new();
                 self.state.role = Role::Follower;
                 let snapshot = self.snapshot.read(section, &())?;
                 self.state.commit = snapshot.index;
@@ -5162,7 +5164,7 @@ mod model {
             /// also says what this server knows about the recipient: its disk, and an index that this disk has held. That index
             /// is committed, or was acknowledged in the message's term. A greeting and its response have no term.
             ///
-            /// Macro `Send(messages)`, raftkv.tla:489
+            /// Macro `Send(messages)`, Raft.tla:454
             fn send(
                 &mut self,
                 section: &mut rt::Section,
@@ -5211,14 +5213,14 @@ mod model {
             /// heartbeat. A server that needs compacted entries gets the snapshot instead. `next` advances without waiting for a
             /// response (pipelining).
             ///
-            /// Macro `Replicate(to)`, raftkv.tla:503
+            /// Macro `Replicate(to)`, Raft.tla:468
             fn replicate(
                 &mut self,
                 section: &mut rt::Section,
                 to: &rt::Set<i64>,
             ) -> rt::Step<()> {
                 let log = self.log.read(section, &())?;
-                let all = rt::concat(&log, &self.state.fresh);
+                let all = rt::concat(&log, &self.state.unstable);
                 let snapshot = self.snapshot.read(section, &())?;
                 let up_to: rt::Eval<rt::Function<i64, i64>> = rt::deferred(|| rt::function(
                     to,
@@ -5320,10 +5322,10 @@ mod model {
             /// heartbeat. A server that needs compacted entries gets the snapshot instead. `next` advances without waiting for a
             /// response (pipelining).
             ///
-            /// Macro `Replicate(to)`, raftkv.tla:503
+            /// Macro `Replicate(to)`, Raft.tla:468
             fn replicate_2(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let log = self.log.read(section, &())?;
-                let all = rt::concat(&log, &self.state.fresh);
+                let all = rt::concat(&log, &self.state.unstable);
                 let snapshot = self.snapshot.read(section, &())?;
                 let up_to: rt::Eval<rt::Function<i64, i64>> = rt::deferred(|| rt::function(
                     &rt::domain(&self.state.next),
@@ -5424,7 +5426,7 @@ mod model {
             /// Starts a new heartbeat round. Messages carry the round number and responses echo it, so the leader can tell that a
             /// response is to a message sent after this point.
             ///
-            /// Macro `BeginRound()`, raftkv.tla:522
+            /// Macro `BeginRound()`, Raft.tla:487
             fn begin_round(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 self.state.round = rt::add(self.state.round, 1)?;
                 if self.constants.lease_reads {
@@ -5437,14 +5439,14 @@ mod model {
                 Ok(())
             }
 
-            /// Requests votes: a pre-vote if `ballot` is greater than `term`, and a real election if they are equal. `wanted`,
-            /// sent as `inSpite`, marks an election for a leadership transfer, which overrides lease promises.
+            /// Requests votes: a pre-vote if `ballot` is greater than `term`, and a real election if they are equal. `isTransfer`
+            /// marks an election for a leadership transfer, which overrides lease promises. The wire format calls it `inSpite`.
             ///
-            /// Macro `AskForVotes(wanted)`, raftkv.tla:531
-            fn ask_for_votes(
+            /// Macro `RequestVotes(isTransfer)`, Raft.tla:496
+            fn request_votes(
                 &mut self,
                 section: &mut rt::Section,
-                wanted: bool,
+                is_transfer: bool,
             ) -> rt::Step<()> {
                 let configuration = self.configuration.read(section, &())?;
                 let identity = self.identity.read(section, &())?;
@@ -5468,7 +5470,7 @@ mod model {
                             from: self.id,
                             term,
                             ballot: self.state.ballot,
-                            in_spite: wanted,
+                            in_spite: is_transfer,
                             last: self.constants.last(&snapshot, &log)?,
                             last_term: self.constants.last_term(&snapshot, &log)?,
                         })
@@ -5478,11 +5480,11 @@ mod model {
                 Ok(())
             }
 
-            /// Macro `StartElection(wanted)`, raftkv.tla:538
+            /// Macro `StartElection(isTransfer)`, Raft.tla:503
             fn start_election(
                 &mut self,
                 section: &mut rt::Section,
-                wanted: bool,
+                is_transfer: bool,
             ) -> rt::Step<()> {
                 self.state.role = Role::Candidate;
                 self.leader.write(section, &(), NOBODY)?;
@@ -5491,20 +5493,20 @@ mod model {
                 let term = self.term.read(section, &())?;
                 self.state.ballot = term;
                 self.vote.write(section, &(), self.id)?;
-                self.ask_for_votes(section, wanted)?;
+                self.request_votes(section, is_transfer)?;
                 Ok(())
             }
 
             /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
             ///
-            /// Macro `AppendChange(change)`, raftkv.tla:548
+            /// Macro `AppendChange(change)`, Raft.tla:513
             fn append_change(
                 &mut self,
                 section: &mut rt::Section,
                 change: &rt::Seq<Configuration>,
             ) -> rt::Step<()> {
                 let log = self.log.read(section, &())?;
-                let all = rt::concat(&log, &self.state.fresh);
+                let all = rt::concat(&log, &self.state.unstable);
                 let snapshot = self.snapshot.read(section, &())?;
                 let index: rt::Eval<i64> = rt::deferred(|| rt::add(
                     self.constants.last(&snapshot, &all)?,
@@ -5531,7 +5533,7 @@ mod model {
                         ])
                     },
                 };
-                self.state.fresh.push(entry.clone());
+                self.state.unstable.push(entry.clone());
                 let configuration = self.configuration.read(section, &())?;
                 let value = self
                     .constants
@@ -5578,7 +5580,7 @@ mod model {
 
             /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
             ///
-            /// Macro `AppendChange(change)`, raftkv.tla:548
+            /// Macro `AppendChange(change)`, Raft.tla:513
             fn append_change_2(
                 &mut self,
                 section: &mut rt::Section,
@@ -5587,7 +5589,7 @@ mod model {
                 disk: i64,
             ) -> rt::Step<()> {
                 let log = self.log.read(section, &())?;
-                let all = rt::concat(&log, &self.state.fresh);
+                let all = rt::concat(&log, &self.state.unstable);
                 let snapshot = self.snapshot.read(section, &())?;
                 let index: rt::Eval<i64> = rt::deferred(|| rt::add(
                     self.constants.last(&snapshot, &all)?,
@@ -5627,7 +5629,7 @@ mod model {
                         ])
                     },
                 };
-                self.state.fresh.push(entry.clone());
+                self.state.unstable.push(entry.clone());
                 let configuration_2 = self.configuration.read(section, &())?;
                 let value = self
                     .constants
@@ -5674,14 +5676,14 @@ mod model {
 
             /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
             ///
-            /// Macro `AppendChange(change)`, raftkv.tla:548
+            /// Macro `AppendChange(change)`, Raft.tla:513
             fn append_change_3(
                 &mut self,
                 section: &mut rt::Section,
                 m_from: i64,
             ) -> rt::Step<()> {
                 let log = self.log.read(section, &())?;
-                let all = rt::concat(&log, &self.state.fresh);
+                let all = rt::concat(&log, &self.state.unstable);
                 let snapshot = self.snapshot.read(section, &())?;
                 let index: rt::Eval<i64> = rt::deferred(|| rt::add(
                     self.constants.last(&snapshot, &all)?,
@@ -5728,7 +5730,7 @@ mod model {
                         ])
                     },
                 };
-                self.state.fresh.push(entry.clone());
+                self.state.unstable.push(entry.clone());
                 let configuration = self.configuration.read(section, &())?;
                 let value = self
                     .constants
@@ -5775,14 +5777,14 @@ mod model {
 
             /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
             ///
-            /// Macro `AppendChange(change)`, raftkv.tla:548
+            /// Macro `AppendChange(change)`, Raft.tla:513
             fn append_change_4(
                 &mut self,
                 section: &mut rt::Section,
                 order: &Order,
             ) -> rt::Step<()> {
                 let log = self.log.read(section, &())?;
-                let all = rt::concat(&log, &self.state.fresh);
+                let all = rt::concat(&log, &self.state.unstable);
                 let snapshot = self.snapshot.read(section, &())?;
                 let index: rt::Eval<i64> = rt::deferred(|| rt::add(
                     self.constants.last(&snapshot, &all)?,
@@ -5817,7 +5819,7 @@ mod model {
                         ])
                     },
                 };
-                self.state.fresh.push(entry.clone());
+                self.state.unstable.push(entry.clone());
                 let configuration = self.configuration.read(section, &())?;
                 let value = self
                     .constants
@@ -5865,8 +5867,8 @@ mod model {
             /// Becomes the leader and appends an entry, whose commit also commits the entries of earlier terms. The first leader
             /// uses this entry to give the cluster its identity, and to bind the members that have elected it.
             ///
-            /// Macro `Lead()`, raftkv.tla:567
-            fn lead(&mut self, section: &mut rt::Section) -> rt::Step<()> {
+            /// Macro `BecomeLeader()`, Raft.tla:532
+            fn become_leader(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 self.state.role = Role::Leader;
                 self.leader.write(section, &(), self.id)?;
                 self.quorum.write(section, &(), true)?;
@@ -5904,15 +5906,16 @@ mod model {
 
             /// Becomes a follower without a leader. A deposed leader persists its unstable entries, which it may have sent.
             ///
-            /// Macro `StepDown()`, raftkv.tla:579
+            /// Macro `StepDown()`, Raft.tla:544
             fn step_down(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 if self.state.role == Role::Leader {
                     self.election.write(section, &(), true)?;
                     let log = self.log.read(section, &())?;
-                    self.log.write(section, &(), rt::concat(&log, &self.state.fresh))?;
-                    self.state.fresh = rt::Seq::<Entry>::new();
-                    self.state.handing = false;
-                    self.state.heir = NOBODY;
+                    self.log
+                        .write(section, &(), rt::concat(&log, &self.state.unstable))?;
+                    self.state.unstable = rt::Seq::<Entry>::new();
+                    self.state.sent_timeout_now = false;
+                    self.state.transferee = NOBODY;
                     self.state.active = rt::Set::<i64>::new();
                     self.state.silent = rt::Set::<i64>::new();
                     self.state.next = self.constants.none_reached()?;
@@ -5928,15 +5931,19 @@ mod model {
 
             /// Steps down to follower in a newer term.
             ///
-            /// Macro `Join(newer)`, raftkv.tla:592
-            fn join(&mut self, section: &mut rt::Section, newer: i64) -> rt::Step<()> {
+            /// Macro `UpdateTerm(newer)`, Raft.tla:557
+            fn update_term(
+                &mut self,
+                section: &mut rt::Section,
+                newer: i64,
+            ) -> rt::Step<()> {
                 self.term.write(section, &(), newer)?;
                 self.vote.write(section, &(), NOBODY)?;
                 self.step_down(section)?;
                 Ok(())
             }
 
-            /// Macro `Halt(reason)`, raftkv.tla:598
+            /// Macro `Halt(reason)`, Raft.tla:563
             fn halt(
                 &mut self,
                 section: &mut rt::Section,
@@ -5953,10 +5960,10 @@ mod model {
             /// entries. Only an entry of the current term is committed by counting replicas, because an election could still
             /// overwrite an entry of an earlier term (figure 8 of the paper).
             ///
-            /// Macro `Commit()`, raftkv.tla:608
+            /// Macro `Commit()`, Raft.tla:573
             fn commit(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let log = self.log.read(section, &())?;
-                let all = rt::concat(&log, &self.state.fresh);
+                let all = rt::concat(&log, &self.state.unstable);
                 let snapshot = self.snapshot.read(section, &())?;
                 let configuration = self.configuration.read(section, &())?;
                 let index = self
@@ -5981,7 +5988,7 @@ mod model {
             /// Grants a vote or pre-vote if the candidate's log is up to date and no lease promise forbids it. A pre-vote changes
             /// no persistent state, and is granted only by a server that knows of no leader.
             ///
-            /// Macro `HandleRequestVote(m)`, raftkv.tla:619
+            /// Macro `HandleRequestVote(m)`, Raft.tla:584
             fn handle_request_vote(
                 &mut self,
                 section: &mut rt::Section,
@@ -6033,7 +6040,7 @@ mod model {
             /// Counts a vote or pre-vote. The comparison of terms keeps a pre-vote, granted in the previous term, from being
             /// counted as a vote.
             ///
-            /// Macro `HandleVote(m, disk)`, raftkv.tla:639
+            /// Macro `HandleVote(m, disk)`, Raft.tla:604
             fn handle_vote(
                 &mut self,
                 section: &mut rt::Section,
@@ -6064,14 +6071,14 @@ mod model {
                         if self.state.ballot > term {
                             self.start_election(section, false)?;
                         } else {
-                            self.lead(section)?;
+                            self.become_leader(section)?;
                         }
                     }
                 }
                 Ok(())
             }
 
-            /// Macro `FollowLeader(m)`, raftkv.tla:652
+            /// Macro `FollowLeader(m)`, Raft.tla:617
             fn follow_leader(
                 &mut self,
                 section: &mut rt::Section,
@@ -6091,7 +6098,7 @@ mod model {
 
             /// Records the committed index that each member's disk is known to have held, so that an old copy can be recognized.
             ///
-            /// Macro `Witness(indices)`, raftkv.tla:664
+            /// Macro `Witness(indices)`, Raft.tla:629
             fn witness(
                 &mut self,
                 section: &mut rt::Section,
@@ -6126,7 +6133,7 @@ mod model {
             /// is a hint: the leader should resume after that entry. A round of an earlier term is not echoed, because the same
             /// server may lead the current term.
             ///
-            /// Macro `HandleAppendEntries(m)`, raftkv.tla:675
+            /// Macro `HandleAppendEntries(m)`, Raft.tla:640
             fn handle_append_entries(
                 &mut self,
                 section: &mut rt::Section,
@@ -6221,7 +6228,7 @@ mod model {
                 Ok(())
             }
 
-            /// Macro `HandleInstallSnapshot(m)`, raftkv.tla:701
+            /// Macro `HandleInstallSnapshot(m)`, Raft.tla:666
             fn handle_install_snapshot(
                 &mut self,
                 section: &mut rt::Section,
@@ -6287,19 +6294,19 @@ mod model {
 
             /// Tells the target of a leadership transfer to start an election, once its log is complete.
             ///
-            /// Macro `OfferLeadership()`, raftkv.tla:723
-            fn offer_leadership(&mut self, section: &mut rt::Section) -> rt::Step<()> {
+            /// Macro `SendTimeoutNow()`, Raft.tla:688
+            fn send_timeout_now(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
-                if *self.state.r#match.at(&self.state.heir)?
+                if *self.state.r#match.at(&self.state.transferee)?
                     == self
                         .constants
-                        .last(&snapshot, &rt::concat(&log, &self.state.fresh))?
+                        .last(&snapshot, &rt::concat(&log, &self.state.unstable))?
                 {
-                    self.state.handing = true;
+                    self.state.sent_timeout_now = true;
                     let term = self.term.read(section, &())?;
                     let messages = rt::single(
-                        &self.state.heir,
+                        &self.state.transferee,
                         &Message::TimeoutNow {
                             from: self.id,
                             term,
@@ -6312,11 +6319,15 @@ mod model {
 
             /// Begins a leadership transfer. The leader takes no requests until its next quorum check, so that `to` catches up.
             ///
-            /// Macro `HandOver(to)`, raftkv.tla:731
-            fn hand_over(&mut self, section: &mut rt::Section, to: i64) -> rt::Step<()> {
-                self.state.heir = to;
+            /// Macro `TransferLeadership(to)`, Raft.tla:696
+            fn transfer_leadership(
+                &mut self,
+                section: &mut rt::Section,
+                to: i64,
+            ) -> rt::Step<()> {
+                self.state.transferee = to;
                 self.quorum.write(section, &(), true)?;
-                self.offer_leadership(section)?;
+                self.send_timeout_now(section)?;
                 Ok(())
             }
 
@@ -6324,7 +6335,7 @@ mod model {
             /// current term are committed, so that the voters of any two leaders differ by at most one server. A learner becomes a
             /// voter only when it has caught up, and a voter is removed only if a quorum of the others responds.
             ///
-            /// Macro `HandleOrder(order)`, raftkv.tla:740
+            /// Macro `HandleOrder(order)`, Raft.tla:705
             fn handle_order(
                 &mut self,
                 section: &mut rt::Section,
@@ -6340,7 +6351,7 @@ mod model {
                 );
                 if self.state.role == Role::Leader
                     && configuration.voters.contains(&self.id)
-                    && self.state.heir == NOBODY
+                    && self.state.transferee == NOBODY
                     && (self.constants.new_order(&PROMOTE, m_from).base == 0
                         || self.constants.new_order(&PROMOTE, m_from).base
                             == configuration.index)
@@ -6354,7 +6365,7 @@ mod model {
                             )
                             .contains(&s)
                         {
-                            self.hand_over(section, s)?;
+                            self.transfer_leadership(section, s)?;
                         }
                     } else if self.state.commit
                         >= self.constants.max(self.state.first, configuration.index)
@@ -6400,7 +6411,7 @@ mod model {
             /// current term are committed, so that the voters of any two leaders differ by at most one server. A learner becomes a
             /// voter only when it has caught up, and a voter is removed only if a quorum of the others responds.
             ///
-            /// Macro `HandleOrder(order)`, raftkv.tla:740
+            /// Macro `HandleOrder(order)`, Raft.tla:705
             fn handle_order_2(
                 &mut self,
                 section: &mut rt::Section,
@@ -6414,7 +6425,7 @@ mod model {
                 );
                 if self.state.role == Role::Leader
                     && configuration.voters.contains(&self.id)
-                    && self.state.heir == NOBODY
+                    && self.state.transferee == NOBODY
                     && (order.base == 0 || order.base == configuration.index)
                 {
                     if order.operation == MOVE_LEADER {
@@ -6424,7 +6435,7 @@ mod model {
                             )
                             .contains(&s)
                         {
-                            self.hand_over(section, s)?;
+                            self.transfer_leadership(section, s)?;
                         }
                     } else if self.state.commit
                         >= self.constants.max(self.state.first, configuration.index)
@@ -6467,7 +6478,7 @@ mod model {
             /// earlier rounds. Links are FIFO, so only a rejection from that round or a later one means that the retransmission
             /// failed.
             ///
-            /// Macro `HandleAppended(m)`, raftkv.tla:766
+            /// Macro `HandleAppended(m)`, Raft.tla:732
             fn handle_appended(
                 &mut self,
                 section: &mut rt::Section,
@@ -6509,7 +6520,7 @@ mod model {
                     *self.state.resent.at_mut(&m_from)? = value;
                 }
                 let log = self.log.read(section, &())?;
-                let all = rt::concat(&log, &self.state.fresh);
+                let all = rt::concat(&log, &self.state.unstable);
                 let snapshot = self.snapshot.read(section, &())?;
                 if *self.state.next.at(&m_from)? <= snapshot.from
                     || (m_fits && *self.state.r#match.at(&m_from)? < snapshot.from)
@@ -6539,14 +6550,14 @@ mod model {
                                     )?
                             }
                         })
-                        && (!m_fits || !self.constants.is_few(&self.state.fresh)?
+                        && (!m_fits || !self.constants.is_few(&self.state.unstable)?
                             || *self.state.next.at(&m_from)?
                                 <= self.constants.last(&snapshot, &log)?))
                 {
                     self.replicate(section, &rt::Set::<i64>::from([m_from]))?;
                 }
-                if self.state.heir == m_from {
-                    self.offer_leadership(section)?;
+                if self.state.transferee == m_from {
+                    self.send_timeout_now(section)?;
                 } else {
                     let configuration = self.configuration.read(section, &())?;
                     if configuration.members.at(&m_from)?.promotes {
@@ -6561,7 +6572,7 @@ mod model {
             /// ReadIndex protocol: they wait until a quorum confirms a new heartbeat round. `leads` means that the leader holds a
             /// lease, so no other leader can have committed anything and no round is needed.
             ///
-            /// Macro `HandleRequests(batch, origin)`, raftkv.tla:798
+            /// Macro `HandleRequests(batch, origin)`, Raft.tla:764
             fn handle_requests(
                 &mut self,
                 section: &mut rt::Section,
@@ -6579,7 +6590,7 @@ mod model {
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
                 let end: rt::Eval<i64> = rt::deferred(|| Ok(
-                    if self.state.fresh.is_empty() {
+                    if self.state.unstable.is_empty() {
                         self.constants
                             .end_at(
                                 &snapshot,
@@ -6587,13 +6598,13 @@ mod model {
                                 self.constants.last(&snapshot, &log)?,
                             )?
                     } else {
-                        self.state.fresh.at(rt::len(&self.state.fresh))?.end
+                        self.state.unstable.at(rt::len(&self.state.unstable))?.end
                     },
                 ));
                 let promised = self.promised.read(section, &())?;
                 let configuration = self.configuration.read(section, &())?;
                 let leads: rt::Eval<bool> = rt::deferred(|| Ok(
-                    !self.state.handing
+                    !self.state.sent_timeout_now
                         && self
                             .constants
                             .is_quorum(
@@ -6602,8 +6613,8 @@ mod model {
                             )?,
                 ));
                 let term = self.term.read(section, &())?;
-                self.state.fresh = rt::concat(
-                    &self.state.fresh,
+                self.state.unstable = rt::concat(
+                    &self.state.unstable,
                     &rt::seq_function(
                         &rt::range(1, rt::len(rt::needed(&writes)?))?,
                         |i| -> rt::Eval<Entry> {
@@ -6642,7 +6653,7 @@ mod model {
                 }
                 if !rt::needed(&writes)?.is_empty()
                     && (rt::needed(&gets)?.is_empty() || leads.clone()?)
-                    && self.constants.is_few(&self.state.fresh)?
+                    && self.constants.is_few(&self.state.unstable)?
                 {
                     // A later step sends the entries. If they are held back for long, an early heartbeat does.
                     let snapshot = self.snapshot.read(section, &())?;
@@ -6653,7 +6664,7 @@ mod model {
                         .is_held_back(
                             &snapshot,
                             &log,
-                            &self.state.fresh,
+                            &self.state.unstable,
                             self.state.applied,
                             self.constants.max(self.state.first, configuration.index),
                         )?
@@ -6671,7 +6682,7 @@ mod model {
             /// ReadIndex protocol: they wait until a quorum confirms a new heartbeat round. `leads` means that the leader holds a
             /// lease, so no other leader can have committed anything and no round is needed.
             ///
-            /// Macro `HandleRequests(batch, origin)`, raftkv.tla:798
+            /// Macro `HandleRequests(batch, origin)`, Raft.tla:764
             fn handle_requests_2(
                 &mut self,
                 section: &mut rt::Section,
@@ -6689,7 +6700,7 @@ mod model {
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
                 let end: rt::Eval<i64> = rt::deferred(|| Ok(
-                    if self.state.fresh.is_empty() {
+                    if self.state.unstable.is_empty() {
                         self.constants
                             .end_at(
                                 &snapshot,
@@ -6697,13 +6708,13 @@ mod model {
                                 self.constants.last(&snapshot, &log)?,
                             )?
                     } else {
-                        self.state.fresh.at(rt::len(&self.state.fresh))?.end
+                        self.state.unstable.at(rt::len(&self.state.unstable))?.end
                     },
                 ));
                 let promised = self.promised.read(section, &())?;
                 let configuration = self.configuration.read(section, &())?;
                 let leads: rt::Eval<bool> = rt::deferred(|| Ok(
-                    !self.state.handing
+                    !self.state.sent_timeout_now
                         && self
                             .constants
                             .is_quorum(
@@ -6712,8 +6723,8 @@ mod model {
                             )?,
                 ));
                 let term = self.term.read(section, &())?;
-                self.state.fresh = rt::concat(
-                    &self.state.fresh,
+                self.state.unstable = rt::concat(
+                    &self.state.unstable,
                     &rt::seq_function(
                         &rt::range(1, rt::len(rt::needed(&writes)?))?,
                         |i| -> rt::Eval<Entry> {
@@ -6752,7 +6763,7 @@ mod model {
                 }
                 if !rt::needed(&writes)?.is_empty()
                     && (rt::needed(&gets)?.is_empty() || leads.clone()?)
-                    && self.constants.is_few(&self.state.fresh)?
+                    && self.constants.is_few(&self.state.unstable)?
                 {
                     // A later step sends the entries. If they are held back for long, an early heartbeat does.
                     let snapshot = self.snapshot.read(section, &())?;
@@ -6763,7 +6774,7 @@ mod model {
                         .is_held_back(
                             &snapshot,
                             &log,
-                            &self.state.fresh,
+                            &self.state.unstable,
                             self.state.applied,
                             self.constants.max(self.state.first, configuration.index),
                         )?
@@ -6780,8 +6791,8 @@ mod model {
             /// Passes a follower's batch of client requests on to the leader, or redirects their clients. Without a leader the
             /// requests are dropped, and their clients retry.
             ///
-            /// Macro `PassOn(batch)`, raftkv.tla:825
-            fn pass_on(
+            /// Macro `ForwardRequests(batch)`, Raft.tla:792
+            fn forward_requests(
                 &mut self,
                 section: &mut rt::Section,
                 batch: &rt::Seq<Submission>,
@@ -6830,7 +6841,7 @@ mod model {
             /// Handles the leader's commit index, which is also the read index of the forwarded reads that come with it. The reads
             /// make the round trip so that a restarted follower cannot take the index for that of later reads.
             ///
-            /// Macro `HandleCommitted(m)`, raftkv.tla:838
+            /// Macro `HandleCommitted(m)`, Raft.tla:805
             fn handle_committed(
                 &mut self,
                 section: &mut rt::Section,
@@ -6863,7 +6874,7 @@ mod model {
             /// configuration, so that no two leaders can rely on different disks of one member. Adding a member begins a round,
             /// because an earlier response may come from a removed server that had the same id.
             ///
-            /// Macro `HandleResponse(m, disk)`, raftkv.tla:850
+            /// Macro `HandleResponse(m, disk)`, Raft.tla:817
             fn handle_response(
                 &mut self,
                 section: &mut rt::Section,
@@ -6896,7 +6907,7 @@ mod model {
             /// Halts if a peer has applied this server's removal. A server does not halt when it applies its own removal, because
             /// a later entry may add it again. A new server that a running cluster has yet to add must not found another one.
             ///
-            /// Macro `HandleStanding(theirs)`, raftkv.tla:863
+            /// Macro `HandleStanding(theirs)`, Raft.tla:830
             fn handle_standing(
                 &mut self,
                 section: &mut rt::Section,
@@ -6929,9 +6940,9 @@ mod model {
                 Ok(())
             }
 
-            /// Starts an election for a leadership transfer. The heir of a removed leader may be the only voter.
+            /// Starts an election for a leadership transfer. The transferee of a removed leader may be the only voter.
             ///
-            /// Macro `HandleTimeoutNow(m)`, raftkv.tla:872
+            /// Macro `HandleTimeoutNow(m)`, Raft.tla:839
             fn handle_timeout_now(
                 &mut self,
                 section: &mut rt::Section,
@@ -6942,7 +6953,7 @@ mod model {
                     self.start_election(section, true)?;
                     let configuration = self.configuration.read(section, &())?;
                     if configuration.voters == rt::Set::<i64>::from([self.id]) {
-                        self.lead(section)?;
+                        self.become_leader(section)?;
                     }
                 }
                 Ok(())
@@ -6950,7 +6961,7 @@ mod model {
 
             /// Handles a message from a server of this cluster, whose disk is `disk`.
             ///
-            /// Macro `HandleMessage(m, disk)`, raftkv.tla:882
+            /// Macro `HandleMessage(m, disk)`, Raft.tla:849
             fn handle_message(
                 &mut self,
                 section: &mut rt::Section,
@@ -6959,7 +6970,7 @@ mod model {
             ) -> rt::Step<()> {
                 let term = self.term.read(section, &())?;
                 if *m.term() > term {
-                    self.join(section, *m.term())?;
+                    self.update_term(section, *m.term())?;
                 }
                 match m {
                     Message::RequestVote {
@@ -7058,7 +7069,7 @@ mod model {
                     }
                     Message::Forward { batch: m_batch, from: m_from, .. } => {
                         if self.state.next.get(m_from).is_some()
-                            && self.state.heir == NOBODY
+                            && self.state.transferee == NOBODY
                         {
                             self.handle_requests(section, m_batch, *m_from)?;
                         }
@@ -7086,7 +7097,7 @@ mod model {
             /// learned that this member was added again with a new disk, so a server that a leader has accepted ignores the peer's
             /// opinion of its disk.
             ///
-            /// Macro `Receive(envelope)`, raftkv.tla:914
+            /// Macro `Receive(envelope)`, Raft.tla:881
             fn receive(
                 &mut self,
                 section: &mut rt::Section,
@@ -7166,7 +7177,7 @@ mod model {
 
             /// Acts on an applied configuration: tells the removed members, and hands over if the leader itself is one of them.
             ///
-            /// Macro `AnnounceRemovals(before)`, raftkv.tla:942
+            /// Macro `AnnounceRemovals(before)`, Raft.tla:909
             fn announce_removals(
                 &mut self,
                 section: &mut rt::Section,
@@ -7221,7 +7232,7 @@ mod model {
                 role,
                 ballot,
                 votes,
-                fresh,
+                unstable,
                 next,
                 r#match = "match",
                 first,
@@ -7230,8 +7241,8 @@ mod model {
                 resent,
                 active,
                 silent,
-                heir,
-                handing,
+                transferee,
+                sent_timeout_now = "sentTimeoutNow",
                 reads,
                 strangers,
                 commit,
@@ -7311,11 +7322,11 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `idle`, raftkv.tla:1220
+            /// `idle`, raftkv.tla:92
             Idle,
-            /// `ask`, raftkv.tla:1226
+            /// `ask`, raftkv.tla:98
             Ask,
-            /// `answer`, raftkv.tla:1230
+            /// `answer`, raftkv.tla:102
             Answer,
             Done,
         }
@@ -7325,17 +7336,17 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `number = 0`, raftkv.tla:1217
+            /// `number = 0`, raftkv.tla:85
             pub number: i64,
-            /// `command`, raftkv.tla:1217
+            /// `command`, raftkv.tla:86
             pub command: rt::Slot<Command>,
-            /// `again = FALSE`, raftkv.tla:1217
+            /// `again = FALSE`, raftkv.tla:87
             pub again: bool,
-            /// `seen = 0`, raftkv.tla:1217
+            /// `seen = 0`, raftkv.tla:88
             pub seen: i64,
-            /// `tried = {}`, raftkv.tla:1217
+            /// `tried = {}`, raftkv.tla:89
             pub tried: rt::Set<i64>,
-            /// `server = 1 + ((self - NumServers - 1) % NumServers)`, raftkv.tla:1218
+            /// `server = 1 + ((self - NumServers - 1) % NumServers)`, raftkv.tla:90
             pub server: i64,
         }
 
@@ -7344,7 +7355,7 @@ mod model {
         /// twice. `tried` holds the servers that it has turned to after a timeout, so that each gets its turn. The parameter
         /// `wish` supplies commands, `report` takes results, and `patience` is the retry timer.
         ///
-        /// Archetype `Client`, raftkv.tla:1216
+        /// Archetype `Client`, raftkv.tla:83
         pub struct Client {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
@@ -7407,7 +7418,7 @@ mod model {
                 })
             }
 
-            /// `idle`, raftkv.tla:1220
+            /// `idle`, raftkv.tla:92
             //   while (TRUE) {
             //     command := wish;
             //     number := number + 1;
@@ -7424,7 +7435,7 @@ mod model {
                 Ok(Label::Ask)
             }
 
-            /// `ask`, raftkv.tla:1226
+            /// `ask`, raftkv.tla:98
             //   requests[server] := [client |-> self, number |-> number, seen |-> seen, command |-> command];
             //   patience := TRUE;
             fn ask(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
@@ -7440,7 +7451,7 @@ mod model {
                 Ok(Label::Answer)
             }
 
-            /// `answer`, raftkv.tla:1230
+            /// `answer`, raftkv.tla:102
             //   either {
             //     with (reply = replies[self]) {
             //       if (reply.number # number) {
@@ -7521,7 +7532,7 @@ mod model {
                     }
                     _ => {
                         let patience = self.patience.read(section, &())?;
-                        section.guard(patience, "patience", "raftkv.tla:1254:19")?;
+                        section.guard(patience, "patience", "raftkv.tla:126:19")?;
                         self.state.again = true;
                         let other = section
                             .pick(
@@ -7627,7 +7638,7 @@ mod model {
                 value_2: Envelope,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                section.assert(false, "FALSE", "raftkv.tla:267:14")?;
+                section.assert(false, "FALSE", "Raft.tla:257:14")?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(())
             }
@@ -7656,7 +7667,7 @@ mod model {
             ) -> rt::Step<rt::Function<i64, Envelope>> {
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "raftkv.tla:275:14")?;
+                section.assert(false, "FALSE", "Raft.tla:265:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -7745,7 +7756,7 @@ mod model {
                 value_2: rt::Seq<Submission>,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                section.assert(false, "FALSE", "raftkv.tla:298:14")?;
+                section.assert(false, "FALSE", "Raft.tla:288:14")?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(())
             }
@@ -7769,7 +7780,7 @@ mod model {
             ) -> rt::Step<rt::Seq<ReplyRecord>> {
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "raftkv.tla:402:14")?;
+                section.assert(false, "FALSE", "Raft.tla:392:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -8032,7 +8043,7 @@ mod model {
                 value_2: Order,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.clone();
-                section.assert(false, "FALSE", "raftkv.tla:354:14")?;
+                section.assert(false, "FALSE", "Raft.tla:344:14")?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }
@@ -8196,7 +8207,7 @@ mod model {
             ) -> rt::Step<()> {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let mut variable = self.variable.view(section)?.clone();
-                section.assert(false, "FALSE", "raftkv.tla:372:14")?;
+                section.assert(false, "FALSE", "Raft.tla:362:14")?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }
@@ -8264,7 +8275,7 @@ mod model {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "raftkv.tla:391:14")?;
+                section.assert(false, "FALSE", "Raft.tla:381:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -8328,7 +8339,7 @@ mod model {
             ) -> rt::Step<()> {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let mut variable = self.variable.view(section)?.clone();
-                section.assert(false, "FALSE", "raftkv.tla:441:14")?;
+                section.assert(false, "FALSE", "raftkv.tla:64:14")?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }
@@ -8352,7 +8363,7 @@ mod model {
             ) -> rt::Step<Request> {
                 let variable = self.variable.view(section)?.at(index)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "raftkv.tla:305:14")?;
+                section.assert(false, "FALSE", "Raft.tla:295:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -8409,7 +8420,7 @@ mod model {
                 value_2: ReplyRecord,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                section.assert(false, "FALSE", "raftkv.tla:427:14")?;
+                section.assert(false, "FALSE", "Raft.tla:417:14")?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(())
             }
@@ -8462,7 +8473,7 @@ mod model {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "raftkv.tla:448:14")?;
+                section.assert(false, "FALSE", "raftkv.tla:71:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -8493,59 +8504,59 @@ mod model {
         /// The model's global variables, held in memory.
         #[derive(Clone)]
         pub struct Variables {
-            /// `network = [to \in Servers |-> [from \in Servers |-> <<>>]]`, raftkv.tla:1266
+            /// `network = [to \in Servers |-> [from \in Servers |-> <<>>]]`, raftkv.tla:138
             pub network: rt::Shared<
                 rt::Function<i64, rt::Function<i64, rt::Seq<Envelope>>>,
             >,
-            /// `requests = [server \in Servers |-> <<>>]`, raftkv.tla:1267
+            /// `requests = [server \in Servers |-> <<>>]`, raftkv.tla:139
             pub requests: rt::Shared<rt::Function<i64, rt::Seq<Request>>>,
-            /// `replies = [client \in Clients |-> <<>>]`, raftkv.tla:1268
+            /// `replies = [client \in Clients |-> <<>>]`, raftkv.tla:140
             pub replies: rt::Shared<rt::Function<i64, rt::Seq<ReplyRecord>>>,
-            /// `history = <<>>`, raftkv.tla:1269
+            /// `history = <<>>`, raftkv.tla:141
             pub history: rt::Shared<rt::Seq<History>>,
-            /// `timeouts = Timeouts`, raftkv.tla:1270
+            /// `timeouts = Timeouts`, raftkv.tla:142
             pub timeouts: rt::Shared<i64>,
-            /// `promises = [server \in Servers |-> {}]`, raftkv.tla:1271
+            /// `promises = [server \in Servers |-> {}]`, raftkv.tla:143
             pub promises: rt::Shared<rt::Function<i64, rt::Set<i64>>>,
-            /// `heartbeats = Heartbeats`, raftkv.tla:1272
+            /// `heartbeats = Heartbeats`, raftkv.tla:144
             pub heartbeats: rt::Shared<i64>,
-            /// `impatience = Impatience`, raftkv.tla:1273
+            /// `impatience = Impatience`, raftkv.tla:145
             pub impatience: rt::Shared<i64>,
-            /// `crashes = Crashes`, raftkv.tla:1274
+            /// `crashes = Crashes`, raftkv.tla:146
             pub crashes: rt::Shared<i64>,
-            /// `changes = Changes`, raftkv.tla:1275
+            /// `changes = Changes`, raftkv.tla:147
             pub changes: rt::Shared<i64>,
-            /// `transfers = Transfers`, raftkv.tla:1276
+            /// `transfers = Transfers`, raftkv.tla:148
             pub transfers: rt::Shared<i64>,
-            /// `checks = Checks`, raftkv.tla:1277
+            /// `checks = Checks`, raftkv.tla:149
             pub checks: rt::Shared<i64>,
-            /// `losses = Losses`, raftkv.tla:1278
+            /// `losses = Losses`, raftkv.tla:150
             pub losses: rt::Shared<i64>,
-            /// `origins = [server \in Servers |-> 0]`, raftkv.tla:1279
+            /// `origins = [server \in Servers |-> 0]`, raftkv.tla:151
             pub origins: rt::Shared<rt::Function<i64, i64>>,
-            /// `marks = [server \in Servers |-> NoMark]`, raftkv.tla:1280
+            /// `marks = [server \in Servers |-> NoMark]`, raftkv.tla:152
             pub marks: rt::Shared<rt::Function<i64, Mark>>,
-            /// `fates = [server \in {} |-> Dismissed]`, raftkv.tla:1281
+            /// `fates = [server \in {} |-> Dismissed]`, raftkv.tla:153
             pub fates: rt::Shared<rt::Function<i64, rt::Str>>,
-            /// `identity` of `server`, raftkv.tla:1283
+            /// `identity` of `server`, raftkv.tla:155
             pub identity: rt::OwnVariable<i64, Identity>,
-            /// `term` of `server`, raftkv.tla:1283
+            /// `term` of `server`, raftkv.tla:155
             pub term: rt::OwnVariable<i64, i64>,
-            /// `vote` of `server`, raftkv.tla:1283
+            /// `vote` of `server`, raftkv.tla:155
             pub vote: rt::OwnVariable<i64, i64>,
-            /// `log` of `server`, raftkv.tla:1283
+            /// `log` of `server`, raftkv.tla:155
             pub log: rt::OwnVariable<i64, rt::Seq<Entry>>,
-            /// `snapshot` of `server`, raftkv.tla:1283
+            /// `snapshot` of `server`, raftkv.tla:155
             pub snapshot: rt::OwnVariable<i64, Snapshot>,
-            /// `held` of `server`, raftkv.tla:1283
+            /// `held` of `server`, raftkv.tla:155
             pub held: rt::OwnVariable<i64, rt::Function<i64, i64>>,
-            /// `leader` of `server`, raftkv.tla:1283
+            /// `leader` of `server`, raftkv.tla:155
             pub leader: rt::OwnVariable<i64, i64>,
-            /// `configuration` of `server`, raftkv.tla:1283
+            /// `configuration` of `server`, raftkv.tla:155
             pub configuration: rt::OwnVariable<i64, Configuration>,
-            /// `settled` of `server`, raftkv.tla:1283
+            /// `settled` of `server`, raftkv.tla:155
             pub settled: rt::OwnVariable<i64, Configuration>,
-            /// `machine` of `server`, raftkv.tla:1283
+            /// `machine` of `server`, raftkv.tla:155
             pub machine: rt::OwnVariable<i64, Machine>,
         }
 

@@ -131,7 +131,7 @@ pub fn models(directory: &Path) -> Vec<PathBuf> {
 }
 
 /// Copies the `.tla` and `.cfg` files in `directory` to a temporary directory, where a test can edit and translate
-/// them.
+/// them. A library that they import from mpcal-raft becomes a module beside them.
 ///
 /// # Panics
 /// If a file cannot be copied.
@@ -144,6 +144,20 @@ pub fn copy_of_models(directory: &Path) -> tempfile::TempDir {
     {
         let name = path.file_name().expect("a file has a name");
         fs::copy(&path, copy.path().join(name)).expect("the file can be copied");
+    }
+
+    for library in files(&root().join("mpcal-raft"), "tla") {
+        let module = name(&library);
+        let qualified = format!("mpcal_raft::{module}");
+        for model in models(copy.path()) {
+            let text = fs::read_to_string(&model).expect("the model can be read");
+            if text.contains(&qualified) {
+                fs::write(&model, text.replace(&qualified, module))
+                    .expect("the model can be written");
+                fs::copy(&library, model.with_file_name(format!("{module}.tla")))
+                    .expect("the library can be copied");
+            }
+        }
     }
     copy
 }

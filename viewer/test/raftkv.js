@@ -42,7 +42,7 @@ describe('a safety violation in raftkv', () => {
         const page = await open(file);
         const badge = section('Source').locator('.code', { hasText: 'while (role # Halted)' }).locator('.note');
         assert.equal(await text(badge), 'TRUE');
-        const line = await section('Source').locator('.taken', { hasText: 'Lead();' }).boundingBox();
+        const line = await section('Source').locator('.taken', { hasText: 'BecomeLeader();' }).boundingBox();
         const pane = await page.locator('.source').boundingBox();
         assert.ok(
             pane.y <= line.y && line.y + line.height <= Math.min(pane.y + pane.height, page.viewportSize().height),

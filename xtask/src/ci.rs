@@ -115,6 +115,8 @@ fn light() -> Result<()> {
         "mpcal-build",
         "mpcal-check --no-default-features",
         "mpcal-macros",
+        "mpcal-raft",
+        "mpcal-raft --all-features",
         "mpcal-values",
     ] {
         run(crate::compat::cargo_in(root())

@@ -12,7 +12,7 @@ use std::process::Command;
 use anyhow::{ensure, Context, Result};
 use clap::Args;
 
-use crate::repository::{built, cargo, command, entries, root, run};
+use crate::repository::{built, cargo, command, copy_libraries, entries, root, run};
 use crate::tools;
 
 /// The model from this repository, and the number of distinct states to explore.
@@ -124,6 +124,7 @@ impl Tools {
                 directory.join(module.strip_prefix(root().join(source))?),
             )?;
         }
+        copy_libraries(&directory.join(format!("{name}.tla")))?;
         // Older versions of TLC reject the `CHECK_DEADLOCK` keyword.
         let configuration = fs::read_to_string(root().join(source).join(format!("{name}.cfg")))?;
         fs::write(

@@ -14,7 +14,7 @@ use std::{env, fs, thread};
 use anyhow::{ensure, Context, Result};
 use serde::Deserialize;
 
-use crate::repository::{cargo, command, entries, peak_bytes, root, run};
+use crate::repository::{cargo, command, copy_libraries, entries, peak_bytes, root, run};
 use crate::tools;
 
 /// A benchmark case: a model and a limit on the number of states to explore.
@@ -199,6 +199,7 @@ impl Case {
         {
             fs::copy(module, copy(module))?;
         }
+        copy_libraries(&copy(&source))?;
         let config = fs::read_to_string(source.with_extension("cfg"))?;
         ensure!(
             config.contains(self.change.0),

@@ -48,7 +48,7 @@ const RANDOMIZED: [&str; 4] = [
     "--lib --bins",
     "--test library -- accounts:: schema_edits:: serializability:: wakeups::",
     "--test simulated --test etcd",
-    "--test runtime --test checker -- crashes:: members:: outbox:: durable:: reduced:: simulated:: raftkv::random_walks",
+    "--test runtime --test checker --test replicas -- crashes:: members:: outbox:: durable:: reduced:: simulated:: raftkv::random_walks",
 ];
 
 /// The distance between the first seeds of two rounds, which exceeds the number of seeds that any test uses in one.

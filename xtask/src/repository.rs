@@ -39,6 +39,20 @@ pub(crate) fn examples() -> Result<Vec<PathBuf>> {
     Ok(examples)
 }
 
+/// Lets a copied `model` import mpcal-raft's libraries outside its crate, by copying them beside it.
+pub(crate) fn copy_libraries(model: &Path) -> Result<()> {
+    for library in models(Path::new("mpcal-raft"))? {
+        let module = library.file_stem().unwrap_or_default().to_string_lossy();
+        let qualified = format!("mpcal_raft::{module}");
+        let text = fs::read_to_string(model)?;
+        if text.contains(&qualified) {
+            fs::write(model, text.replace(&qualified, &module))?;
+            fs::copy(&library, model.with_file_name(format!("{module}.tla")))?;
+        }
+    }
+    Ok(())
+}
+
 /// Returns the names of the published crates, `mpcal-*`.
 pub(crate) fn published() -> Result<Vec<String>> {
     let names = entries("")?

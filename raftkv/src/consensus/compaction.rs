@@ -2,15 +2,14 @@
 
 use std::sync::Arc;
 
+use mpcal_raft::parts::followers::{Followers, LogExtent};
+use mpcal_raft::parts::is_compacting;
 use mpcal_runtime::value::Value;
 use mpcal_runtime::{Abort, Durability, MappingMacro, PlainVariable, Section, StepResult};
 
-use super::followers::Followers;
-use super::raft_log::{RaftLog, Variable};
+use super::raft_log::{Contents, RaftLog, Variable};
 use crate::raft::{Constants, Snapshot};
-
-/// The position, from 0, of "Take a snapshot and compact the log" in the `either` at the model's label `serve`.
-const COMPACTION_BRANCH: usize = 9;
+use crate::state;
 
 /// The variable `snapshot`. The compaction step blocks on its first read, before it has done any work. The server tries
 /// the step again at least once in each heartbeat interval.
@@ -30,6 +29,28 @@ impl GatedSnapshot {
             constants: constants.clone(),
         }
     }
+
+    /// Measures the log for a follower that has `matched` an index.
+    fn extent(&self, matched: i64) -> LogExtent {
+        let constants = &self.constants;
+        let contents = self.log.load();
+        let Contents { snapshot, log } = &*contents;
+        let last = contents.last();
+        let end = |index: i64| {
+            constants
+                .end_at(snapshot, log, index.min(last))
+                .unwrap_or(snapshot.end)
+        };
+
+        LogExtent {
+            snapshot_index: snapshot.index,
+            last_index: last,
+            retained_bytes: end(last) - end(snapshot.index),
+            state_bytes: state::size(&snapshot.machine.store),
+            is_follower_close: last - matched <= (constants.keep / 2).max(constants.window)
+                && end(last) - end(matched.max(snapshot.from)) <= constants.keep_bytes / 2,
+        }
+    }
 }
 
 impl PlainVariable for GatedSnapshot {}
@@ -40,8 +61,7 @@ impl MappingMacro for GatedSnapshot {
     type Write = Snapshot;
 
     fn read(&mut self, section: &mut Section, (): &()) -> StepResult<Snapshot> {
-        let compacts = matches!(section.choices(), [(COMPACTION_BRANCH, _)]);
-        if compacts && self.followers.need_log(&self.constants, || self.log.load()) {
+        if is_compacting(section) && self.followers.need_log(|matched| self.extent(matched)) {
             return Err(Abort::Retry);
         }
         self.variable.read(section, &())
@@ -61,19 +81,5 @@ impl MappingMacro for GatedSnapshot {
 
     fn value(&self) -> Option<Value> {
         self.variable.value()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn the_gated_branch_is_the_models_compaction() {
-        let (_, serve) = include_str!("../../raftkv.tla")
-            .split_once("\n    serve:")
-            .unwrap();
-        let branch = serve
-            .split("\n        } or {")
-            .position(|branch| branch.contains("compact the log"));
-        assert_eq!(branch, Some(super::COMPACTION_BRANCH));
     }
 }

@@ -11,6 +11,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use anyhow::Result;
+use mpcal_raft::parts::followers::Followers;
 use mpcal_runtime::host::{self, Address, Channels};
 use mpcal_runtime::resource::{Delivery, MailboxConfig, Mailboxes, Peers, Shared};
 use mpcal_runtime::value::{Function, Str};
@@ -18,7 +19,6 @@ use mpcal_runtime::{Durability, Identity, MappingMacro, Section, StepResult};
 use tokio::time::Instant;
 
 use super::admission::{Admission, Backlog};
-use super::followers::Followers;
 use super::forbidden;
 use super::members::Details;
 use crate::raft::{self, Configuration, Envelope, Message};
@@ -310,7 +310,15 @@ impl MappingMacro for Inbox {
             );
         }
         if !is_foreign {
-            self.port.followers.observe(&envelope.message);
+            let followers = &self.port.followers;
+            if let Message::Appended {
+                term, fits, index, ..
+            } = envelope.message
+            {
+                followers.observe_response(from, term, fits.then_some(index));
+            } else {
+                followers.observe_term(*envelope.message.term());
+            }
         }
         Ok(envelope)
     }

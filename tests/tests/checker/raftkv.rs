@@ -104,7 +104,7 @@ const FAULTS: &[Fault] = &[
         description: "a leader relies on its lease after starting a leadership transfer",
         config: "lease-transfer",
         constants: &[],
-        text: "handing := TRUE;",
+        text: "sentTimeoutNow := TRUE;",
         replacement: "skip;",
         violates: "Linearizable",
     },
@@ -214,7 +214,7 @@ fn example() -> PathBuf {
 fn prepare(fault: &Fault) -> tempfile::TempDir {
     let directory = copy_of_models(&example());
     let mut changed_count = 0;
-    for module in files(directory.path(), "tla") {
+    for module in ["Raft.tla", "store.tla"].map(|name| directory.path().join(name)) {
         let text = fs::read_to_string(&module).expect("the model can be read");
         let broken = text.replacen(fault.text, fault.replacement, 1);
         changed_count += usize::from(text != broken);

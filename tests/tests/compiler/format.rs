@@ -42,11 +42,10 @@ fn comments(text: &str) -> Vec<String> {
 fn formatting_keeps_the_model_and_its_comments() {
     for model in sample(models(), 20) {
         let directory = copy_of_models(model.parent().expect("a file is in a directory"));
-        let original = fs::read_to_string(&model).expect("the model exists");
         let path = directory
             .path()
             .join(model.file_name().expect("a file has a name"));
-        fs::write(&path, &original).expect("a file can be written");
+        let original = fs::read_to_string(&path).expect("the model exists");
         let (succeeded, translation) = mpcal(&["pluscal", "--stdout"], &path);
         assert!(succeeded, "{translation}");
         // Warnings are printed after the module, so stop at its end.

@@ -35,7 +35,7 @@ fn name(path: &Path) -> String {
 fn dependencies_are_confined_to_wrapper_modules() {
     let wrappers: &[(&str, &[&str])] = &[
         ("nom::", &["mpcal-compiler/src/syntax/"]),
-("tinyjson::", &["mpcal-cargo/src/metadata.rs"]),
+        ("tinyjson::", &["mpcal-cargo/src/metadata.rs"]),
         ("annotate_snippets", &["mpcal-compiler/src/base/render.rs"]),
         (
             "quote::",
@@ -141,6 +141,9 @@ fn dependencies_are_confined_to_wrapper_modules() {
         ("xxhash_rust::", &["mpcal-sim/src/simulation/trace.rs"]),
         ("hyper", &["mpcal-build/src/cli/explore/server.rs"]),
         ("tokio::", &["mpcal-build/src/cli/explore/server.rs"]),
+        ("crc32fast::", &["mpcal-raft/src/snapshots.rs"]),
+        ("rmp_serde::", &["mpcal-raft/src/codec.rs"]),
+        ("mpcal_sim::", &["mpcal-raft/src/simulation.rs"]),
         ("sha2::", &["mpcal-view/src/html.rs"]),
     ];
     for allowed in wrappers.iter().flat_map(|(_, allowed)| *allowed) {
@@ -150,7 +153,7 @@ fn dependencies_are_confined_to_wrapper_modules() {
         );
     }
     let crates = [
-        "build", "check", "compiler", "eval", "runtime", "sim", "values", "view",
+        "build", "check", "compiler", "eval", "raft", "runtime", "sim", "values", "view",
     ];
     for krate in crates.map(|name| format!("mpcal-{name}/src")) {
         for path in rust_files(&root().join(&krate)) {
@@ -339,6 +342,7 @@ fn files_have_a_module_comment() {
         "mpcal-eval",
         "mpcal-lsp",
         "mpcal-macros",
+        "mpcal-raft",
         "mpcal-runtime",
         "mpcal-schema",
         "mpcal-sim",

@@ -43,8 +43,9 @@ export function writePage(command, directory, args) {
 
 /** Returns the page for a raftkv whose servers forget their vote in a crash. */
 export function forgottenVote(command) {
-    const directory = copyOf('raftkv/raftkv.tla', 'raftkv/store.tla', 'raftkv/raftkv.cfg');
-    edit(join(directory, 'raftkv.tla'), 'await crash;', 'await crash; vote := Nobody;');
+    const directory = copyOf('raftkv/raftkv.tla', 'raftkv/store.tla', 'raftkv/raftkv.cfg', 'mpcal-raft/Raft.tla');
+    edit(join(directory, 'raftkv.tla'), 'mpcal_raft::Raft', 'Raft');
+    edit(join(directory, 'Raft.tla'), 'await crash;', 'await crash; vote := Nobody;');
     return writePage(command, directory, ['verify', 'raftkv.tla']);
 }
 

@@ -8,13 +8,13 @@ use super::model::{read_lossy, Model};
 use super::session::{print_list, Row, Session};
 use super::simulation::Simulation;
 use crate::compare_tlc::median;
-use crate::repository::root;
+use crate::repository::{copy_libraries, root};
 
 const TARGET_SECONDS: u64 = 60;
 const FIVE_SERVERS: &str = "servers5";
 const CONFIGURATIONS: [&str; 2] = ["servers3", FIVE_SERVERS];
 
-/// A replacement in `raftkv.tla`.
+/// A replacement in `Raft.tla`.
 struct Bug {
     name: &'static str,
     from: &'static str,
@@ -44,16 +44,15 @@ impl Bug {
     fn plant(&self, session: &Session<'_>, configuration: &str) -> Result<Model> {
         let name = format!("{}-{configuration}", self.name);
         let model = copy_raftkv(session, configuration, &name)?;
-        let path = model.directory.join(&model.module);
+        let path = model.directory.join("Raft.tla");
 
         let text = read_lossy(&path)?;
         ensure!(
             text.contains(self.from),
-            "cannot plant {name}: raftkv.tla does not contain `{}`",
+            "cannot plant {name}: Raft.tla does not contain `{}`",
             self.from
         );
 
-        // The MPCal source precedes its translation.
         fs::write(path, text.replacen(self.from, self.to, 1))?;
         Ok(model)
     }
@@ -66,7 +65,9 @@ fn copy_raftkv(session: &Session<'_>, configuration: &str, name: &str) -> Result
         configuration: format!("simulation/{configuration}.cfg").into(),
         ..Model::default()
     };
-    session.copy_model(&model, name)
+    let copy = session.copy_model(&model, name)?;
+    copy_libraries(&copy.directory.join(&copy.module))?;
+    Ok(copy)
 }
 
 pub(super) fn run(session: &Session<'_>) -> Result<Vec<Row>> {

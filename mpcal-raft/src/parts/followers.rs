@@ -13,13 +13,9 @@ use mpcal_runtime::host;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use super::raft_log::Contents;
-use crate::raft::{Constants, Message};
-use crate::state;
-
-/// The size to which the entries after a snapshot may grow, in bytes, unless twice the store's size is more.
+/// The size to which the entries after a snapshot may grow, in bytes, unless twice the state's size is more.
 const MIN_RETAINED_BYTES: i64 = 256 << 20;
-/// The allowance for the memory that an entry takes besides its keys and values, in bytes.
+/// The allowance for the memory that an entry takes besides its command, in bytes.
 const ENTRY_OVERHEAD: i64 = 512;
 /// The time after which a silent follower counts as down. A follower is silent while it writes a snapshot to disk.
 const MAX_SILENCE: Duration = Duration::from_secs(60);
@@ -30,9 +26,21 @@ const RELAPSE_TIME: Duration = Duration::from_secs(600);
 /// The shortest interval between two warnings about one follower.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
+/// The extent of a leader's log, as seen from one follower. Sizes are in bytes.
+pub struct LogExtent {
+    pub snapshot_index: i64,
+    pub last_index: i64,
+    /// The size of the entries after the snapshot.
+    pub retained_bytes: i64,
+    /// The size of the state machine in the snapshot.
+    pub state_bytes: i64,
+    /// `true` if the follower lacks at most half of what compaction retains, which leaves a margin for the next burst.
+    pub is_follower_close: bool,
+}
+
 /// The progress of the followers in the latest term. Clones share it.
 #[derive(Clone, Default)]
-pub(crate) struct Followers(Arc<Mutex<Table>>);
+pub struct Followers(Arc<Mutex<Table>>);
 
 #[derive(Default)]
 struct Table {
@@ -60,28 +68,24 @@ struct Transfer {
 }
 
 impl Followers {
-    /// Records a message that this server has received.
-    pub(crate) fn observe(&self, message: &Message) {
-        let mut table = self.0.lock();
-        if !table.enter(*message.term()) {
-            return;
-        }
+    /// Records that this server has received a message of `term`.
+    pub fn observe_term(&self, term: i64) {
+        self.0.lock().enter(term);
+    }
 
-        if let Message::Appended {
-            from, fits, index, ..
-        } = *message
-        {
+    /// Records the response of the member `from`, with the index that it has `matched` unless it is a rejection.
+    pub fn observe_response(&self, from: i64, term: i64, matched: Option<i64>) {
+        let mut table = self.0.lock();
+        if table.enter(term) {
             let follower = table.followers.entry(from).or_default();
             follower.heard_at = Some(host::now());
-            if fits {
-                follower.matched = follower.matched.max(index);
-            }
+            follower.matched = follower.matched.max(matched.unwrap_or(0));
         }
     }
 
     /// Returns `true`, and starts to retain the log, if the snapshot at `index` is to be sent to the member `to`.
     /// `is_sending` is `true` if the link is busy with an earlier snapshot.
-    pub(crate) fn admit_snapshot(&self, to: i64, term: i64, index: i64, is_sending: bool) -> bool {
+    pub fn admit_snapshot(&self, to: i64, term: i64, index: i64, is_sending: bool) -> bool {
         let now = host::now();
         let mut table = self.0.lock();
         table.enter(term);
@@ -113,12 +117,9 @@ impl Followers {
         true
     }
 
-    /// Returns `true` if a follower needs entries that compaction would discard. `contents` loads the log.
-    pub(crate) fn need_log(
-        &self,
-        constants: &Constants,
-        contents: impl Fn() -> Arc<Contents>,
-    ) -> bool {
+    /// Returns `true` if a follower needs entries that compaction would discard. `measure` receives the
+    /// index that the follower has matched.
+    pub fn need_log(&self, measure: impl Fn(i64) -> LogExtent) -> bool {
         let mut is_needed = false;
         for (id, follower) in self
             .0
@@ -127,14 +128,14 @@ impl Followers {
             .iter_mut()
             .filter(|(_, follower)| follower.is_catching_up)
         {
-            follower.is_catching_up = follower.needs_log(*id, constants, &contents());
+            follower.is_catching_up = follower.needs_log(*id, &measure(follower.matched));
             is_needed |= follower.is_catching_up;
         }
         is_needed
     }
 
     /// Returns `true` if the member `id` has acknowledged `index`, and has responded at or after `since`.
-    pub(crate) fn is_current(&self, id: i64, index: i64, since: Instant) -> bool {
+    pub fn is_current(&self, id: i64, index: i64, since: Instant) -> bool {
         let table = self.0.lock();
         table
             .followers
@@ -157,26 +158,14 @@ impl Table {
 }
 
 impl Follower {
-    fn needs_log(&mut self, id: i64, constants: &Constants, contents: &Contents) -> bool {
-        let Contents { snapshot, log, .. } = contents;
-        let last = contents.last();
-        let end = |index: i64| {
-            constants
-                .end_at(snapshot, log, index.min(last))
-                .unwrap_or(snapshot.end)
-        };
-
-        // Half of the usual retention leaves a margin for the next burst of writes.
-        let has_caught_up = self.matched >= snapshot.index
-            && last - self.matched <= (constants.keep / 2).max(constants.window)
-            && end(last) - end(self.matched) <= constants.keep_bytes / 2;
-        if has_caught_up {
+    fn needs_log(&mut self, id: i64, log: &LogExtent) -> bool {
+        if self.matched >= log.snapshot_index && log.is_follower_close {
             tracing::info!("member {id:x} has caught up");
             return false;
         }
 
-        let limit = MIN_RETAINED_BYTES.max(2 * state::size(&snapshot.machine.store));
-        let retained = end(last) - end(snapshot.index) + (last - snapshot.index) * ENTRY_OVERHEAD;
+        let limit = MIN_RETAINED_BYTES.max(2 * log.state_bytes);
+        let retained = log.retained_bytes + (log.last_index - log.snapshot_index) * ENTRY_OVERHEAD;
         if retained > limit {
             self.warn(
                 id,
@@ -213,56 +202,33 @@ impl Follower {
 
 #[cfg(test)]
 mod tests {
-    use mpcal_runtime::value::Seq;
-
     use super::*;
-    use crate::defaults;
-    use crate::raft::Entry;
-
-    fn response(term: i64, fits: bool, index: i64) -> Message {
-        Message::Appended {
-            from: 2,
-            term,
-            fits,
-            index,
-            round: 0,
-        }
-    }
 
     /// Returns the followers of a leader that has just sent a snapshot.
     fn sending() -> Followers {
         let followers = Followers::default();
-        followers.observe(&response(1, false, 0));
+        followers.observe_response(2, 1, None);
         assert!(followers.admit_snapshot(2, 1, 0, false));
         followers
     }
 
     /// Returns `true` if a log with one entry of `size` bytes is retained.
     fn retains(followers: &Followers, size: i64) -> bool {
-        let constants = Constants {
-            keep_bytes: 10,
-            ..defaults::client_constants(1)
-        };
-        let entry = Entry {
-            term: 1,
-            request: constants.no_request(),
-            origin: 0,
-            end: size,
-            change: Seq::new(),
-        };
-        let contents = Arc::new(Contents {
-            snapshot: constants.no_snapshot().unwrap(),
-            log: Seq::from([entry]),
-        });
-        followers.need_log(&constants, || contents.clone())
+        followers.need_log(|matched| LogExtent {
+            snapshot_index: 0,
+            last_index: 1,
+            retained_bytes: size,
+            state_bytes: 0,
+            is_follower_close: matched == 1,
+        })
     }
 
     #[tokio::test(start_paused = true)]
     async fn retention_ends_with_progress_a_new_term_the_limit_or_silence() {
-        for message in [response(1, true, 1), response(2, false, 0)] {
+        for (term, matched) in [(1, Some(1)), (2, None)] {
             let followers = sending();
             assert!(retains(&followers, 100));
-            followers.observe(&message);
+            followers.observe_response(2, term, matched);
             assert!(!retains(&followers, 100));
         }
 
@@ -294,13 +260,13 @@ mod tests {
 
         for expected in [0, 1, 1, 2] {
             host::sleep(WARNING_INTERVAL / 2).await;
-            followers.observe(&response(1, false, 0));
+            followers.observe_response(2, 1, None);
             assert!(retains(&followers, 100));
             assert_eq!(count("it has not caught up"), expected);
         }
 
         for (delay, expected) in [(RELAPSE_TIME, 0), (RELAPSE_TIME / 2, 1)] {
-            followers.observe(&response(1, true, 1));
+            followers.observe_response(2, 1, Some(1));
             assert!(!retains(&followers, 100));
             host::sleep(delay).await;
             assert!(followers.admit_snapshot(2, 1, 1, false));

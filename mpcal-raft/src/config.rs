@@ -1,0 +1,200 @@
+//! The configuration of a node, and its validation.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use mpcal_runtime::host::{Address, Channels, Listener};
+use mpcal_runtime::resource::{MailboxConfig, Secret};
+
+use crate::error::{Error, Result};
+
+/// The configuration of a node: its id, its data directory and its peers.
+///
+/// An id is a positive number that names one data directory forever. An address has the form `host:port`. Invalid
+/// settings are reported when the node starts.
+#[must_use]
+pub struct Config {
+    id: u64,
+    directory: PathBuf,
+    addresses: Vec<(u64, String)>,
+    founders: Vec<u64>,
+    election_timeout: Duration,
+    request_timeout: Duration,
+    snapshot_bytes: u32,
+    pub(crate) port: Port,
+    pub(crate) mailboxes: MailboxConfig,
+}
+
+/// The source of a node's inbound connections.
+pub(crate) enum Port {
+    OwnAddress,
+    Listener(Listener),
+    Channel(Channels, String),
+}
+
+/// The validated settings, which all groups of a node share.
+pub(crate) struct Settings {
+    pub id: i64,
+    pub directory: PathBuf,
+    pub addresses: BTreeMap<i64, Address>,
+    pub founders: Vec<u64>,
+    pub election_timeout: Duration,
+    pub request_timeout: Duration,
+    pub snapshot_bytes: i64,
+}
+
+impl Config {
+    /// Configures a cluster of one node, which has the id 1 and opens no port.
+    ///
+    /// To add members later, restart the node with `Config::member(1, directory, [(1, address)])`.
+    pub fn single(directory: impl Into<PathBuf>) -> Self {
+        Self {
+            id: 1,
+            directory: directory.into(),
+            addresses: Vec::new(),
+            founders: vec![1],
+            election_timeout: Duration::from_millis(500),
+            request_timeout: Duration::from_secs(10),
+            snapshot_bytes: 8 << 20,
+            port: Port::OwnAddress,
+            mailboxes: MailboxConfig::default(),
+        }
+    }
+
+    /// Configures the node `id`, one of the `founders` of a cluster. Give every founder the same ids and addresses.
+    ///
+    /// Once the directory has data, the stored membership applies, and `founders` only supplies addresses.
+    pub fn member(
+        id: u64,
+        directory: impl Into<PathBuf>,
+        founders: impl IntoIterator<Item = (u64, impl ToString)>,
+    ) -> Self {
+        let addresses: Vec<_> = founders
+            .into_iter()
+            .map(|(id, address)| (id, address.to_string()))
+            .collect();
+        Self {
+            id,
+            founders: addresses.iter().map(|(id, _)| *id).collect(),
+            addresses,
+            ..Self::single(directory)
+        }
+    }
+
+    /// Configures a node that waits at `address` until a member [adds](crate::Replica::add_voter) it. The node can
+    /// restart with the same configuration.
+    pub fn joining(id: u64, directory: impl Into<PathBuf>, address: impl ToString) -> Self {
+        Self {
+            founders: Vec::new(),
+            ..Self::member(id, directory, [(id, address)])
+        }
+    }
+
+    /// Accepts peers on `listener`, such as a tokio `TcpListener` on `0.0.0.0`. By default, the node binds its address.
+    pub fn listener(mut self, listener: impl Into<Listener>) -> Self {
+        self.port = Port::Listener(listener.into());
+        self
+    }
+
+    /// Shares `port` with other services, on channels whose names begin with `name`. All nodes must use the same name.
+    pub fn channel(mut self, port: &Channels, name: &str) -> Self {
+        self.port = Port::Channel(port.clone(), name.to_owned());
+        self
+    }
+
+    /// Accepts only peers that have `secret`, and authenticates every message. By default, any peer is accepted.
+    pub fn secret(mut self, secret: Secret) -> Self {
+        self.mailboxes.secret = Some(secret);
+        self
+    }
+
+    /// Encrypts all connections, and accepts only peers with a valid certificate.
+    #[cfg(feature = "tls")]
+    pub fn tls(mut self, tls: mpcal_runtime::resource::Tls) -> Self {
+        self.mailboxes.tls = Some(tls);
+        self
+    }
+
+    /// Sets the election timeout, from 10 ms to one minute. Default: 500 ms.
+    ///
+    /// A follower campaigns after one to two timeouts without a leader. Each leader sends ten heartbeats per timeout.
+    pub fn election_timeout(mut self, timeout: Duration) -> Self {
+        self.election_timeout = timeout;
+        self
+    }
+
+    /// Sets the time after which a call fails with [`Error::TimedOut`]. Default: 10 s.
+    pub fn request_timeout(mut self, timeout: Duration) -> Self {
+        self.request_timeout = timeout;
+        self
+    }
+
+    /// Takes a snapshot once a group's new log entries exceed both `bytes` and its last snapshot. Default: 8 MiB.
+    ///
+    /// Each group also retains `bytes` of older entries in memory, for followers that lag.
+    pub fn snapshot_after(mut self, bytes: u32) -> Self {
+        self.snapshot_bytes = bytes;
+        self
+    }
+
+    pub(crate) fn settings(&self) -> Result<Settings> {
+        let id = server_id(self.id)?;
+        let mut addresses = BTreeMap::new();
+        for (peer, address) in &self.addresses {
+            let address = parse_address(address)?;
+            if addresses.values().any(|other| *other == address) {
+                return Err(Error::Invalid(format!(
+                    "two founders have the address {address}"
+                )));
+            }
+            if addresses.insert(server_id(*peer)?, address).is_some() {
+                return Err(Error::Invalid(format!("two founders have the id {peer}")));
+            }
+        }
+
+        if !addresses.contains_key(&id) && !self.founders.contains(&self.id) {
+            return Err(Error::Invalid(format!(
+                "node {id} is not among the founders: list it, or use `Config::joining`"
+            )));
+        }
+        let election_timeout = self.election_timeout;
+        if !(10..=60_000).contains(&election_timeout.as_millis()) {
+            return Err(Error::Invalid(format!(
+                "the election timeout is {election_timeout:?}, but must be from 10 ms to 60 s"
+            )));
+        }
+
+        Ok(Settings {
+            id,
+            directory: self.directory.clone(),
+            addresses,
+            founders: self.founders.clone(),
+            election_timeout,
+            request_timeout: self.request_timeout,
+            snapshot_bytes: self.snapshot_bytes.into(),
+        })
+    }
+}
+
+/// Converts a node's id to that of the model's server.
+pub(crate) fn server_id(id: u64) -> Result<i64> {
+    let server = i64::try_from(id).ok().filter(|id| *id > 0);
+    server.ok_or_else(|| Error::Invalid(format!("the id {id} is not from 1 to {}", i64::MAX)))
+}
+
+pub(crate) fn parse_address(text: &str) -> Result<Address> {
+    let address = text
+        .parse::<Address>()
+        .map_err(|error| Error::Invalid(error.to_string()))?;
+
+    let is_wildcard = address
+        .socket_addr()
+        .is_some_and(|socket| socket.ip().is_unspecified());
+    if is_wildcard || address.port() == 0 {
+        return Err(Error::Invalid(format!(
+            "peers cannot connect to {address}: give a reachable address, and use `Config::listener` to bind another"
+        )));
+    }
+    Ok(address)
+}

@@ -1,0 +1,75 @@
+//! The crate's error type.
+
+use std::fmt::Display;
+use std::path::Path;
+
+use mpcal_runtime::value::EvalError;
+
+/// The result of an operation on a node or a replica.
+pub type Result<T, E = Error> = std::result::Result<T, E>;
+
+/// The reason why a call has failed or a replica has stopped.
+///
+/// After [`Invalid`](Self::Invalid), the call has had no effect. After any other error, its outcome is unknown.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum Error {
+    /// A setting, a command or a change of the membership was refused.
+    #[error("{0}")]
+    Invalid(String),
+    /// The call did not complete within the [request timeout](crate::Config::request_timeout).
+    #[error(
+        "the request timed out, and may still take effect: check that a majority of the voters is running and \
+         reachable"
+    )]
+    TimedOut,
+    /// The node has been shut down.
+    #[error("the node has been shut down")]
+    ShutDown,
+    /// The replica has been removed from its group.
+    #[error("this replica has been removed from its group")]
+    Removed,
+    /// The data directory was wiped, damaged or replaced, so using it could lose acknowledged commands.
+    #[error(
+        "{0}. Remove this member and add one with a new id and an empty directory; if no majority is left, call \
+         `Node::recover` on an intact member"
+    )]
+    DataLoss(String),
+    /// A stored command, output or snapshot does not fit this program's types.
+    #[error(
+        "{0}. Run a version of the program that can read it; a new field needs `#[serde(default)]`"
+    )]
+    Incompatible(String),
+    /// [`StateMachine::apply`](crate::StateMachine::apply) has panicked.
+    #[error("`apply` panicked at log entry {index}: {message}. The command is committed, so fix `apply` and restart")]
+    Panicked {
+        /// The index of the log entry that holds the command.
+        index: u64,
+        /// The panic's message.
+        message: String,
+    },
+    /// The disk, the port or a task of the node has failed.
+    #[error("{0}")]
+    Failed(String),
+}
+
+impl Error {
+    pub(crate) fn failed(cause: impl Display) -> Self {
+        Self::Failed(cause.to_string())
+    }
+
+    /// Returns the error for a failure to perform `action` on a file.
+    pub(crate) fn file(action: &str, path: &Path, cause: &std::io::Error) -> Self {
+        let message = format!("cannot {action} {}: {cause}", path.display());
+        if cause.kind() == std::io::ErrorKind::InvalidData {
+            Self::DataLoss(message)
+        } else {
+            Self::Failed(message)
+        }
+    }
+
+    /// Returns the error for an operator of the model that could not be evaluated.
+    pub(crate) fn bug(cause: EvalError) -> Self {
+        Self::Failed(format!("{cause}; this is a bug in mpcal-raft"))
+    }
+}

@@ -1,0 +1,173 @@
+//! The state that the tasks and handles of one replica share. It does not depend on the user's types.
+
+use std::future::Future;
+use std::sync::atomic::AtomicU64;
+use std::sync::Arc;
+
+use mpcal_runtime::host;
+use mpcal_runtime::resource::Shared;
+use mpcal_runtime::wal::Wal;
+
+use crate::audit::Report;
+use crate::config::Settings;
+use crate::error::{Error, Result};
+use crate::ledger::{Membership, Receipt};
+use crate::model::{self, Configuration, Constants, Machine, NOBODY};
+use crate::parts::followers::Followers;
+use crate::parts::signal;
+use crate::snapshots::{BlockingPool, SnapshotFiles};
+use crate::storage::Storage;
+
+/// The progress of the user's state machine.
+#[derive(Clone, Default)]
+pub(crate) struct Progress {
+    pub applied: i64,
+    /// The result of this node's last proposal.
+    pub receipt: Arc<Receipt>,
+    pub membership: Arc<Membership>,
+    pub report: Report,
+    pub divergence: Option<Arc<str>>,
+}
+
+/// One node's part of a Raft group.
+pub(crate) struct Group {
+    pub name: String,
+    pub settings: Arc<Settings>,
+    pub constants: Arc<Constants>,
+    pub storage: Storage,
+    // The model's volatile variables of the same names.
+    pub leader: Shared<i64>,
+    pub configuration: Shared<Configuration>,
+    pub settled: Shared<Configuration>,
+    pub machine: Shared<Machine>,
+    /// The index of the last snapshot that this replica has written.
+    pub saved_index: Shared<i64>,
+    pub snapshot_bytes: AtomicU64,
+    pub followers: Followers,
+    pub progress: signal::Sender<Progress>,
+    pub pool: BlockingPool,
+    stop_reason: signal::Sender<Option<Error>>,
+}
+
+impl Group {
+    /// Opens the group's variables, and checks that they belong to this node.
+    pub(crate) async fn open(
+        name: &str,
+        settings: &Arc<Settings>,
+        wal: &Wal,
+        pool: &BlockingPool,
+    ) -> Result<Arc<Self>> {
+        let constants = Arc::new(model::constants(settings.snapshot_bytes));
+        let storage = Storage::open(wal, name, &constants)?;
+        let snapshot = storage.snapshot.load();
+        let group = Self {
+            name: name.to_owned(),
+            settings: settings.clone(),
+            leader: Shared::new(NOBODY),
+            configuration: Shared::new(storage.configuration(&constants)?),
+            settled: Shared::new(snapshot.configuration),
+            machine: Shared::new(snapshot.machine),
+            saved_index: Shared::new(0),
+            snapshot_bytes: AtomicU64::new(0),
+            followers: Followers::default(),
+            progress: signal::Sender::default(),
+            pool: pool.clone(),
+            stop_reason: signal::Sender::default(),
+            constants,
+            storage,
+        };
+
+        let directory = settings.directory.display();
+        let owner = group.storage.identity.load().server;
+        if ![NOBODY, settings.id].contains(&owner) {
+            return Err(Error::Invalid(format!(
+                "{directory} holds the data of node {owner}, not of node {}",
+                settings.id
+            )));
+        }
+        if owner == NOBODY
+            && !group
+                .with_files(|files| Ok(files.indices()))
+                .await?
+                .is_empty()
+        {
+            return Err(Error::DataLoss(format!(
+                "{directory} has a snapshot of the group `{name}`, but not its log"
+            )));
+        }
+        Ok(Arc::new(group))
+    }
+
+    /// Runs a blocking `job` on the group's snapshots.
+    pub(crate) async fn with_files<T: Send + 'static>(
+        &self,
+        job: impl FnOnce(&SnapshotFiles) -> Result<T> + Send + 'static,
+    ) -> Result<T> {
+        let files = SnapshotFiles::new(&self.settings.directory, &self.name);
+        self.pool.run(move || job(&files)).await
+    }
+
+    /// Returns the labels of the group's metrics.
+    pub(crate) fn labels(&self) -> [(&'static str, String); 2] {
+        [
+            ("group", self.name.clone()),
+            ("node", self.settings.id.to_string()),
+        ]
+    }
+
+    /// Stops the replica. Only the first reason is kept.
+    pub(crate) fn stop(&self, reason: &Error) {
+        let is_first = self.stop_reason.send_if_modified(|stored| {
+            let is_first = stored.is_none();
+            stored.get_or_insert_with(|| reason.clone());
+            is_first
+        });
+        if is_first && !matches!(reason, Error::ShutDown | Error::Removed) {
+            tracing::error!(group = self.name, "the replica has stopped: {reason}");
+        }
+    }
+
+    pub(crate) fn check_running(&self) -> Result<()> {
+        self.stop_reason.borrow().clone().map_or(Ok(()), Err)
+    }
+
+    pub(crate) async fn stopped(&self) -> Error {
+        let reason = self.stop_reason.subscribe().wait_for(Option::is_some).await;
+        reason.ok().flatten().expect("the group keeps the sender")
+    }
+
+    /// Runs `work` until it ends or the replica stops.
+    pub(crate) async fn while_running<T>(
+        &self,
+        work: impl Future<Output = Result<T>>,
+    ) -> Result<T> {
+        tokio::select! {
+            biased;
+            reason = self.stopped() => Err(reason),
+            result = work => result,
+        }
+    }
+
+    /// Runs a user's `call` within the request timeout.
+    pub(crate) async fn call<T>(&self, call: impl Future<Output = Result<T>>) -> Result<T> {
+        let result = host::timeout(self.settings.request_timeout, self.while_running(call)).await;
+        result.unwrap_or(Err(Error::TimedOut))
+    }
+
+    /// Waits until the state machine's progress satisfies `condition`.
+    pub(crate) async fn progressed(&self, condition: impl FnMut(&Progress) -> bool) -> Progress {
+        self.progress
+            .subscribe()
+            .wait_for(condition)
+            .await
+            .expect("the group keeps the sender")
+    }
+
+    /// Waits until the known leader is not `known`.
+    pub(crate) async fn leader_changed(&self, known: i64) {
+        let mut version = 0;
+        while self.leader.load() == known {
+            version = self.leader.changed(version).await;
+        }
+    }
+}

@@ -1,0 +1,36 @@
+//! State machine replication with Raft. Start with [`StateMachine`] and [`Replica`].
+//!
+#![doc = include_str!("../README.md")]
+#![warn(unnameable_types, unreachable_pub)]
+
+mod address_book;
+mod applier;
+mod audit;
+mod codec;
+mod config;
+mod error;
+mod group;
+mod ledger;
+mod model;
+mod node;
+#[doc(hidden)]
+pub mod parts;
+mod requests;
+mod resources;
+#[cfg(feature = "simulation")]
+pub mod simulation;
+mod snapshots;
+mod state_machine;
+mod storage;
+mod transfer;
+mod transport;
+
+pub use mpcal_runtime::resource::Secret;
+#[cfg(feature = "tls")]
+pub use mpcal_runtime::resource::Tls;
+
+pub use crate::config::Config;
+pub use crate::error::{Error, Result};
+pub use crate::ledger::Member;
+pub use crate::node::{Node, Replica, Status};
+pub use crate::state_machine::StateMachine;

@@ -1,0 +1,203 @@
+//! A node: the data directory, port and tasks that its replicas share.
+
+mod membership;
+mod recovery;
+mod replica;
+mod server;
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::future::Future;
+use std::sync::Arc;
+use std::time::Duration;
+
+use mpcal_runtime::host;
+use mpcal_runtime::wal::Wal;
+use tokio::sync::Mutex;
+use tokio::task::JoinSet;
+
+pub use self::replica::{Replica, Status};
+use crate::applier::Applier;
+use crate::config::{Config, Settings};
+use crate::error::{Error, Result};
+use crate::group::Group;
+use crate::snapshots::BlockingPool;
+use crate::state_machine::StateMachine;
+use crate::transport::Transport;
+use crate::{storage, transfer};
+
+/// The time that queued messages get to leave a node that shuts down.
+const DRAIN_TIME: Duration = Duration::from_millis(100);
+
+/// A host for the replicas of any number of Raft groups, which share its connections, threads and write-ahead log.
+///
+/// For a single group, use [`Replica::start`]. Clones refer to the same node. Dropping all handles to a node and its
+/// replicas stops it as a crash would, which loses no acknowledged command.
+#[derive(Clone)]
+pub struct Node {
+    settings: Arc<Settings>,
+    /// The node's resources, or `None` after its shutdown.
+    running: Arc<Mutex<Option<RunningNode>>>,
+}
+
+struct RunningNode {
+    settings: Arc<Settings>,
+    wal: Wal,
+    pool: BlockingPool,
+    transport: Option<Arc<Transport>>,
+    groups: BTreeMap<String, Arc<Group>>,
+    tasks: JoinSet<()>,
+}
+
+impl Node {
+    /// Opens or creates the data directory, and listens for peers. It does not wait for them.
+    ///
+    /// # Errors
+    /// Fails if the configuration is invalid, if the directory or the port is in use, or if the log is damaged.
+    pub async fn start(config: Config) -> Result<Self> {
+        let settings = Arc::new(config.settings()?);
+        let pool = BlockingPool::new();
+        let log_settings = settings.clone();
+        let wal = pool.run(move || storage::open_log(&log_settings)).await?;
+        let transport = Transport::open(config, &settings).await?;
+
+        let mut tasks = JoinSet::new();
+        if let Some(transport) = &transport {
+            tasks.spawn(host::task(transport.clone().demultiplex()));
+            tasks.spawn(host::task(transport.clone().prune()));
+            tasks.spawn(host::task(transfer::serve(transport.clone())));
+        }
+
+        let running = RunningNode {
+            settings: settings.clone(),
+            wal,
+            pool,
+            transport,
+            groups: BTreeMap::new(),
+            tasks,
+        };
+        Ok(Self {
+            settings,
+            running: Arc::new(Mutex::new(Some(running))),
+        })
+    }
+
+    /// Starts this node's replica of the group `name`, which runs until the node stops. Call it on every member, after
+    /// each start. A new group consists of the founders in the node's [`Config`].
+    ///
+    /// A name has 1 to 64 lowercase letters, digits, `-` and `_`.
+    ///
+    /// # Errors
+    /// Fails if the name is invalid or already started, or if the stored data is damaged, belongs to another node or
+    /// does not fit `S`.
+    pub async fn replica<S: StateMachine>(&self, name: &str) -> Result<Replica<S>> {
+        self.replica_among(name, &self.settings.founders).await
+    }
+
+    /// Starts a replica like [`replica`](Self::replica), but a new group consists only of `founders`. A node that is not
+    /// among them waits to be [added](Replica::add_voter).
+    ///
+    /// # Errors
+    /// Fails like `replica`, or if the node's [`Config`] has no address for a founder.
+    pub async fn replica_among<S: StateMachine>(
+        &self,
+        name: &str,
+        founders: &[u64],
+    ) -> Result<Replica<S>> {
+        let mut running = self.running.lock().await;
+        let running = running.as_mut().ok_or(Error::ShutDown)?;
+        let group = running.open_group(name).await?;
+        let applier = Applier::<S>::open(&group).await?;
+        let state = applier.state.clone();
+
+        let server = running.start_server(&group, founders)?;
+        running.spawn(&group, applier.run(server.updates));
+        running.groups.insert(name.to_owned(), group.clone());
+
+        Ok(Replica {
+            node: self.clone(),
+            group,
+            state,
+            requests: server.requests,
+            orders: server.orders,
+        })
+    }
+
+    /// Stops all replicas, and releases the data directory and the port.
+    ///
+    /// To spare a group an election timeout, [transfer its leadership](Replica::transfer_leadership) first.
+    ///
+    /// # Errors
+    /// Fails if the write-ahead log has failed.
+    pub async fn shutdown(&self) -> Result<()> {
+        let mut slot = self.running.lock().await;
+        let Some(mut running) = slot.take() else {
+            return Ok(());
+        };
+
+        for group in running.groups.values() {
+            group.stop(&Error::ShutDown);
+        }
+        running.tasks.shutdown().await;
+        if let Some(transport) = running.transport {
+            let _ = host::timeout(DRAIN_TIME, transport.mailboxes.flushed()).await;
+        }
+
+        running.pool.close().await;
+        running.wal.close().await.map_err(Error::failed)
+    }
+}
+
+impl fmt::Debug for Node {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Node")
+            .field("id", &self.settings.id)
+            .finish_non_exhaustive()
+    }
+}
+
+impl RunningNode {
+    async fn open_group(&self, name: &str) -> Result<Arc<Group>> {
+        // The name is also that of a directory, on file systems that may ignore case.
+        let is_allowed = |byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_');
+        if !(1..=64).contains(&name.len()) || !name.bytes().all(is_allowed) {
+            return Err(Error::Invalid(format!(
+                "the group name `{name}` must have 1 to 64 lowercase letters, digits, `-` and `_`"
+            )));
+        }
+        if self.groups.contains_key(name) {
+            return Err(Error::Invalid(format!(
+                "this node has already started the group `{name}`"
+            )));
+        }
+
+        Group::open(name, &self.settings, &self.wal, &self.pool).await
+    }
+
+    /// Runs `task` until the group stops. An error or a panic of the task stops the group.
+    fn spawn(
+        &mut self,
+        group: &Arc<Group>,
+        task: impl Future<Output = Result<()>> + Send + 'static,
+    ) {
+        let group = group.clone();
+        let task: host::Boxed<_> = Box::pin(task);
+        self.tasks.spawn(host::task(async move {
+            let _guard = StopOnPanic(&group);
+            if let Err(reason) = group.while_running(task).await {
+                group.stop(&reason);
+            }
+        }));
+    }
+}
+
+struct StopOnPanic<'g>(&'g Group);
+
+impl Drop for StopOnPanic<'_> {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            self.0
+                .stop(&Error::failed("a task of the replica has panicked"));
+        }
+    }
+}

@@ -1,0 +1,206 @@
+//! The start of a group's Raft server: binds the parameters of the model's archetype, and spawns its tasks.
+
+use std::marker::PhantomData;
+use std::sync::Arc;
+
+use mpcal_runtime::resource::{input, output, Dummy, InputSender, OutputReceiver};
+use mpcal_runtime::value::{Set, Str};
+use mpcal_runtime::Driver;
+use tokio::sync::mpsc;
+
+use super::RunningNode;
+use crate::applier::Update;
+use crate::config::server_id;
+use crate::error::{Error, Result};
+use crate::group::Group;
+use crate::model::{
+    Beginning, Configuration, Envelope, Order, Server, ServerParameters, DISMISSED, NOBODY,
+    OLD_COPY, OTHER_DISK,
+};
+use crate::parts::heartbeat;
+use crate::parts::timer::ElectionTimer;
+use crate::requests::Requests;
+use crate::resources::compaction::{GatedSnapshot, Marker};
+use crate::resources::{Answers, Inbox, NoLease, Outbox, Submissions};
+use crate::transport::Route;
+use crate::{storage, transfer};
+
+/// The capacity of a group's inbox, and that of its other queues.
+const MAX_MESSAGES: usize = 1024;
+const MAX_QUEUED: usize = 64;
+const HEARTBEATS_PER_TIMEOUT: u32 = 10;
+
+/// The queues to and from a running server.
+pub(super) struct ServerQueues {
+    pub requests: Requests,
+    pub orders: InputSender<Order>,
+    pub updates: OutputReceiver<Update>,
+}
+
+impl RunningNode {
+    pub(super) fn start_server(
+        &mut self,
+        group: &Arc<Group>,
+        founders: &[u64],
+    ) -> Result<ServerQueues> {
+        let id = self.settings.id;
+        let configuration = first_configuration(group, founders)?;
+        if self.transport.is_none() && !configuration.members.keys().eq([id]) {
+            return Err(Error::Invalid(format!(
+                "the group `{}` has other members, so this node needs an address: use `Config::member`",
+                group.name
+            )));
+        }
+
+        let timeout = self.settings.election_timeout;
+        let is_alone = configuration.voters.iter().eq([&id]);
+        let timer = ElectionTimer::new(timeout / HEARTBEATS_PER_TIMEOUT, timeout, is_alone);
+        let (beat, beats) = input(1);
+        let (heartbeat, linger) = heartbeat::start(beat.clone(), beats);
+
+        let (inbox, messages) = input(MAX_MESSAGES);
+        let (submit, submissions) = input(MAX_QUEUED);
+        let (orders, change) = input(MAX_QUEUED);
+        let (answer, answers) = output(MAX_QUEUED);
+        let (update, updates) = output(MAX_QUEUED);
+        let (fate, fates) = output(1);
+        let snapshot = GatedSnapshot::new(group, update);
+        let storage = group.storage.clone();
+
+        let parameters = ServerParameters {
+            inbox: Inbox(messages),
+            send: Outbox {
+                name: group.name.as_str().into(),
+                group: group.clone(),
+                transport: self.transport.clone(),
+            },
+            requests: Submissions(submissions),
+            answer: Answers(answer),
+            election: timer.clone(),
+            quorum: timer.clone(),
+            promise: NoLease(true, PhantomData),
+            promised: NoLease(Set::new(), PhantomData),
+            heartbeat,
+            change,
+            transfer: Dummy::new(false),
+            crash: Dummy::new(false),
+            loss: Dummy::new(false),
+            origin: Dummy::new(Beginning {
+                identity: storage::new_identity(&self.settings)?,
+                configuration,
+            }),
+            mark: Marker(snapshot.clone()),
+            fate,
+            identity: storage.identity,
+            term: storage.term,
+            vote: storage.vote,
+            log: storage.log,
+            snapshot,
+            held: storage.held,
+            leader: group.leader.clone(),
+            configuration: group.configuration.clone(),
+            settled: group.settled.clone(),
+            machine: group.machine.clone(),
+        };
+        let mut driver =
+            Driver::new(Server::new(id, &group.constants, parameters).map_err(Error::bug)?);
+        let (requests, batching) = Requests::start(group, submit, answers);
+
+        self.connect(group, inbox);
+        self.spawn(
+            group,
+            async move { driver.run().await.map_err(Error::failed) },
+        );
+        self.spawn(group, batching);
+        self.spawn(group, explain_halt(group.clone(), fates));
+        self.spawn(group, report_leaders(group.clone()));
+        self.spawn(group, async move {
+            tokio::join!(timer.tick(beat), linger);
+            Ok(())
+        });
+        Ok(ServerQueues {
+            requests,
+            orders,
+            updates,
+        })
+    }
+
+    /// Routes the group's messages to `inbox`.
+    fn connect(&mut self, group: &Arc<Group>, inbox: InputSender<Envelope>) {
+        let Some(transport) = self.transport.clone() else {
+            return;
+        };
+        let (downloads, offers) = mpsc::channel(1);
+        let route = Arc::new(Route {
+            group: group.clone(),
+            inbox,
+            downloads,
+        });
+        transport
+            .routes
+            .lock()
+            .insert(group.name.clone(), route.clone());
+
+        self.spawn(group, transport.clone().follow(group.clone()));
+        self.spawn(group, transfer::receive(transport, route, offers));
+    }
+}
+
+/// Returns the stored configuration, or else that of a new group. A node that is to join starts with no members.
+fn first_configuration(group: &Group, founders: &[u64]) -> Result<Configuration> {
+    let settings = &group.settings;
+    let mut configuration = group.configuration.load();
+    let is_new = group.storage.identity.load().server == NOBODY;
+    if !is_new || !founders.contains(&settings.id.cast_unsigned()) {
+        return Ok(configuration);
+    }
+
+    for founder in founders {
+        let id = server_id(*founder)?;
+        if id != settings.id && !settings.addresses.contains_key(&id) {
+            return Err(Error::Invalid(format!(
+                "the founder {id} has no address: list it in `Config::member`"
+            )));
+        }
+        configuration
+            .members
+            .insert(id, storage::founder(settings, id, 0));
+    }
+    configuration.voters = configuration.members.keys().collect();
+    Ok(configuration)
+}
+
+/// Waits until the model halts the server, and returns the reason as an error.
+async fn explain_halt(group: Arc<Group>, fates: OutputReceiver<Str>) -> Result<()> {
+    let reason = fates.receive().await;
+    if reason == DISMISSED {
+        return Err(Error::Removed);
+    }
+
+    let problem = if reason == OTHER_DISK {
+        "was wiped or replaced since this node last ran"
+    } else if reason == OLD_COPY {
+        "is an old copy, which lacks entries that this node has acknowledged"
+    } else {
+        "belongs to another cluster than most of this node's peers"
+    };
+    Err(Error::DataLoss(format!(
+        "{} {problem}",
+        group.settings.directory.display()
+    )))
+}
+
+/// Logs and measures each change of the leader. Never returns.
+async fn report_leaders(group: Arc<Group>) -> Result<()> {
+    loop {
+        let leader = group.leader.load();
+        let term = group.storage.term.load();
+        metrics::gauge!("mpcal_raft_leader", &group.labels()).set(leader as f64);
+        metrics::gauge!("mpcal_raft_term", &group.labels()).set(term as f64);
+        if leader != NOBODY {
+            tracing::info!(group = group.name, "node {leader} leads term {term}");
+        }
+
+        group.leader_changed(leader).await;
+    }
+}

@@ -1,0 +1,126 @@
+//! The timer behind election timeouts and quorum checks, and the task that triggers heartbeats.
+//!
+//! The model lets these events happen at any time, so nothing here affects safety. The timer counts only the time in
+//! which the server could have heard from its peers: a server that was busy has not yet read their messages.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use mpcal_runtime::host;
+use mpcal_runtime::resource::{InputSender, Shared};
+use mpcal_runtime::{MappingMacro, Section, StepResult};
+use parking_lot::Mutex;
+use tokio::time::Instant;
+
+/// The longest time by which a busy server, this one or a peer, can postpone a timeout.
+const MAX_POSTPONEMENT: Duration = Duration::from_secs(10);
+
+/// A randomized timer. A write restarts it, and a read returns `true` once it has expired. Clones refer to the same
+/// timer.
+///
+/// A write takes effect at once. If its step is rolled back, the timeout is merely late.
+#[derive(Clone)]
+pub struct ElectionTimer {
+    pub heartbeat_interval: Duration,
+    timeout: Duration,
+    schedule: Arc<Mutex<Schedule>>,
+    /// A counter whose changes wake the server, so that it reads the timer again.
+    ticks: Shared<i64>,
+}
+
+struct Schedule {
+    /// The time from a restart to the expiry. It is drawn again after each expiry.
+    length: Duration,
+    started: Instant,
+    deadline: Instant,
+    /// The time of the last read. An idle server reads the timer once in each heartbeat interval.
+    polled: Instant,
+}
+
+impl Schedule {
+    fn postpone(&mut self, until: Instant) {
+        self.deadline = self
+            .deadline
+            .max(until.min(self.started + self.length + MAX_POSTPONEMENT));
+    }
+}
+
+impl ElectionTimer {
+    /// Starts a timer that expires after one to two times `timeout`, or at once if the server `is_alone`.
+    pub fn new(heartbeat_interval: Duration, timeout: Duration, is_alone: bool) -> Self {
+        let now = host::now();
+        let length = host::between(&(timeout..2 * timeout));
+        let schedule = Schedule {
+            length,
+            started: now,
+            deadline: if is_alone { now } else { now + length },
+            polled: now,
+        };
+        Self {
+            heartbeat_interval,
+            timeout,
+            schedule: Arc::new(Mutex::new(schedule)),
+            ticks: Shared::new(0),
+        }
+    }
+
+    /// Keeps the timer from expiring for another timeout, because a peer has reported that it is busy.
+    pub fn postpone(&self) {
+        self.schedule.lock().postpone(host::now() + self.timeout);
+    }
+
+    /// Returns `true` if the server has been too busy to take its regular steps, but not for so long that its peers
+    /// should give up on it.
+    pub fn is_stalled(&self) -> bool {
+        let since = host::now().saturating_duration_since(self.schedule.lock().polled);
+        (self.heartbeat_interval * 3 / 2..MAX_POSTPONEMENT).contains(&since)
+    }
+
+    /// Sends `true` to `beat` in each heartbeat interval, and wakes the server then and at each expiry. Never returns.
+    pub async fn tick(self, beat: InputSender<bool>) {
+        let mut next_beat = host::now();
+        loop {
+            let (now, deadline) = (host::now(), self.schedule.lock().deadline);
+            if now >= next_beat {
+                next_beat = now + self.heartbeat_interval;
+                // One pending heartbeat is enough, so a full queue is not an error.
+                let _ = beat.try_send(true);
+            }
+            self.ticks.update(|ticks| Some(ticks.wrapping_add(1)));
+            host::sleep(
+                if deadline > now {
+                    deadline.min(next_beat)
+                } else {
+                    next_beat
+                } - now,
+            )
+            .await;
+        }
+    }
+}
+
+impl MappingMacro for ElectionTimer {
+    type Index = ();
+    type Read = bool;
+    type Write = bool;
+
+    fn read(&mut self, section: &mut Section, (): &()) -> StepResult<bool> {
+        self.ticks.get(section);
+        let (now, mut schedule) = (host::now(), self.schedule.lock());
+        let gap = now.saturating_duration_since(std::mem::replace(&mut schedule.polled, now));
+        if gap > self.heartbeat_interval * 3 / 2 {
+            let until = schedule.deadline + gap;
+            schedule.postpone(until);
+        }
+        Ok(now >= schedule.deadline)
+    }
+
+    fn write(&mut self, _: &mut Section, (): &(), _: bool) -> StepResult<()> {
+        let (now, mut schedule) = (host::now(), self.schedule.lock());
+        if now >= schedule.deadline {
+            schedule.length = host::between(&(self.timeout..2 * self.timeout));
+        }
+        (schedule.started, schedule.deadline, schedule.polled) = (now, now + schedule.length, now);
+        Ok(())
+    }
+}

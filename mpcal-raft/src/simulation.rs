@@ -1,0 +1,277 @@
+//! A test of a state machine on three replicas in the deterministic simulator. Requires the feature `simulation`.
+//!
+//! For other scenarios, start replicas in a `Simulation` of the crate `mpcal-sim`. They need no changes for that.
+
+use std::collections::BTreeSet;
+use std::fmt::{self, Debug};
+use std::marker::PhantomData;
+use std::sync::Arc;
+use std::time::Duration;
+
+use mpcal_runtime::host;
+use mpcal_sim::linearizability::{linearize, Object, Operation, Verdict};
+use mpcal_sim::simulation::{Faults, Simulation};
+use parking_lot::Mutex;
+
+use crate::config::Config;
+use crate::error::{Error, Result};
+use crate::node::Replica;
+use crate::state_machine::StateMachine;
+
+const NODES: [u64; 3] = [1, 2, 3];
+/// The longest pause between two calls of a client.
+const MAX_PAUSE: Duration = Duration::from_millis(800);
+const SEARCH_LIMIT: Duration = Duration::from_secs(60);
+
+/// Runs a simulated cluster once for each of the `seeds`, and checks that it behaves like a single `S`.
+///
+/// `command` turns a random number into a command. Clients propose commands and read the whole state, while nodes crash,
+/// lose power, are partitioned and exchange snapshots. A seed determines its run.
+///
+/// # Panics
+/// Panics with the seed and the reason if `apply` panics, if replicas diverge, if a value does not survive
+/// serialization, if the history is not linearizable, or if the cluster does not recover from the faults.
+///
+/// # Examples
+/// ```
+/// #[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+/// struct Register(u64);
+///
+/// impl mpcal_raft::StateMachine for Register {
+///     type Command = u64;
+///     type Output = u64;
+///
+///     fn apply(&mut self, value: u64) -> u64 {
+///         std::mem::replace(&mut self.0, value)
+///     }
+/// }
+///
+/// mpcal_raft::simulation::check::<Register>(1..=2, |random| random % 100);
+/// ```
+#[track_caller]
+pub fn check<S>(
+    seeds: impl IntoIterator<Item = u64>,
+    command: impl Fn(u64) -> S::Command + Send + Sync + 'static,
+) where
+    S: StateMachine<Command: Clone + Debug, Output: Debug + PartialEq> + Clone + Debug + Eq,
+{
+    let command: Generator<S> = Arc::new(command);
+    for seed in seeds {
+        if let Err(reason) = run::<S>(seed, &command).and_then(|history| verify::<S>(&history)) {
+            panic!("the simulation failed with seed {seed}: {reason}");
+        }
+    }
+}
+
+type Generator<S> = Arc<dyn Fn(u64) -> <S as StateMachine>::Command + Send + Sync>;
+/// A command, or `None` for a read, with its response.
+type Call<S> = Operation<Option<<S as StateMachine>::Command>, Response<S>>;
+
+enum Response<S: StateMachine> {
+    Output(S::Output),
+    State(S),
+}
+
+impl<S: StateMachine<Output: Debug> + Debug> Debug for Response<S> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Output(output) => output.fmt(f),
+            Self::State(state) => state.fmt(f),
+        }
+    }
+}
+
+/// The calls of all clients in one run.
+struct History<S: StateMachine> {
+    calls: Vec<Call<S>>,
+    /// A logical clock, because the nodes' clocks drift.
+    clock: Duration,
+    /// The nodes that have completed a read since this set was cleared.
+    readers: BTreeSet<u64>,
+}
+
+impl<S: StateMachine> History<S> {
+    fn tick(&mut self) -> Duration {
+        self.clock += Duration::from_nanos(1);
+        self.clock
+    }
+
+    /// Records the start of a call, and returns its position.
+    fn begin(&mut self, client: u64, input: Option<S::Command>) -> usize {
+        let called = self.tick();
+        self.calls.push(Operation {
+            client,
+            input,
+            called,
+            returned: None,
+        });
+        self.calls.len() - 1
+    }
+
+    fn complete(&mut self, position: usize, response: Response<S>) {
+        if matches!(response, Response::State(_)) {
+            self.readers.insert(self.calls[position].client);
+        }
+        self.calls[position].returned = Some((response, self.tick()));
+    }
+}
+
+fn faults(seed: u64) -> Faults {
+    let rates = Faults {
+        during: Duration::from_secs(6),
+        power_losses: 10.0,
+        kills: 10.0,
+        pauses: 10.0,
+        partitions: 15.0,
+        slow_disks: 10.0,
+        ambushes: 10.0,
+        ..Faults::default()
+    };
+    rates.varied(seed)
+}
+
+fn run<S: StateMachine<Command: Clone> + Clone>(
+    seed: u64,
+    command: &Generator<S>,
+) -> Result<Vec<Call<S>>, String> {
+    let history = Arc::new(Mutex::new(History {
+        calls: Vec::new(),
+        clock: Duration::ZERO,
+        readers: BTreeSet::new(),
+    }));
+    let mut simulation = Simulation::new(seed);
+    for id in NODES {
+        let history = history.clone();
+        let command = command.clone();
+        simulation.node(format!("node {id}"), move || {
+            node(id, command.clone(), history.clone())
+        });
+    }
+
+    let history = &history;
+    let faults = faults(seed);
+    let duration = faults.during;
+    let run = simulation.faults(faults).run(|world| async move {
+        host::sleep(duration).await;
+        world.healed().await;
+        history.lock().readers.clear();
+        while history.lock().readers.len() < NODES.len() {
+            host::sleep(MAX_PAUSE / 8).await;
+        }
+        Ok::<_, Error>(())
+    });
+
+    run.outcome.map_err(|failure| failure.to_string())?;
+
+    let mut calls = std::mem::take(&mut history.lock().calls);
+    calls.retain(|call| call.input.is_some() || call.returned.is_some());
+    Ok(calls)
+}
+
+/// Runs one incarnation of a node, with two clients that crash together with it.
+async fn node<S: StateMachine<Command: Clone> + Clone>(
+    id: u64,
+    command: Generator<S>,
+    history: Arc<Mutex<History<S>>>,
+) -> Result<()> {
+    let founders = NODES.map(|id| (id, format!("10.0.0.{id}:7000")));
+    let config = Config::member(id, "data", founders)
+        .snapshot_after(1024)
+        .request_timeout(Duration::from_secs(3600));
+    let replica = Replica::start(config).await?;
+
+    tokio::select! {
+        biased;
+        reason = replica.stopped() => Err(reason),
+        result = client(id, &replica, &command, &history) => result,
+        result = client(id, &replica, &command, &history) => result,
+    }
+}
+
+async fn client<S: StateMachine<Command: Clone> + Clone>(
+    id: u64,
+    replica: &Replica<S>,
+    command: &Generator<S>,
+    history: &Mutex<History<S>>,
+) -> Result<()> {
+    let random = || host::unique().map_err(Error::failed);
+    loop {
+        host::sleep(host::between(&(Duration::ZERO..MAX_PAUSE))).await;
+        let input = if random()? % 3 == 0 {
+            None
+        } else {
+            Some(command(random()?))
+        };
+
+        let position = history.lock().begin(id, input.clone());
+        let response = match input {
+            Some(command) => Response::Output(replica.propose(command).await?),
+            None => Response::State(replica.read(S::clone).await?),
+        };
+        history.lock().complete(position, response);
+
+        if let Some(divergence) = replica.status().divergence {
+            return Err(Error::Failed(divergence));
+        }
+    }
+}
+
+/// The sequential specification: one copy of the state machine.
+struct Specification<S>(PhantomData<S>);
+
+impl<S: StateMachine<Command: Clone, Output: PartialEq> + Clone + Eq> Object for Specification<S> {
+    type State = S;
+    type Input = Option<S::Command>;
+    type Output = Response<S>;
+
+    fn initial(&self) -> S {
+        S::default()
+    }
+
+    fn apply(&self, state: &S, input: &Self::Input, response: Option<&Response<S>>) -> Option<S> {
+        let mut state = state.clone();
+        let expected = input.clone().map(|command| state.apply(command));
+
+        let fits = match response {
+            Some(Response::Output(output)) => expected.as_ref() == Some(output),
+            Some(Response::State(read)) => *read == state,
+            None => true,
+        };
+        fits.then_some(state)
+    }
+}
+
+fn verify<S>(calls: &[Call<S>]) -> Result<(), String>
+where
+    S: StateMachine<Command: Clone + Debug, Output: Debug + PartialEq> + Clone + Debug + Eq,
+{
+    let prefix = match linearize(&Specification(PhantomData), calls, SEARCH_LIMIT) {
+        Verdict::Linearizable(_) => return Ok(()),
+        Verdict::Unknown => {
+            return Err(format!(
+                "linearizability was not decided in {SEARCH_LIMIT:?}"
+            ))
+        }
+        Verdict::NotLinearizable(prefix) => prefix,
+    };
+
+    let remaining = calls
+        .iter()
+        .enumerate()
+        .filter(|(position, _)| !prefix.contains(position));
+    let (call, (response, _)) = remaining
+        .filter_map(|(_, call)| Some((call, call.returned.as_ref()?)))
+        .min_by_key(|(_, (_, returned))| *returned)
+        .expect("a prefix with all completed calls is a linearization");
+    let input = call
+        .input
+        .as_ref()
+        .map_or("a read".to_owned(), |command| format!("{command:?}"));
+    let response = format!("{response:?}");
+
+    Err(format!(
+        "the history is not linearizable: {input:.200} on node {} returned {response:.400}. Check that `apply` is \
+         deterministic, and that serialization covers the whole state",
+        call.client
+    ))
+}

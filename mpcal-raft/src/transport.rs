@@ -1,0 +1,192 @@
+//! The two links that all groups of a node share: one for Raft's messages, and one for the chunks of snapshots.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use mpcal_runtime::host::{self, Channels};
+use mpcal_runtime::resource::{Delivery, InputSender, MailboxConfig, Mailboxes, Peers, Rpc};
+use mpcal_runtime::value::Str;
+use mpcal_runtime::Identity;
+use parking_lot::Mutex;
+use tokio::sync::mpsc;
+
+use crate::address_book::AddressBook;
+use crate::codec::Encoded;
+use crate::config::{Config, Port, Settings};
+use crate::error::{Error, Result};
+use crate::group::Group;
+use crate::model::{Envelope, Message};
+
+/// The version of the protocol, which nodes compare when they connect. Raise it after an incompatible change.
+const PROTOCOL: u64 = 1;
+/// The limits on the messages that wait for one peer, or for this node. Further messages are dropped.
+const MAX_QUEUED_MESSAGES: usize = 1 << 14;
+const MAX_QUEUED_BYTES: usize = 64 << 20;
+const PRUNING_INTERVAL: Duration = Duration::from_secs(1);
+
+/// A message after the name of its group and the address of its sender.
+pub(crate) type Packet = (Str, Str, Envelope);
+/// The name of a group, the index of its snapshot, and an offset in that file.
+type ChunkRequest = (String, i64, u64);
+
+/// The destinations of one group's messages.
+pub(crate) struct Route {
+    pub group: Arc<Group>,
+    pub inbox: InputSender<Envelope>,
+    /// The queue for `InstallSnapshot`, which reaches the inbox after its file has been downloaded.
+    pub downloads: mpsc::Sender<Envelope>,
+}
+
+pub(crate) struct Transport {
+    id: i64,
+    pub address: Str,
+    pub mailboxes: Mailboxes<i64, Packet>,
+    pub chunks: Rpc<i64, ChunkRequest, Result<Encoded, String>>,
+    pub peers: Peers<i64>,
+    pub book: Mutex<AddressBook>,
+    pub routes: Mutex<BTreeMap<String, Arc<Route>>>,
+}
+
+impl Transport {
+    /// Opens the links, or returns `None` if the node has no address.
+    pub(crate) async fn open(config: Config, settings: &Settings) -> Result<Option<Arc<Self>>> {
+        let id = settings.id;
+        let Some(address) = settings.addresses.get(&id) else {
+            return Ok(None);
+        };
+        let (port, name) = match config.port {
+            Port::OwnAddress => (
+                Channels::new(address.listen().await.map_err(Error::failed)?),
+                "raft".to_owned(),
+            ),
+            Port::Listener(listener) => (Channels::new(listener), "raft".to_owned()),
+            Port::Channel(port, name) => (port, name),
+        };
+
+        let book = AddressBook::new(settings.addresses.clone());
+        let config = MailboxConfig {
+            delivery: Delivery::Relaxed,
+            model: Identity::new(PROTOCOL, &"mpcal-raft"),
+            inbox_capacity: MAX_QUEUED_MESSAGES,
+            outbox_capacity: MAX_QUEUED_MESSAGES,
+            ..config.mailboxes
+        };
+        let mailboxes = Mailboxes::builder(&config)
+            .channel(&port, &name)
+            .max_message(MAX_QUEUED_BYTES)
+            .max_queued_bytes(MAX_QUEUED_BYTES)
+            .max_unread_bytes(MAX_QUEUED_BYTES)
+            .local([id])
+            .peers(&book.peers)
+            .open();
+        let chunks = Rpc::open(
+            &port,
+            &format!("{name}-snapshots"),
+            id,
+            &book.peers,
+            &config,
+        );
+
+        Ok(Some(Arc::new(Self {
+            id,
+            address: address.to_string().into(),
+            mailboxes: mailboxes.map_err(Error::failed)?,
+            chunks: chunks.map_err(Error::failed)?,
+            peers: book.peers.clone(),
+            book: Mutex::new(book),
+            routes: Mutex::default(),
+        })))
+    }
+
+    /// Returns the route to the group `name`, if it is running.
+    pub(crate) fn route(&self, name: &str) -> Option<Arc<Route>> {
+        let route = self.routes.lock().get(name).cloned();
+        route.filter(|route| route.group.check_running().is_ok())
+    }
+
+    /// Passes each message to its group. Never returns.
+    pub(crate) async fn demultiplex(self: Arc<Self>) {
+        loop {
+            let (name, address, envelope) = self.mailboxes.receive(&self.id).await;
+            if let Some(route) = self.route(name.as_str()) {
+                self.book.lock().learn(*envelope.message.from(), &address);
+                route.deliver(envelope);
+            }
+            tokio::task::coop::consume_budget().await;
+        }
+    }
+
+    /// Removes the peers that no running group needs. Never returns.
+    pub(crate) async fn prune(self: Arc<Self>) {
+        loop {
+            host::sleep(PRUNING_INTERVAL).await;
+            let mut routes = self.routes.lock();
+            routes.retain(|_, route| route.group.check_running().is_ok());
+
+            for route in routes.values() {
+                let configuration = route.group.configuration.load();
+                self.book.lock().follow(&configuration);
+            }
+            self.book.lock().prune();
+        }
+    }
+
+    /// Enters the addresses of the new members of `group`. Never returns.
+    pub(crate) async fn follow(self: Arc<Self>, group: Arc<Group>) -> Result<()> {
+        let mut version = 0;
+        loop {
+            version = group.configuration.changed(version).await;
+            let configuration = group.configuration.load();
+            self.book.lock().follow(&configuration);
+        }
+    }
+}
+
+impl Route {
+    /// Queues a message for the server. The model tolerates its loss, so a full queue drops it.
+    fn deliver(&self, envelope: Envelope) {
+        let group = &self.group;
+        let settled = group.settled.load();
+        let is_foreign = settled.cluster != 0 && ![0, settled.cluster].contains(&envelope.cluster);
+
+        // After a recovery, the former members still address the survivor's retired disk.
+        if settled.retired.contains(&envelope.your_disk)
+            && envelope.your_disk != group.storage.identity.load().disk
+        {
+            return;
+        }
+
+        // A sole founder that was wiped founds a second cluster, in which no quorum of peers can contradict it.
+        if is_foreign && envelope.your_disk != 0 && settled.members.len() == 1 {
+            return group.stop(&Error::DataLoss(format!(
+                "node {} knows this node from another cluster than the one in {}",
+                envelope.message.from(),
+                group.settings.directory.display()
+            )));
+        }
+
+        if !is_foreign {
+            if let Message::Appended {
+                from,
+                term,
+                fits,
+                index,
+                ..
+            } = envelope.message
+            {
+                group
+                    .followers
+                    .observe_response(from, term, fits.then_some(index));
+            } else {
+                group.followers.observe_term(*envelope.message.term());
+            }
+        }
+
+        if !matches!(envelope.message, Message::InstallSnapshot { .. }) {
+            let _ = self.inbox.try_send(envelope);
+        } else if !is_foreign {
+            let _ = self.downloads.try_send(envelope);
+        }
+    }
+}

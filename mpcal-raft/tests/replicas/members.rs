@@ -1,0 +1,86 @@
+//! Members that join, leave and move.
+
+use mpcal_raft::{Config, Error, Replica};
+
+use crate::cluster::{append, assert_fails, length, stop, stopped, Cluster, Journal, LIMIT};
+
+#[tokio::test]
+async fn a_single_node_grows_and_hands_over_a_snapshot_of_many_chunks() {
+    let cluster = Cluster::new(1);
+    let single = || {
+        Config::single(cluster.directory(1))
+            .snapshot_after(0)
+            .request_timeout(LIMIT)
+    };
+    let one = Replica::<Journal>::start(single()).await.unwrap();
+    let long_line = "0123456".repeat(300_000);
+    one.propose(long_line.clone()).await.unwrap();
+    append(&one, 1).await;
+    assert_fails(one.add_voter(2, cluster.address(2)).await, "has no address");
+    stop([one]).await;
+
+    let one = cluster.start(1).await;
+    let two = cluster.start(2).await;
+    one.add_voter(2, cluster.address(2)).await.unwrap();
+    assert_eq!(
+        two.read(|journal| journal.0[0] == long_line).await,
+        Ok(true)
+    );
+    assert_eq!(two.propose(long_line).await, Ok(3));
+
+    one.remove(1).await.unwrap();
+    assert_eq!(stopped(&one).await, Err(Error::Removed));
+    assert_eq!(length(&two).await, 3);
+}
+
+#[tokio::test]
+async fn impossible_changes_are_refused() {
+    let cluster = Cluster::new(1);
+    let [one] = cluster.found().await;
+    one.add_learner(2, cluster.address(2)).await.unwrap();
+
+    assert_fails(one.remove(1).await, "the only voter");
+    assert_fails(one.remove(3).await, "not a member");
+    assert_fails(one.transfer_leadership(2).await, "is a learner");
+    assert_fails(
+        one.add_voter(2, cluster.address(3)).await,
+        "already a member",
+    );
+    assert_fails(
+        one.add_voter(3, cluster.address(2)).await,
+        "already a member",
+    );
+
+    one.remove(2).await.unwrap();
+    append(&one, 20).await;
+    stop([one]).await;
+    assert_fails(
+        cluster
+            .start(1)
+            .await
+            .add_voter(2, cluster.address(2))
+            .await,
+        "cannot be reused",
+    );
+}
+
+#[tokio::test]
+async fn a_member_that_was_removed_while_down_learns_of_it() {
+    let cluster = Cluster::new(3);
+    let [_one, two, three] = cluster.found().await;
+    stop([three]).await;
+
+    two.remove(3).await.unwrap();
+    assert_eq!(stopped(&cluster.start(3).await).await, Err(Error::Removed));
+}
+
+#[tokio::test]
+async fn a_member_can_restart_at_another_address() {
+    let mut cluster = Cluster::new(3);
+    let [one, _two, three] = cluster.found().await;
+    stop([three]).await;
+    append(&one, 20).await;
+
+    cluster.ports.swap(3, 7);
+    assert_eq!(length(&cluster.start(3).await).await, 20);
+}
