@@ -18,8 +18,10 @@
 //! | run a program with a command line and a cluster file | `Deployment::main`, with the Cargo feature `deploy` |
 //! | describe a cluster in Rust | [`Deployment::loopback`], [`Cluster`] |
 //! | start one node, or all of them | [`Deployment::start`], [`Deployment::start_all`], [`Deployment::launch`] |
+//! | add a member of an open set to a running cluster | [`Deployment::discover`] |
 //! | run a node in the simulator | [`Deployment::run_node`] |
 //! | reach a process's clients and variables | [`NodeHandle::process`], [`RunningCluster::process`] |
+//! | run many instances of the model on the same nodes | [`Settings::shards`], [`NodeHandle::shard`] |
 //! | run two models on the same nodes | the generated method `embed`, [`Process::embedded`], [`seam`] |
 
 mod aliasing;
@@ -30,6 +32,7 @@ mod error;
 mod json;
 mod library;
 mod links;
+mod membership;
 mod node;
 mod plan;
 #[cfg(feature = "deploy")]
@@ -37,6 +40,7 @@ mod program;
 mod replication;
 mod running;
 mod selection;
+mod shards;
 #[cfg(feature = "signatures")]
 mod signatures;
 mod status;
@@ -63,6 +67,8 @@ pub use self::embedded::seam;
 use self::embedded::EmbeddedModel;
 pub use self::error::{BoxError, Error, Result};
 pub use self::library::{LibraryResource, ResourceContext};
+pub use self::membership::Member;
+use self::membership::Membership;
 pub use self::node::{BindContext, NodeHandle, Process, ProcessHandle};
 use self::node::{NodeCore, NodeResources, HEARTBEATS};
 use self::plan::Plan;
@@ -447,14 +453,22 @@ impl<M: Wiring> Deployment<M> {
     ) -> Result<RunningNode<M::Constants>> {
         let index = cluster.position(name)?;
         let checked = self.check(cluster)?;
-        if let Some(node) = cluster.nodes.iter().find(|node| node.address.port() == 0) {
+        let (plan, _) = &checked;
+
+        // A member node announces its address, so it can have any port.
+        let placement = plan.place(&cluster.nodes, &cluster.settings)?;
+        let fixed = plan.fixed_nodes(&cluster.nodes, &placement);
+        if let Some(node) = fixed.iter().find(|node| node.address.port() == 0) {
             return Err(Error::new(format!(
                 "the node `{}` has port 0, which only `start_all` can replace",
                 node.name
             )));
         }
-        let listener = listen(&cluster.nodes[index], &cluster.settings).await?;
-        self.open(cluster, index, &checked, listener, console)
+
+        let mut cluster = cluster.clone();
+        let listener = listen(&mut cluster.nodes[index], &cluster.settings).await?;
+        self.open(&cluster, index, &checked, listener, console)
+            .await
     }
 
     async fn start_all_with(
@@ -465,27 +479,31 @@ impl<M: Wiring> Deployment<M> {
         let checked = self.check(cluster)?;
         let mut cluster = cluster.clone();
         let mut listeners = Vec::new();
-        for node in &mut cluster.nodes {
-            let listener = listen(node, &cluster.settings).await?;
-            if node.address.port() == 0 {
-                node.address = listener.local_addr()?.into();
-            }
-            listeners.push(listener);
+        for (index, node) in cluster.nodes.iter_mut().enumerate() {
+            listeners.push((index, listen(node, &cluster.settings).await?));
         }
-        let open = |(index, listener)| {
-            let opened = self.open(&cluster, index, &checked, listener, console);
-            opened.map_err(|error| error.about(format!("node `{}`", cluster.nodes[index].name)))
-        };
-        let nodes = listeners
+
+        // Member nodes start last, because they wait for the fixed nodes to admit them.
+        let (plan, _) = &checked;
+        let members = plan.member_nodes(&plan.place(&cluster.nodes, &cluster.settings)?);
+        let (last, first): (Vec<_>, Vec<_>) = listeners
             .into_iter()
-            .enumerate()
-            .map(open)
-            .collect::<Result<_>>()?;
+            .partition(|(index, _)| members.contains(index));
+
+        let mut nodes = Vec::<RunningNode<_>>::new();
+        for (index, listener) in first.into_iter().chain(last) {
+            let opened = self
+                .open(&cluster, index, &checked, listener, console)
+                .await;
+            let node = opened
+                .map_err(|error| error.about(format!("node `{}`", cluster.nodes[index].name)))?;
+            nodes.insert(nodes.partition_point(|own| own.core.index < index), node);
+        }
         Ok(RunningCluster::new(cluster, nodes))
     }
 
     /// Opens the resources of the node at `index`, and starts its archetypes and services.
-    fn open(
+    async fn open(
         &self,
         cluster: &Cluster<M::Constants>,
         index: usize,
@@ -493,8 +511,24 @@ impl<M: Wiring> Deployment<M> {
         listener: Listener,
         console: Option<&Console>,
     ) -> Result<RunningNode<M::Constants>> {
+        let (plan, _) = checked;
+        let mut membership = None;
+        if !plan.open_sets.is_empty() {
+            let constants = membership::constant_values::<M>(&cluster.constants)?;
+            membership =
+                Some(Membership::enter(M::NAME, cluster.erased(), index, plan, constants).await?);
+        }
+
         let wire = |core: &_, launches: &mut _| self.wire(core, launches, console);
-        let tasks = open_node(M::NAME, &cluster.erased(), index, checked, listener, &wire)?;
+        let tasks = open_node(
+            M::NAME,
+            &cluster.erased(),
+            index,
+            checked,
+            listener,
+            membership,
+            &wire,
+        )?;
         Ok(RunningNode::new(tasks))
     }
 
@@ -506,8 +540,10 @@ impl<M: Wiring> Deployment<M> {
         console: Option<&Console>,
     ) -> Result<()> {
         let handle = NodeHandle::new(core);
+        let is_first_shard = core.shard == 0;
         self.hooks
             .iter()
+            .filter(|_| is_first_shard)
             .try_for_each(|hook| hook(&handle))
             .map_err(|error| Error::of_user(&error))?;
         core.open_embedded(launches)?;
@@ -516,7 +552,7 @@ impl<M: Wiring> Deployment<M> {
         let start = Start {
             core,
             spawns: &mut launches.spawns,
-            console: console.zip(served.as_deref()),
+            console: console.filter(|_| is_first_shard).zip(served.as_deref()),
         };
         M::wire(
             handle.constants(),
@@ -526,14 +562,15 @@ impl<M: Wiring> Deployment<M> {
         launches.services.extend(
             self.services
                 .iter()
+                .filter(|(process, _)| is_first_shard || process.is_some())
                 .flat_map(|(_, service)| service(&handle)),
         );
         Ok(())
     }
 }
 
-/// Binds the port of `node`.
-fn listen<'a>(node: &'a NodeSpec, settings: &'a Settings) -> BoxFuture<'a, Result<Listener>> {
+/// Binds the port of `node`, and replaces a port of 0 in its address.
+fn listen<'a>(node: &'a mut NodeSpec, settings: &'a Settings) -> BoxFuture<'a, Result<Listener>> {
     Box::pin(async move {
         let name = &node.name;
         let address = node.listen_address();
@@ -546,13 +583,20 @@ fn listen<'a>(node: &'a NodeSpec, settings: &'a Settings) -> BoxFuture<'a, Resul
                 "the node `{name}` cannot listen on {address}: {error}; {help}"
             ))
         })?;
-        let is_protected = settings.mailboxes.secret.is_some();
-        #[cfg(feature = "tls")]
-        let is_protected = is_protected || settings.mailboxes.tls.is_some();
-        if !is_protected && !address.ip().is_loopback() {
+        if !settings.is_protected() && !address.ip().is_loopback() {
             tracing::warn!(
                 "`{name}` listens on {address} without a secret or TLS, so anyone can send it messages"
             );
+        }
+
+        if node.address.port() == 0 {
+            // Other machines cannot reach the node at a wildcard address.
+            let bound = listener.local_addr()?;
+            node.address = if bound.ip().is_unspecified() {
+                node.address.with_port(bound.port())
+            } else {
+                bound.into()
+            };
         }
         Ok(listener)
     })
@@ -578,6 +622,7 @@ fn open_node(
     index: usize,
     (plan, identity): &(Arc<Plan>, Identity),
     listener: Listener,
+    membership: Option<Membership>,
     wire: &dyn Fn(&Arc<NodeCore>, &mut Launches) -> Result<()>,
 ) -> Result<Tasks> {
     let name = &cluster.nodes[index].name;
@@ -606,6 +651,7 @@ fn open_node(
         identity: *identity,
         stop: node.stop_handle(),
         outer: None,
+        shard: 0,
         resources: NodeResources::new(channels).into(),
     });
     let mut tasks = Tasks {
@@ -616,8 +662,14 @@ fn open_node(
         is_interrupted: false,
     };
 
+    if let Some(membership) = membership {
+        let task = membership.attach(&core)?;
+        tasks.services.spawn(host::task(task.in_current_span()));
+    }
+
     let mut launches = Launches::default();
     wire(&core, &mut launches)?;
+    core.open_shards(&mut |shard| wire(shard, &mut launches))?;
 
     // No archetype takes a step before every resource of the node is open.
     launches
@@ -649,7 +701,7 @@ fn check_plan(plan: &Plan, nodes: &[NodeSpec], settings: &Settings) -> Result<()
 
     let placement = plan.place(nodes, settings)?;
     let absent: Vec<_> = (0..placement.len())
-        .filter(|process| placement[*process].is_none())
+        .filter(|process| placement[*process].is_none() && !plan.is_member(*process))
         .collect();
     if !absent.is_empty() {
         let absent = error::list(absent.into_iter().map(|process| plan.describe(process)));

@@ -53,7 +53,7 @@ pub(crate) use self::disk::read_to_string;
 pub use self::disk::{disk, Access, Disk, DiskFile};
 use self::inspection::{Inspection, LogPosition, StepEffects};
 pub(crate) use self::network::{
-    log_warning, HandshakeStage, Members, PendingHandshakes, Warnings, RESOLVE_INTERVAL,
+    log_warning, Dial, HandshakeStage, Members, PendingHandshakes, Warnings, RESOLVE_INTERVAL,
 };
 pub use self::network::{Accept, Address, AddressError, Channels, Duplex, Listener, Stream};
 pub(crate) use self::os::create_private_file;

@@ -113,6 +113,11 @@ pub(crate) fn outbox(mailbox: String) -> Gauge {
     metrics::gauge!("mpcal_outbox_messages", "mailbox" => mailbox)
 }
 
+/// Calls `open`, and disables the metrics that it registers.
+pub(crate) fn without_metrics<T>(open: impl FnOnce() -> T) -> T {
+    metrics::with_local_recorder(&metrics::NoopRecorder, open)
+}
+
 /// The histogram of the write-ahead log's flush durations.
 pub(crate) struct FlushHistogram(Histogram);
 

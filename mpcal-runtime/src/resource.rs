@@ -57,6 +57,7 @@ pub use net::signed::{Certificates, Signed, SigningKey, Statement, VerifyingKey}
 pub(crate) use net::wire5;
 pub(crate) use net::{
     failure_detector::{WatchId, Watcher},
-    mailbox::DrainGoal,
+    mailbox::{Control, DrainGoal},
+    tunnel::Tunnels,
 };
 pub use replicated::{Replicated, ReplicatedConfig, ReplicatedSet};

@@ -77,6 +77,11 @@ pub struct Settings {
     pub set_aside: Vec<String>,
     /// `true` if a node accepts peers that run another version of the model, for a rolling upgrade. Default: `false`.
     pub accept_other_versions: bool,
+    /// The number of independent instances of the model that run on the nodes, up to 16,384. They share each node's
+    /// threads, connections and log. Default: 1.
+    pub shards: usize,
+    /// The maximum number of members of open sets that are connected at one time. Default: 256.
+    pub max_members: usize,
     /// The settings of all links, including the secret and TLS. The model determines `delivery` and `model`.
     pub mailboxes: MailboxConfig,
     /// The settings of the write-ahead logs.
@@ -118,11 +123,24 @@ impl Default for Settings {
             peer_wait: Duration::from_secs(60),
             set_aside: Vec::new(),
             accept_other_versions: false,
+            shards: 1,
+            max_members: 256,
             mailboxes: MailboxConfig::default(),
             log: WalConfig::default(),
             failure_detector: FailureDetectorConfig::default(),
             resources: BTreeMap::new(),
         }
+    }
+}
+
+impl Settings {
+    /// Returns `true` if peers must authenticate, with a secret or a certificate.
+    pub(super) fn is_protected(&self) -> bool {
+        #[cfg(feature = "tls")]
+        if self.mailboxes.tls.is_some() {
+            return true;
+        }
+        self.mailboxes.secret.is_some()
     }
 }
 

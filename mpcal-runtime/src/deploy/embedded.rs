@@ -74,6 +74,12 @@ impl NodeCore {
         self.resources.lock().embedded.clone()
     }
 
+    /// Returns the cores of the embedded models and of the further shards.
+    fn children(&self) -> Vec<Arc<Self>> {
+        let resources = self.resources.lock();
+        [&resources.embedded[..], &resources.shards].concat()
+    }
+
     /// Opens the resources of the embedded models.
     pub(super) fn open_embedded(self: &Arc<Self>, launches: &mut Launches) -> Result<()> {
         for model in &self.plan.embedded {
@@ -94,6 +100,7 @@ impl NodeCore {
                 identity: model.identity,
                 stop: self.stop.clone(),
                 outer: Some(self.clone()),
+                shard: self.shard,
                 resources: channels.map(NodeResources::new).unwrap_or_default().into(),
             });
             self.resources.lock().embedded.push(core.clone());
@@ -112,7 +119,7 @@ impl NodeCore {
             .iter()
             .map(|drain| drain())
             .collect();
-        drains.extend(self.embedded().iter().flat_map(|core| core.drains()));
+        drains.extend(self.children().iter().flat_map(|core| core.drains()));
         drains
     }
 
@@ -126,7 +133,7 @@ impl NodeCore {
             .map(|wait| wait())
             .collect();
         connection_waits.extend(
-            self.embedded()
+            self.children()
                 .iter()
                 .flat_map(|core| core.connection_waits()),
         );
@@ -176,13 +183,20 @@ impl NodeCore {
                 .collect();
             core.update_addresses(&addresses);
         }
+
+        let shards = self.resources.lock().shards.clone();
+        for shard in shards {
+            shard.update_addresses(addresses);
+        }
     }
 
     /// Releases the resources of all models.
     pub(super) fn release(&self) {
         // The guard is released first, because dropping a handle of the program may call back into the node.
         let resources = std::mem::take(&mut *self.resources.lock());
-        resources.embedded.iter().for_each(|core| core.release());
+        for core in resources.embedded.iter().chain(&resources.shards) {
+            core.release();
+        }
     }
 }
 
@@ -232,7 +246,7 @@ where
 {
     let ends = move |core: &NodeCore, id: I| {
         let name = format!("the seam {SEAM:#x} of {}", id.to_value());
-        core.root().shared(&name, || {
+        core.shard_root().shared(&name, || {
             Ok::<_, BoxError>(resource::seam::<SEAM, S, H>(capacity))
         })
     };

@@ -60,8 +60,10 @@ impl<'n> ResourceContext<'n> {
     /// Returns the ids of all processes that share the variable, in order, each with the address of its node.
     ///
     /// # Errors
-    /// Fails if one of the processes has no node.
+    /// Fails if one of the processes has no node, or is a member of an open set.
     pub fn members(&self) -> Result<Vec<(Value, Address)>> {
+        self.core.require_fixed_members(self.target)?;
+
         let NodeCore {
             plan,
             placement,

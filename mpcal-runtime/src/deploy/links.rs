@@ -1,13 +1,14 @@
 //! The mailboxes of a node's links, and the durable messages that they hold when a step fails or the node ends.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::cluster::ResourceSettings;
 use super::error::{Error, Result};
+use super::membership::Directory;
 use super::node::NodeCore;
-use crate::host::Boxed;
-use crate::resource::{Delivery, DrainGoal, MailboxConfig, Mailboxes, MailboxesBuilder};
+use crate::host::{Address, Boxed};
+use crate::resource::{Delivery, DrainGoal, MailboxConfig, Mailboxes, MailboxesBuilder, Peers};
 use crate::txn::section::Section;
 use crate::value::{Data, Value};
 
@@ -75,13 +76,11 @@ impl NodeCore {
         delivery: Delivery,
         settings: &ResourceSettings,
     ) -> Result<Mailboxes<K, M>> {
-        let typed = |(index, process): (Value, usize)| Some((K::from_value(&index).ok()?, process));
-        let receivers: Vec<_> = self
-            .plan
-            .receivers(variable)
-            .into_iter()
-            .filter_map(typed)
-            .collect();
+        let fixed = self.fixed_receivers(variable, delivery)?;
+        let typed =
+            |(index, process): (&Value, &usize)| Some((K::from_value(index).ok()?, *process));
+        let receivers: Vec<_> = fixed.iter().filter_map(typed).collect();
+        let peers = self.peers(variable, receivers.clone());
         let local = receivers
             .iter()
             .filter(|(_, process)| self.is_local(*process));
@@ -97,12 +96,16 @@ impl NodeCore {
         let mut builder = builder
             .listener(self.listener(variable)?)
             .local(local.map(|(index, _)| index.clone()))
-            .peers(&self.peers(variable, receivers))
+            .peers(&peers)
             .model_name(self.model)
             .accept_other_versions(self.cluster.settings.accept_other_versions)
             .max_message(settings.max_message.unwrap_or(0));
         if delivery == Delivery::Durable {
             builder = builder.durable(&self.wal()?, &self.stored_name(variable, None)?);
+        }
+        if let Some(directory) = self.directory(delivery) {
+            builder = builder.transient_peers(fixed.keys().cloned());
+            follow_members(&directory, variable, self.route(variable), fixed, peers);
         }
 
         let mailboxes = builder.open()?;
@@ -113,6 +116,34 @@ impl NodeCore {
         Ok(mailboxes)
     }
 
+    /// Returns the directory of members, if they can use a link with this `delivery`.
+    fn directory(&self, delivery: Delivery) -> Option<Arc<Directory>> {
+        let directory = self.resources.lock().directory.clone();
+        directory.filter(|_| delivery == Delivery::Relaxed)
+    }
+
+    /// Returns the process that receives at each index of a link, except those that other member nodes register.
+    fn fixed_receivers(
+        &self,
+        variable: &str,
+        delivery: Delivery,
+    ) -> Result<BTreeMap<Value, usize>> {
+        let mut receivers = self.plan.receivers(variable);
+        if delivery != Delivery::Relaxed && receivers.values().any(|own| self.plan.is_member(*own))
+        {
+            return Err(Error::new(format!(
+                "the members of an open set use `{variable}`, so its delivery must be relaxed, not {delivery}"
+            )));
+        }
+
+        let member_nodes = self.plan.member_nodes(&self.placement);
+        receivers.retain(|_, process| match self.placement[*process] {
+            Some(node) => node == self.index || !member_nodes.contains(&node),
+            None => !self.plan.is_member(*process),
+        });
+        Ok(receivers)
+    }
+
     /// Returns a builder for mailboxes with one queue for each pair of a sending process and an inbox.
     fn standard_builder<K: Data, M: Data>(
         &self,
@@ -121,18 +152,28 @@ impl NodeCore {
         receivers: &[(K, usize)],
         mut config: MailboxConfig,
     ) -> MailboxesBuilder<K, M> {
-        let members = &self.plan.members[variable];
+        let is_open = self.directory(config.delivery).is_some();
+        let joining_count = if is_open {
+            self.cluster.settings.max_members
+        } else {
+            0
+        };
+        let member_count = self.plan.members[variable]
+            .len()
+            .saturating_add(joining_count);
         let inbox_count = receivers
             .iter()
             .filter(|(_, process)| self.is_local(*process))
             .count();
-        raise_default_limits(&mut config, link, members.len() * inbox_count);
+        raise_default_limits(&mut config, link, member_count.saturating_mul(inbox_count));
 
         let absent = receivers
             .iter()
             .filter(|(_, process)| self.placement[*process].is_none());
+
+        // An inbox without a reader may get one when a member joins.
         let mut unread = BTreeSet::new();
-        for index in link.indices.iter().flatten() {
+        for index in link.indices.iter().flatten().filter(|_| !is_open) {
             unread.extend(K::from_value(index));
         }
         for (index, _) in receivers {
@@ -140,7 +181,7 @@ impl NodeCore {
         }
 
         Mailboxes::builder(&config)
-            .senders(self.local_members(variable), members.len())
+            .senders(self.local_members(variable), member_count)
             .smallest_bound(link.bounds.first().copied())
             .unreachable(absent.map(|(index, _)| index.clone()).collect(), unread)
     }
@@ -188,6 +229,11 @@ impl NodeCore {
     /// Records the durable messages that the failed `section` of `process` has read, for the node's error.
     pub(super) fn note_failure(&self, process: usize, section: &mut Section) {
         let process = self.plan.describe(process);
+        if self.shard > 0 {
+            let note = format!("\n  note: `{process}` failed in shard {}", self.shard);
+            self.root().resources.lock().failure_notes.push_str(&note);
+        }
+
         for (name, link) in self.durable_links() {
             for (id, message) in link.describe_received(section, &name) {
                 self.root().resources.lock().failure_notes.push_str(&format!(
@@ -202,6 +248,29 @@ impl NodeCore {
     pub(super) fn explain_failure(&self, error: &crate::base::error::Error) -> Error {
         Error::new(format!("{error}{}", self.resources.lock().failure_notes))
     }
+}
+
+/// Makes the address book of the link over `variable` follow the members' inboxes, which never replace a `fixed` one.
+fn follow_members<K: Data>(
+    directory: &Directory,
+    variable: &str,
+    route: impl Fn(&Address) -> Address + Send + 'static,
+    fixed: BTreeMap<Value, usize>,
+    peers: Peers<K>,
+) {
+    let update = move |index: &Value, address: Option<&Address>| {
+        let Some(index) = K::from_value(index)
+            .ok()
+            .filter(|_| !fixed.contains_key(index))
+        else {
+            return;
+        };
+        match address {
+            Some(address) => peers.insert(index, route(address)),
+            None => peers.remove(&index),
+        };
+    };
+    directory.subscribe(variable.to_owned(), Box::new(update));
 }
 
 /// Raises the limits that the operator has left at their defaults, which must not block a send that

@@ -14,14 +14,16 @@ use parking_lot::Mutex;
 use super::cluster::{AnyCluster, NodeSpec, ResourceSettings};
 use super::error::{list, BoxError, Error, Result};
 use super::links::DurableLink;
+use super::membership::Directory;
 use super::plan::{Placement, Plan};
 use crate::base::identity::Identity;
+use crate::base::shard_name;
 use crate::exec::node::{FinalState, StopHandle};
 use crate::host::{self, Address, Boxed, Channels, Listener};
-use crate::resource::DrainGoal;
 use crate::resource::{
     self, Delivery, FailureDetector, Input, MailboxConfig, Mailboxes, Message, Output, Peers,
 };
+use crate::resource::{DrainGoal, Tunnels};
 use crate::value::{Data, Value};
 use crate::wal::Wal;
 
@@ -45,8 +47,9 @@ pub(super) struct NodeCore {
     pub(super) model: &'static str,
     pub(super) identity: Identity,
     pub(super) stop: StopHandle,
-    /// The core of the model that embeds this one.
+    /// The core of the model that embeds this one, or else that of shard 0.
     pub(super) outer: Option<Arc<NodeCore>>,
+    pub(super) shard: usize,
     pub(super) resources: Mutex<NodeResources>,
 }
 
@@ -73,8 +76,13 @@ pub(super) struct NodeResources {
     pub(super) failure_notes: String,
     /// The functions that update an address book, given the address of each process.
     pub(super) address_books: Vec<AddressUpdate>,
+    /// The members of open sets, or `None` if the model has no such set.
+    pub(super) directory: Option<Arc<Directory>>,
     /// The cores of the embedded models, in the order of the plan.
     pub(super) embedded: Vec<Arc<NodeCore>>,
+    /// The cores of the shards after the first, and the connections that they share. Only shard 0 has these.
+    pub(super) shards: Vec<Arc<NodeCore>>,
+    pub(super) tunnels: Option<Arc<Tunnels>>,
     /// The names in the log, each with a description of the state that it stores.
     pub(super) stored: BTreeMap<String, String>,
 }
@@ -144,7 +152,9 @@ impl NodeCore {
             let Some(owner) = file.to_str().and_then(|file| file.strip_suffix(".wal")) else {
                 continue;
             };
-            if self.cluster.nodes.iter().all(|node| node.name != owner) {
+            let process = owner.split('-').next().unwrap_or(owner);
+            let is_member = self.plan.open_sets.contains_key(process);
+            if !is_member && self.cluster.nodes.iter().all(|node| node.name != owner) {
                 let directory = self.data().display();
                 tracing::warn!("no node reads {directory}/{owner}.wal: a renamed node starts from its initial values");
             }
@@ -176,8 +186,17 @@ impl NodeCore {
 
     /// Returns the name that `channel` has on the node's port, which embedded models share with the outer one.
     pub(super) fn qualified(&self, channel: &str) -> String {
-        match self.outer.as_ref().filter(|_| channel != HEARTBEATS) {
-            Some(outer) => outer.qualified(&format!("{}.{channel}", self.model)),
+        shard_name::qualify(self.shard, &self.unsharded(channel))
+    }
+
+    /// Returns the [qualified](Self::qualified) name that `channel` has in shard 0.
+    pub(super) fn unsharded(&self, channel: &str) -> String {
+        let outer = self
+            .outer
+            .as_ref()
+            .filter(|outer| outer.shard == self.shard);
+        match outer.filter(|_| channel != HEARTBEATS) {
+            Some(outer) => outer.unsharded(&format!("{}.{channel}", self.model)),
             None => channel.to_owned(),
         }
     }
@@ -197,7 +216,7 @@ impl NodeCore {
     pub(super) fn peers<K: Data>(&self, channel: &str, receivers: Vec<(K, usize)>) -> Peers<K> {
         let peers: Peers<K> = Peers::new();
         let book = peers.clone();
-        let channel = self.qualified(channel);
+        let route = self.route(channel);
         let mut known = vec![None; receivers.len()];
         let mut update = move |addresses: &[Option<Address>]| {
             for ((index, process), known) in receivers.iter().zip(&mut known) {
@@ -206,7 +225,7 @@ impl NodeCore {
                 }
                 known.clone_from(&addresses[*process]);
                 match known {
-                    Some(address) => drop(book.insert(index.clone(), address.channel(&channel))),
+                    Some(address) => drop(book.insert(index.clone(), route(address))),
                     None => drop(book.remove(index)),
                 }
             }
@@ -263,7 +282,9 @@ impl NodeCore {
         name: &str,
         ids: impl IntoIterator<Item = K>,
     ) -> Result<FailureDetector<K>> {
-        self.shared(&format!("the failure detector {name}"), || {
+        // Nodes fail with all their shards, so the detector of shard 0 serves the others.
+        let name = format!("the failure detector {}", self.unsharded(name));
+        self.root().shared(&name, || {
             let peers = self.peers(HEARTBEATS, self.positions(ids));
             Ok(FailureDetector::watch_peers(
                 &peers,
@@ -344,6 +365,14 @@ impl<C: Any + Send + Sync> NodeHandle<C> {
         &self.constants
     }
 
+    /// Returns the ids of the members of open sets that this node can send to, in ascending order. Members that share a
+    /// node with a fixed process are left out.
+    #[must_use]
+    pub fn members(&self) -> Vec<Value> {
+        let directory = self.core.resources.lock().directory.clone();
+        directory.map_or_else(Vec::new, |directory| directory.ids())
+    }
+
     /// Returns the node's data directory, which may not exist yet.
     #[must_use]
     pub fn data(&self) -> &Path {
@@ -411,12 +440,17 @@ impl<C: Any + Send + Sync> NodeHandle<C> {
     /// the log was opened while the node started.
     ///
     /// # Errors
-    /// Fails if the log cannot be opened.
+    /// Fails if the log cannot be opened, or if this is not shard 0.
     pub fn wal(&self) -> Result<Wal> {
+        if self.core.shard > 0 {
+            return Err(Error::new(
+                "all shards share one log: take it from `shard(0)`, and put `shard_index()` in the names that you store",
+            ));
+        }
         self.core.wal()
     }
 
-    /// Returns the value that the processes of this node share under `name`. The first call creates it with `make`.
+    /// Returns the value that the processes of this node and shard share under `name`. The first call creates it with `make`.
     ///
     /// # Errors
     /// Fails if `make` fails, or if the value has another type.
@@ -426,7 +460,7 @@ impl<C: Any + Send + Sync> NodeHandle<C> {
         make: impl FnOnce() -> Result<T, BoxError>,
     ) -> Result<T, BoxError> {
         self.core
-            .root()
+            .shard_root()
             .shared(&format!("the shared value {name}"), make)
     }
 

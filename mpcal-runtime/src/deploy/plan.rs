@@ -44,6 +44,8 @@ pub(super) struct Plan {
     pub(super) durable: BTreeSet<String>,
     /// The patterns that the program replaces, each with its replacement.
     pub(super) stored_names: BTreeMap<String, String>,
+    /// The constant of each open set, by the name of its process declaration.
+    pub(super) open_sets: BTreeMap<&'static str, &'static str>,
     pub(super) embedded: Vec<EmbeddedModel>,
     /// The opaque sets of the model and of its embedded models.
     pub(super) opaque_sets: Vec<SetDescription>,
@@ -146,6 +148,13 @@ impl Plan {
                 model.name
             )));
         }
+        if !model.plan.open_sets.is_empty() {
+            let name = model.name;
+            return Err(Error::new(format!(
+                "the model `{name}` has an open set, so it must be the outer model"
+            )));
+        }
+
         for (name, settings) in &model.plan.resources {
             self.resources.entry(name).or_default().extend(settings);
         }

@@ -11,13 +11,14 @@ use std::process::ExitCode;
 
 use futures_util::future::LocalBoxFuture;
 
-use self::arguments::Command;
+use self::arguments::{Command, Join};
 use super::cluster::{file, Cluster};
 use super::error::{list, Error, Result};
 use super::node::NodeHandle;
 use super::wiring::{Console, Wiring};
-use super::Deployment;
+use super::{Deployment, Member};
 use crate::exec::node::process;
+use crate::value::Str;
 use crate::{host, logging};
 
 impl<M: Wiring> Deployment<M> {
@@ -28,6 +29,7 @@ impl<M: Wiring> Deployment<M> {
     /// | `[--data DIR]` | runs all nodes in this process |
     /// | `--print-cluster [--base-port PORT]` | prints a cluster file for this machine |
     /// | `--cluster FILE [--node NAME] [--data DIR]` | runs one node |
+    /// | `--join ADDRESS --id ID [--cluster FILE] [--data DIR]` | runs a [new member](Self::discover) of an open set |
     /// | `… --set-aside ID,…` | also [sets durable messages aside](super::Settings::set_aside) |
     ///
     /// The function starts a tokio runtime, and logs to standard error as `RUST_LOG` says. Ctrl-C and `SIGTERM` shut
@@ -78,6 +80,7 @@ impl<M: Wiring> Deployment<M> {
                 data,
                 set_aside,
             } => block_on(Box::pin(self.run_one(&cluster, node, data, set_aside))),
+            Command::Join(join) => block_on(Box::pin(self.run_member(join))),
         }
     }
 
@@ -128,6 +131,34 @@ impl<M: Wiring> Deployment<M> {
             ended = console::attach(console, node.run_until(shutdown)) => ended.map(drop),
             never = status::serve(status_requests, vec![handle.clone()]) => match never {},
             never = self.reload_on(hangups, path, &handle) => match never {},
+        }
+    }
+
+    async fn run_member(&self, join: Join) -> Result<()> {
+        let mut member = Member::new(join.contact, Str::from(join.id));
+        member.process = join.process;
+        member.address = join.address;
+        if let Some(path) = &join.cluster {
+            member.settings = file::load_settings(path)?;
+        }
+        if let Some(data) = join.data {
+            member.settings.data = data;
+        }
+
+        // A member has no peers to reload, but must survive a `SIGHUP` that is meant for all nodes.
+        let _hangups = process::Signals::hangups();
+        let status_requests = status::listen();
+
+        let cluster = self.discover(&member).await?;
+        let console = Console::default();
+        let mut node = self
+            .start_with(&cluster, &cluster.nodes[0].name, Some(&console))
+            .await?;
+
+        let handle = node.handle();
+        tokio::select! {
+            ended = console::attach(console, node.run()) => ended.map(drop),
+            never = status::serve(status_requests, vec![handle]) => match never {},
         }
     }
 

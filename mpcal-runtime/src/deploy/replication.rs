@@ -30,6 +30,20 @@ impl NodeCore {
             .expect("the survey has recorded each bound parameter")
     }
 
+    /// Fails if a member of an open set shares the variable of `target`, because the nodes would disagree on its replicas.
+    pub(super) fn require_fixed_members(&self, target: &Target) -> Result<()> {
+        let is_open = self
+            .members(target)
+            .iter()
+            .any(|own| self.plan.is_member(*own));
+        match target.variable.filter(|_| is_open) {
+            Some(variable) => Err(Error::new(format!(
+                "the members of an open set cannot be replicas of `{variable}`: let them send messages to fixed processes"
+            ))),
+            None => Ok(()),
+        }
+    }
+
     /// Returns the name of the channel on which `process` takes part in `group`.
     fn member_channel(&self, group: &str, process: usize) -> String {
         format!("{group}[{}]", self.plan.processes[process].id)
@@ -37,8 +51,10 @@ impl NodeCore {
 
     /// Opens the channel of the process of `target` in `group`, with an address book that follows the cluster.
     fn join_group(&self, group: &str, target: &Target) -> Result<Membership> {
+        self.require_fixed_members(target)?;
+
         let route = |process: &usize| {
-            let channel = self.qualified(&self.member_channel(group, *process));
+            let channel = self.route(&self.member_channel(group, *process));
             (
                 self.plan.processes[*process].id.clone(),
                 (*process, channel),
@@ -49,10 +65,7 @@ impl NodeCore {
         let book = peers.clone();
         let update = move |addresses: &[Option<Address>]| {
             for (id, (process, channel)) in &routes {
-                match addresses[*process]
-                    .as_ref()
-                    .map(|address| address.channel(channel))
-                {
+                match addresses[*process].as_ref().map(channel) {
                     address if address == book.get(id) => {}
                     Some(address) => drop(book.insert(id.clone(), address)),
                     None => drop(book.remove(id)),

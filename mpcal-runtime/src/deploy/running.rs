@@ -355,6 +355,11 @@ impl<C: Any + Send + Sync> NodeHandle<C> {
             )));
         }
         core.update_addresses(&addresses(&cluster.nodes, &placement));
+
+        if let Some(directory) = &core.resources.lock().directory {
+            let fixed = core.plan.fixed_nodes(&cluster.nodes, &placement);
+            directory.fixed_nodes.send_replace(fixed);
+        }
         Ok(())
     }
 }

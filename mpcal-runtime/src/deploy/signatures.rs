@@ -167,6 +167,17 @@ impl<C: Any + Send + Sync, I: Data> BindContext<C, I> {
             let id = &ids[position];
             Error::new(format!("the keyring has no signing key that matches the public key of process {id}: add it"))
         })?;
+
+        // A statement can be replayed wherever its key is valid.
+        let core = &self.node().core;
+        let name = format!("the shard of the key {:?}", public.as_bytes());
+        let owner = core.root().shared(&name, || Ok::<_, Error>(core.shard))?;
+        if owner != core.shard {
+            return Err(Error::new(format!(
+                "shard {owner} has the same signing key: give each shard its own keyring"
+            )));
+        }
+
         let peers = self.peers(keys.public.keys().cloned());
         Ok(Signers {
             own: own.clone(),

@@ -8,6 +8,7 @@ use std::collections::btree_map::Entry;
 use super::error::{list, Error, Result};
 use super::node::NodeCore;
 use super::plan::Plan;
+use crate::base::shard_name;
 use crate::value::Value;
 
 /// Returns the name that `pattern` has at `index`.
@@ -53,6 +54,7 @@ impl NodeCore {
                 .map_or(pattern, String::as_str),
             index,
         );
+        let name = shard_name::qualify(self.shard, &name);
         let role = if self.outer.is_some() {
             "the embedded "
         } else {

@@ -190,6 +190,13 @@ impl<'a> NodeWiring<'a> {
         }
     }
 
+    /// Declares that the ids of the process declaration `name` are the open set `constant`.
+    pub fn open_set(&mut self, name: &'static str, constant: &'static str) {
+        if let Mode::Survey(plan) = &mut self.mode {
+            plan.open_sets.insert(name, constant);
+        }
+    }
+
     /// Visits the instance `id` of the process declaration `name`. Returns `None` if it runs on another node.
     pub fn process(&mut self, name: &'static str, id: &impl Data) -> Option<ProcessWiring<'_, 'a>> {
         let position = self.count;
@@ -295,12 +302,14 @@ impl<'a> ProcessWiring<'_, 'a> {
             let core = start.core.clone();
             let process = self.position;
             start.spawns.push(Box::new(move |node| {
-                let mut driver = Driver::of(stepper);
+                let mut driver = Driver::with_observation(stepper, core.shard == 0);
                 let observer = core.clone();
                 driver.on_failure = Some(Box::new(move |section| {
                     observer.note_failure(process, section)
                 }));
 
+                let span = tracing::info_span!("shard", index = core.shard);
+                let _entered = (core.shard > 0).then(|| span.enter());
                 core.provide(process, PROBE, driver.probe.clone());
                 core.provide(process, FINAL_STATE, Arc::new(node.drive(driver)));
             }));

@@ -107,6 +107,7 @@ pub struct Driver<A: Archetype> {
     /// The custom `Host`, such as a simulator, to notify after each committed step. `None` if the archetype runs on the
     /// real operating system.
     host: Option<Arc<dyn Host>>,
+    is_observed: bool,
     pub(crate) probe: Arc<Probe>,
     pub(crate) on_failure: Option<FailureHook>,
     counters: Counters,
@@ -133,18 +134,25 @@ impl<A: Archetype> Driver<A> {
     }
 
     /// Creates a driver around an existing stepper.
-    pub(crate) fn of(mut stepper: Stepper<A>) -> Self {
-        let host =
-            host::current().inspect(|host| host.started(&|| Inspection::of(stepper.archetype())));
+    pub(crate) fn of(stepper: Stepper<A>) -> Self {
+        Self::with_observation(stepper, true)
+    }
+
+    /// Creates a driver that reports its steps to the host and to a step log only if `is_observed` is `true`.
+    pub(crate) fn with_observation(mut stepper: Stepper<A>, is_observed: bool) -> Self {
+        let host = host::current()
+            .filter(|_| is_observed)
+            .inspect(|host| host.started(&|| Inspection::of(stepper.archetype())));
         stepper.section.observed = host
             .as_ref()
             .is_some_and(|host| host.observes_effects())
             .then(Vec::new);
         Self {
             meter: Meter::new(stepper.archetype().name()),
-            turn: Turn::new(host.is_none().then_some(host::now)),
+            turn: Turn::new(host::is_os().then_some(host::now)),
             stepper,
             host,
+            is_observed,
             probe: Arc::default(),
             on_failure: None,
             counters: Counters::default(),
@@ -156,7 +164,9 @@ impl<A: Archetype> Driver<A> {
 
     /// Starts recording committed steps in `log`.
     pub(crate) fn record(&mut self, log: &StepLog) {
-        self.stepper.record(log);
+        if self.is_observed {
+            self.stepper.record(log);
+        }
     }
 
     /// Returns the archetype that this driver runs.

@@ -2,6 +2,7 @@
 
 mod address;
 mod channels;
+mod dialer;
 mod members;
 mod pending;
 mod warnings;
@@ -21,6 +22,7 @@ pub(crate) use self::address::RESOLVE_INTERVAL;
 pub use self::address::{Address, AddressError};
 use self::channels::ChannelListener;
 pub use self::channels::Channels;
+pub(crate) use self::dialer::Dial;
 pub(crate) use self::members::Members;
 pub(crate) use self::pending::{HandshakeStage, PendingHandshakes};
 pub(crate) use self::warnings::{log_warning, Warnings};

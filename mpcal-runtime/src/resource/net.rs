@@ -7,4 +7,5 @@ pub(crate) mod rpc;
 pub(crate) mod secret;
 #[cfg(feature = "signatures")]
 pub(crate) mod signed;
+pub(super) mod tunnel;
 pub(crate) mod wire5;

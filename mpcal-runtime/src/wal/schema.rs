@@ -23,6 +23,7 @@ pub(crate) use self::layout::Layout;
 use super::content::ResourceContent;
 use super::format2::{as_in_format_2, has_dynamic_part};
 use crate::base::encoding::{decode, decode_dynamic, encode, take_dynamic};
+use crate::base::shard_name;
 use crate::value::{Data, Schema, Value};
 
 /// The index of the payload type in a descriptor's list of schemas. The payload is the data that migrations apply to: a
@@ -110,11 +111,12 @@ impl Migrations {
     /// Returns the type information that is needed to open the resource `name`. It combines `schemas`, which describe
     /// the resource's current types, with the migrations that are registered for the resource.
     pub(super) fn types(&self, name: &str, schemas: Vec<Option<Schema>>) -> ResourceTypes {
-        ResourceTypes::with_steps(
-            name,
-            schemas,
-            self.0.lock().get(name).cloned().unwrap_or_default(),
-        )
+        // The migrations of shard 0 apply to all shards.
+        let all = self.0.lock();
+        let steps = all
+            .get(name)
+            .or_else(|| all.get(shard_name::unqualify(name)?));
+        ResourceTypes::with_steps(name, schemas, steps.cloned().unwrap_or_default())
     }
 }
 

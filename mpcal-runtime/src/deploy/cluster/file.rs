@@ -35,6 +35,8 @@ struct Document {
     peer_wait: Option<Duration>,
     #[serde(default)]
     accept_other_versions: bool,
+    shards: Option<usize>,
+    max_members: Option<u16>,
     #[serde(default)]
     compatible: Vec<Spanned<String>>,
     #[serde(default)]
@@ -138,11 +140,7 @@ impl<M: Wiring> Deployment<M> {
     /// Fails if the file cannot be read, is malformed or does not fit the model. The message has the line and column.
     pub fn load(&self, path: impl AsRef<Path>) -> Result<Cluster<M::Constants>> {
         let path = path.as_ref();
-        let text = host::read_to_string(&*host::disk(), path);
-        self.parse(
-            &text.map_err(|error| Error::from(error).about(path.display()))?,
-            path,
-        )
+        self.parse(&read(path)?, path)
     }
 
     /// Parses the `text` of a cluster file. `path` names the file in errors, and is the base of relative paths.
@@ -176,6 +174,18 @@ impl<M: Wiring> Deployment<M> {
             .map_err(|fault| document.locate(source, fault))?;
         Ok(cluster)
     }
+}
+
+/// Reads only the settings of the cluster file at `path`, which needs no nodes.
+pub(in crate::deploy) fn load_settings(path: &Path) -> Result<Settings> {
+    let text = &read(path)?;
+    let source = ConfigSource { file: path, text };
+    Document::parse(&source)?.settings(&source)
+}
+
+fn read(path: &Path) -> Result<String> {
+    let text = host::read_to_string(&*host::disk(), path);
+    text.map_err(|error| Error::from(error).about(path.display()))
 }
 
 impl Document {
@@ -240,6 +250,8 @@ impl Document {
         settings.drain = self.drain.unwrap_or(settings.drain);
         settings.peer_wait = self.peer_wait.unwrap_or(settings.peer_wait);
         settings.accept_other_versions = self.accept_other_versions;
+        settings.shards = self.shards.unwrap_or(settings.shards);
+        settings.max_members = self.max_members.map_or(settings.max_members, usize::from);
         if let Some(table) = self.mailboxes.take() {
             if table.get_ref().delivery.is_some() {
                 let message =

@@ -8,19 +8,26 @@ use lexopt::Arg::{Long, Short};
 use lexopt::Parser;
 
 use crate::deploy::error::{Error, Result};
+use crate::host::Address;
 
 pub(super) const USAGE: &str = "\
 Usage:
   PROGRAM [--data DIR]                               Run all nodes in this process
   PROGRAM --print-cluster [--base-port PORT]         Print a cluster file for this machine
   PROGRAM --cluster FILE [--node NAME] [--data DIR]  Run one node of a cluster
+  PROGRAM --join ADDRESS --id ID [--data DIR]        Run a new member of an open set
 
 Options:
   --node NAME       The node to run [default: $MPCAL_NODE, or the host name]
-  --data DIR        The directory of the logs [default: as in FILE, or else a temporary one]
+  --data DIR        The directory of the logs [default: as in FILE, `data` for --join, or else a temporary one]
   --base-port PORT  The port of the first node [default: 7000]
   --set-aside IDS   Move the durable messages with these comma-separated ids to files
   -h, --help        Print this help
+
+Options of --join:
+  --cluster FILE     A cluster file with the secret or TLS; it needs no nodes
+  --address ADDRESS  The address at which peers reach the member [default: a free port]
+  --process NAME     The member's process declaration, if the model has several open sets
 ";
 
 const BASE_PORT: u16 = 7000;
@@ -41,6 +48,18 @@ pub(super) enum Command {
         data: Option<PathBuf>,
         set_aside: Vec<String>,
     },
+    Join(Join),
+}
+
+/// The arguments of `--join`.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Join {
+    pub(super) contact: Address,
+    pub(super) id: String,
+    pub(super) process: Option<String>,
+    pub(super) address: Option<Address>,
+    pub(super) cluster: Option<PathBuf>,
+    pub(super) data: Option<PathBuf>,
 }
 
 impl Command {
@@ -66,7 +85,10 @@ impl Flags {
             let (name, value) = match argument {
                 Short('h') | Long("help") => return Ok(None),
                 Long(name @ "print-cluster") => (name.to_owned(), OsString::new()),
-                Long(name @ ("cluster" | "node" | "data" | "base-port" | "set-aside")) => {
+                Long(
+                    name @ ("cluster" | "node" | "data" | "base-port" | "set-aside" | "join" | "id"
+                    | "process" | "address"),
+                ) => {
                     let name = name.to_owned();
                     match parser.value() {
                         Ok(value) if !value.is_empty() => (name, value),
@@ -91,15 +113,26 @@ impl Flags {
         }
 
         let data = self.take("data").map(PathBuf::from);
+        if let Some(contact) = self.take_address("join")? {
+            let join = Join {
+                contact,
+                id: self.take_text("id").ok_or("`--join` needs `--id`")?,
+                process: self.take_text("process"),
+                address: self.take_address("address")?,
+                cluster: self.take("cluster").map(PathBuf::from),
+                data,
+            };
+            self.reject_rest("with `--join`")?;
+            return Ok(Command::Join(join));
+        }
+
         let set_aside = message_ids(self.take("set-aside"))?;
         let Some(cluster) = self.take("cluster").map(PathBuf::from) else {
             self.reject_rest("on its own")?;
             return Ok(Command::All { data, set_aside });
         };
 
-        let node = self
-            .take("node")
-            .map(|name| name.to_string_lossy().into_owned());
+        let node = self.take_text("node");
         self.reject_rest("with `--cluster`")?;
         Ok(Command::Node {
             cluster,
@@ -111,6 +144,18 @@ impl Flags {
 
     fn take(&mut self, name: &str) -> Option<OsString> {
         self.0.remove(name)
+    }
+
+    fn take_text(&mut self, name: &str) -> Option<String> {
+        self.take(name)
+            .map(|text| text.to_string_lossy().into_owned())
+    }
+
+    fn take_address(&mut self, name: &str) -> Result<Option<Address>, String> {
+        let parsed = self.take_text(name).map(|text| text.parse::<Address>());
+        parsed
+            .transpose()
+            .map_err(|error| format!("`--{name}`: {error}"))
     }
 
     /// Fails if a flag is left, which belongs to another form of the command.
@@ -194,6 +239,7 @@ mod tests {
     fn a_wrong_flag_is_named() {
         for (line, message) in [
             ("--node a", "`--node` cannot be used on its own"),
+            ("--join a:1", "`--join` needs `--id`"),
             ("--cluster", "`--cluster` needs a value"),
             ("--data a --data b", "`--data` is given twice"),
             (

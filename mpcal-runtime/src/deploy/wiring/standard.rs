@@ -125,7 +125,7 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
 
             let watcher = Watcher {
                 node: start.core.spec().name.clone(),
-                variable: start.core.qualified(&usage.storage_name()),
+                variable: start.core.unsharded(&usage.storage_name()),
                 has_finished: start.core.root().resources.lock().has_finished.clone(),
             };
             detector.follow_model(watcher, deployed, modelled);

@@ -8,12 +8,13 @@ use std::fmt;
 use std::io;
 use std::net::SocketAddr;
 use std::str::FromStr;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use super::dialer::{Dial, Dialer};
 use super::{channels, Listener, Stream};
 use crate::host::{sleep, with, Boxed};
 
@@ -43,6 +44,7 @@ const MAX_NAME: usize = 254;
 pub struct Address {
     target: Target,
     channel: Option<Arc<str>>,
+    dialer: Dialer,
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -60,15 +62,31 @@ pub struct AddressError {
 }
 
 impl Address {
+    /// Returns this address with another port.
+    pub(crate) fn with_port(&self, port: u16) -> Self {
+        let mut changed = self.clone();
+        match &mut changed.target {
+            Target::Socket(socket) => socket.set_port(port),
+            Target::Name(_, own) => *own = port,
+        }
+        changed
+    }
+
     /// Returns the address of the channel `name` on the same port, which [`Channels`](super::Channels) must serve.
     ///
     /// Connecting fails if the name is longer than 255 bytes.
     #[must_use]
     pub fn channel(&self, name: &str) -> Self {
         Self {
-            target: self.target.clone(),
             channel: Some(name.into()),
+            ..self.clone()
         }
+    }
+
+    /// Returns this address, to be reached through `dial`.
+    pub(crate) fn through(mut self, dial: Weak<dyn Dial>) -> Self {
+        self.dialer = Dialer(Some(dial));
+        self
     }
 
     /// Returns the name of the channel, if there is one.
@@ -108,6 +126,12 @@ impl Address {
     /// # Errors
     /// Fails with [`NotFound`](io::ErrorKind::NotFound) if the name cannot be resolved.
     pub fn resolve(&self) -> Boxed<io::Result<Vec<SocketAddr>>> {
+        // A dialer resolves a name once for all its streams, which only need a stand-in.
+        if let (Some(_), Target::Name(_, port)) = (&self.dialer.0, &self.target) {
+            let unspecified = SocketAddr::from(([0; 4], *port));
+            return Box::pin(async move { Ok(vec![unspecified]) });
+        }
+
         let (name, found) = match &self.target {
             Target::Socket(socket) => return Box::pin(std::future::ready(Ok(vec![*socket]))),
             Target::Name(name, port) => (name.clone(), with(|host| host.resolve(name, *port))),
@@ -175,6 +199,21 @@ impl Address {
         sockets: Vec<SocketAddr>,
         first: usize,
     ) -> io::Result<(Stream, SocketAddr)> {
+        if let (Some(dial), Some(channel)) = (&self.dialer.0, &self.channel) {
+            let node = Self {
+                target: self.target.clone(),
+                channel: None,
+                dialer: Dialer::default(),
+            };
+            let stream = dial
+                .upgrade()
+                .map(|dial| dial.dial(node, channel.to_string()));
+            return Ok((
+                stream.ok_or(io::ErrorKind::NotConnected)?.await?,
+                sockets[0],
+            ));
+        }
+
         let header = self.channel.as_deref().map(channels::header).transpose()?;
         let (mut stream, socket) = match &self.target {
             Target::Socket(socket) => (Stream::connect(*socket).await?, *socket),
@@ -235,6 +274,7 @@ impl From<SocketAddr> for Address {
         Self {
             target: Target::Socket(socket),
             channel: None,
+            dialer: Dialer::default(),
         }
     }
 }
@@ -257,6 +297,7 @@ impl FromStr for Address {
             return Ok(Self {
                 target: Target::Socket(socket),
                 channel,
+                dialer: Dialer::default(),
             });
         }
         let (name, port) = target
@@ -270,6 +311,7 @@ impl FromStr for Address {
             return Ok(Self {
                 target: Target::Socket(SocketAddr::new(ip, port)),
                 channel,
+                dialer: Dialer::default(),
             });
         }
         if name.is_empty() {
@@ -285,6 +327,7 @@ impl FromStr for Address {
         Ok(Self {
             target: Target::Name(name.into(), port),
             channel,
+            dialer: Dialer::default(),
         })
     }
 }

@@ -134,6 +134,14 @@ impl Channels {
             receiver,
         }))
     }
+
+    /// Passes `stream` to the listener of the channel `name`. Returns `false` if it is not open or its backlog is full.
+    pub(crate) fn deliver(&self, name: &[u8], stream: Stream, from: SocketAddr) -> bool {
+        let backlogs = self.0.table.backlogs.lock();
+        backlogs
+            .get(name)
+            .is_some_and(|backlog| backlog.sender.try_send((stream, from)).is_ok())
+    }
 }
 
 impl std::fmt::Debug for Channels {

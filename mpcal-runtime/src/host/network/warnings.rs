@@ -52,6 +52,21 @@ impl Warnings {
         }
     }
 
+    /// Logs like [`warn`](Self::warn), unless `error` only says that the peer is down or unreachable.
+    pub(crate) fn warn_unless_down(
+        &self,
+        subject: &str,
+        peer: &dyn Display,
+        is_member: bool,
+        error: &io::Error,
+    ) {
+        if error.get_ref().is_none() || error.kind() == io::ErrorKind::TimedOut {
+            tracing::debug!(%peer, %error, "{subject} failed");
+        } else {
+            self.warn(subject, peer, is_member, error);
+        }
+    }
+
     /// Logs that `listener` cannot accept a connection, at most once per period.
     pub(crate) fn cannot_accept(&self, listener: &Listener, error: &io::Error) {
         let address = listener

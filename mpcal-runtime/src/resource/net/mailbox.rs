@@ -73,6 +73,7 @@
 mod arrivals;
 mod builder;
 mod connection;
+mod control;
 mod dead_letters;
 mod endpoint;
 mod handshake;
@@ -111,6 +112,7 @@ use mpcal_values::steps::Cause;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::control::Control;
 use self::dead_letters::DeadLetters;
 use self::endpoint::Endpoint;
 pub(crate) use self::outbox::DrainGoal;

@@ -21,7 +21,7 @@ use crate::measure;
 use crate::resource::local::queue::Queue;
 use crate::resource::net::peers::Peers;
 use crate::txn::section::hash_process;
-use crate::value::Data;
+use crate::value::{Data, Value};
 use crate::wal::Wal;
 
 /// A function that starts the tasks of recovered mailboxes.
@@ -205,6 +205,13 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
         }
     }
 
+    /// Lets all mailboxes but the `fixed` ones leave for good: their outboxes are freed, and messages to unlisted
+    /// mailboxes are dropped. Delivery must be relaxed.
+    pub(crate) fn transient_peers(mut self, fixed: impl IntoIterator<Item = Value>) -> Self {
+        self.routes.fixed = Some(fixed.into_iter().collect());
+        self
+    }
+
     /// Returns the ids of the processes that get an endpoint of their own.
     fn separate_processes(&self) -> BTreeSet<String> {
         if self.senders.is_empty() {
@@ -300,7 +307,9 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
         let send_limit = config
             .outbox_capacity
             .min(self.smallest_bound.unwrap_or(usize::MAX));
-        config.max_connections = config.max_connections.max(2 * self.member_count);
+        config.max_connections = config
+            .max_connections
+            .max(self.member_count.saturating_mul(2));
         let mut senders = Senders {
             is_alone: self.senders.len() == 1,
             unread: self

@@ -61,7 +61,7 @@ const FRAMES_PER_POLL: usize = 256;
 const BYTES_PER_POLL: usize = 1 << 17;
 
 /// The number of heartbeats that a peer may miss before it is considered dead.
-const MISSED_HEARTBEATS: u32 = 3;
+pub(super) const MISSED_HEARTBEATS: u32 = 3;
 
 /// The longest heartbeat interval that this node allows a peer. Each peer announces its interval in the handshake, and
 /// a longer interval is reduced to this value.

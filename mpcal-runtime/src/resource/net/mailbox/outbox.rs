@@ -22,7 +22,7 @@ use super::persistence::{
 use super::wire;
 use super::{Delivery, MailboxConfig, Message};
 use crate::base::error::{Abort, Error, StepResult};
-use crate::measure::{self, Gauge};
+use crate::measure::Gauge;
 use crate::resource::local::waiters::Waiters;
 use crate::txn::cell::{Cell, CellHeader};
 use crate::wal::{ChangeEmitter, Entry, FlushBarrier, LoggedResource, Wal};
@@ -103,6 +103,7 @@ impl Outbox {
         config: &MailboxConfig,
         limits: ByteLimits,
         name: String,
+        length: Gauge,
         store: Option<MailboxStore>,
         recovered: RecoveredMailbox,
     ) -> Self {
@@ -138,7 +139,7 @@ impl Outbox {
                     .saturating_sub(wire::OVERHEAD)
                     .max(limits.max_message),
             ),
-            length: measure::outbox(name.clone()),
+            length,
             name,
             delivery: config.delivery,
             // `attach` replaces this notifier with that of the mailbox's node.

@@ -1,10 +1,12 @@
 //! The outboxes of a set of mailboxes, and the task that keeps their links in step with the address book.
 //!
 //! An outbox outlives its entry in the address book. The receiver remembers the last sequence number that it has seen,
-//! and would take the messages of a new outbox for duplicates.
+//! and would take the messages of a new outbox for duplicates. Only the outbox of a *transient* mailbox is freed. Its
+//! delivery is relaxed, which allows gaps, so a new outbox starts above the numbers of all freed ones.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 
 use parking_lot::{Mutex, RwLock};
@@ -16,14 +18,15 @@ use super::notify::MailboxNotify;
 use super::outbox::{DrainGoal, Outbox};
 use super::payload::ByteLimits;
 use super::peer::Peer;
-use super::persistence::{MailboxStore, MailboxWal, RecoveredMailbox};
+use super::persistence::{MailboxStore, MailboxWal, RecoveredMailbox, LOCAL_SENDER};
 use super::{wire, Delivery, MailboxConfig, Message};
 use crate::base::error::{Abort, Error, StepResult};
 use crate::host::{self, Address};
+use crate::measure::{self, Gauge};
 use crate::resource::local::shared::Shared;
 use crate::resource::net::peers::Peers;
 use crate::txn::section::Section;
-use crate::value::{Data, EvalError};
+use crate::value::{Data, EvalError, Value};
 use crate::wal::FlushBarrier;
 
 pub(super) type Tasks = Mutex<JoinSet<()>>;
@@ -45,6 +48,8 @@ pub(super) struct Routes<K: Data> {
     table: RwLock<BTreeMap<K, Route>>,
     /// A counter of the changes to `table`. A section that writes to a peer which was just added waits on it.
     version: Shared<i64>,
+    /// An upper bound on the sequence numbers that freed outboxes have sent.
+    freed_sequence: AtomicU64,
 }
 
 /// The builder's settings for all routes.
@@ -55,6 +60,15 @@ pub(super) struct RouteOptions {
     pub(super) limits: ByteLimits,
     /// The channel to select at each address in the address book.
     pub(super) channel: Option<String>,
+    /// The mailboxes that are not transient, or `None` if no mailbox is transient.
+    pub(super) fixed: Option<BTreeSet<Value>>,
+}
+
+impl RouteOptions {
+    fn is_transient(&self, index: &impl Data) -> bool {
+        let fixed = self.fixed.as_ref();
+        fixed.is_some_and(|fixed| !fixed.contains(&index.to_value()))
+    }
 }
 
 enum Route {
@@ -92,6 +106,7 @@ impl<K: Data> Routes<K> {
             options,
             table: RwLock::default(),
             version: Shared::new(0),
+            freed_sequence: AtomicU64::new(0),
         }
     }
 
@@ -117,6 +132,7 @@ impl<K: Data> Routes<K> {
             Some(Route::Listed(outbox) | Route::Removed(outbox)) => Ok(Some(outbox.clone())),
             Some(Route::Failed(reason)) => Err(Error::Resource(reason.clone()).into()),
             None if is_listed => Err(Abort::Retry),
+            None if self.options.is_transient(index) => Ok(None),
             None => {
                 let message = format!(
                     "mailbox {} has no address: add it to the address book",
@@ -198,16 +214,31 @@ impl<K: Data> Routes<K> {
             .process
             .as_ref()
             .map_or_else(|| index.to_string(), |id| format!("{index} from {id}"));
+
+        let mut empty = RecoveredMailbox::default();
+        let length = if self.options.is_transient(&index) {
+            let freed = self.freed_sequence.load(Ordering::Relaxed);
+            empty.taken.insert(LOCAL_SENDER, freed);
+
+            // A recorder never forgets a gauge.
+            Gauge::noop()
+        } else {
+            measure::outbox(name.clone())
+        };
+
         match &self.log {
             None => Ok(Arc::new(Outbox::new(
-                config,
-                limits,
-                name,
-                None,
-                RecoveredMailbox::default(),
+                config, limits, name, length, None, empty,
             ))),
             Some(log) => (self.recover)(log, &format!("to {index}"), &|store, recovered| {
-                Outbox::new(config, limits, name.clone(), Some(store), recovered)
+                Outbox::new(
+                    config,
+                    limits,
+                    name.clone(),
+                    length.clone(),
+                    Some(store),
+                    recovered,
+                )
             }),
         }
     }
@@ -285,16 +316,22 @@ impl<K: Data> Routes<K> {
 
     /// Records which outboxes are in `book`, and wakes the sections that wait for a new one.
     fn publish(&self, book: &BTreeMap<K, Address>) {
-        for (index, route) in self.table.write().iter_mut() {
+        self.table.write().retain(|index, route| {
             match (route.outbox().cloned(), book.contains_key(index)) {
                 (Some(outbox), true) => *route = Route::Listed(outbox),
                 (Some(outbox), false) => {
                     outbox.connection_lost();
+                    if self.options.is_transient(index) {
+                        self.freed_sequence
+                            .fetch_max(outbox.next_sequence(), Ordering::Relaxed);
+                        return false;
+                    }
                     *route = Route::Removed(outbox);
                 }
                 (None, _) => {}
             }
-        }
+            true
+        });
         self.version.update(|version| Some(version + 1));
     }
 
@@ -324,3 +361,32 @@ impl<K: Data> Routes<K> {
 
 /// The serialized index of a remote mailbox, and its outbox.
 type Destination = (Vec<u8>, Arc<Outbox>);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_transient_outbox_is_freed_and_its_sequence_numbers_are_not_reused() {
+        let config = MailboxConfig {
+            delivery: Delivery::Relaxed,
+            ..MailboxConfig::default()
+        };
+        let options = RouteOptions {
+            fixed: Some(BTreeSet::new()),
+            ..RouteOptions::default()
+        };
+        let routes = Routes::<i64>::new::<i64>(Peers::new(), BTreeSet::new(), None, options);
+        let book = BTreeMap::from([(7, "127.0.0.1:1".parse().unwrap())]);
+
+        routes.open_outboxes(&book, &config).unwrap();
+        assert!(routes.post(&7, &0, &FlushBarrier::default()));
+        let first = Arc::downgrade(&routes.outboxes()[0].1);
+
+        routes.publish(&BTreeMap::new());
+        assert!(first.upgrade().is_none());
+
+        routes.open_outboxes(&book, &config).unwrap();
+        assert!(routes.outboxes()[0].1.next_sequence() > 1);
+    }
+}

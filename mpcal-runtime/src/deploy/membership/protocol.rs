@@ -1,0 +1,174 @@
+//! The messages of a control connection.
+//!
+//! They are a wire format whose encoding is positional: add variants at the end, and never change a struct.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::ConstantValues;
+use crate::base::identity::Identity;
+use crate::deploy::cluster::{NodeSpec, ResourceSettings, Settings};
+use crate::deploy::node::NodeCore;
+use crate::deploy::plan::Plan;
+use crate::host::Address;
+use crate::value::Value;
+
+/// The only message of the connecting node.
+#[derive(Serialize, Deserialize)]
+pub(super) enum Request {
+    Describe,
+    Register(Arc<Entry>),
+}
+
+/// A message of a fixed node.
+#[derive(Serialize, Deserialize)]
+pub(super) enum Response {
+    Refused(String),
+    Cluster {
+        description: Box<Description>,
+        /// The name, address and process ids of each fixed node.
+        nodes: Vec<(String, Address, Vec<Value>)>,
+        /// The IP address from which the request came.
+        caller: IpAddr,
+    },
+    /// The changes to the roster since the previous message. The first also confirms the registration.
+    Changes {
+        joined: Roster,
+        departed: Vec<u64>,
+    },
+}
+
+/// The registrations at one fixed node, by the serial numbers of their connections.
+pub(super) type Roster = BTreeMap<u64, Arc<Entry>>;
+
+/// The registration of a member node.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Entry {
+    pub(super) model: String,
+    pub(super) address: Address,
+    pub(super) ids: Vec<Value>,
+    /// The variable of a link and an index, for each of the node's inboxes.
+    pub(super) inboxes: Vec<(String, Value)>,
+}
+
+impl Entry {
+    /// Describes `node`, whose processes are those that `is_local` accepts.
+    pub(super) fn new(
+        model: &str,
+        node: &NodeSpec,
+        plan: &Plan,
+        is_local: impl Fn(usize) -> bool,
+    ) -> Self {
+        let processes = (0..plan.processes.len()).filter(|own| is_local(*own));
+        let ids = processes.map(|own| plan.processes[own].id.clone());
+
+        let mut inboxes = Vec::new();
+        for link in plan.members.keys() {
+            let receivers = plan.receivers(link).into_iter();
+            let local = receivers.filter(|(_, process)| is_local(*process));
+            inboxes.extend(local.map(|(index, _)| ((*link).to_owned(), index)));
+        }
+
+        Self {
+            model: model.to_owned(),
+            address: node.address.clone(),
+            ids: ids.collect(),
+            inboxes,
+        }
+    }
+}
+
+/// The model, constants and settings of a cluster. It has no credentials and no paths.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Description {
+    pub(super) model: String,
+    pub(super) identity: Identity,
+    pub(super) constants: ConstantValues,
+    accept_other_versions: bool,
+    compatible: Vec<u64>,
+    /// The values of the [`durations`] and [`limits`].
+    durations: Vec<Duration>,
+    limits: Vec<usize>,
+    resources: Vec<Resource>,
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+struct Resource(String, #[serde(with = "ResourceFields")] ResourceSettings);
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "ResourceSettings")]
+struct ResourceFields {
+    duration: Option<Duration>,
+    jitter: Option<Duration>,
+    drift_percent: Option<u32>,
+    timeout: Option<Duration>,
+    concurrency: Option<u32>,
+    capacity: Option<usize>,
+    max_frame: Option<usize>,
+    max_message: Option<usize>,
+}
+
+/// Returns the durations that a new node takes from the cluster. The list may grow at its end.
+fn durations(settings: &mut Settings) -> [&mut Duration; 7] {
+    [
+        &mut settings.drain,
+        &mut settings.peer_wait,
+        &mut settings.mailboxes.handshake_timeout,
+        &mut settings.mailboxes.heartbeat,
+        &mut settings.mailboxes.reconnect_after,
+        &mut settings.failure_detector.interval,
+        &mut settings.failure_detector.timeout,
+    ]
+}
+
+/// Returns the limits that a new node takes from the cluster. The list may grow at its end.
+fn limits(settings: &mut Settings) -> [&mut usize; 7] {
+    [
+        &mut settings.shards,
+        &mut settings.max_members,
+        &mut settings.mailboxes.inbox_capacity,
+        &mut settings.mailboxes.outbox_capacity,
+        &mut settings.mailboxes.max_messages,
+        &mut settings.mailboxes.max_frame,
+        &mut settings.mailboxes.max_connections,
+    ]
+}
+
+impl Description {
+    pub(super) fn new(core: &NodeCore, constants: ConstantValues) -> Self {
+        let mut settings = core.cluster.settings.clone();
+        let resources = std::mem::take(&mut settings.resources).into_iter();
+
+        Self {
+            model: core.model.to_owned(),
+            identity: core.identity,
+            constants,
+            durations: durations(&mut settings).map(|own| *own).into(),
+            limits: limits(&mut settings).map(|own| *own).into(),
+            accept_other_versions: settings.accept_other_versions,
+            compatible: settings.mailboxes.compatible,
+            resources: resources.map(|(name, own)| Resource(name, own)).collect(),
+        }
+    }
+
+    /// Overwrites the parts of a new node's `settings` on which all nodes agree.
+    pub(super) fn apply(&self, settings: &mut Settings) {
+        for (own, given) in durations(settings).into_iter().zip(&self.durations) {
+            *own = *given;
+        }
+        for (own, given) in limits(settings).into_iter().zip(&self.limits) {
+            *own = *given;
+        }
+
+        settings.accept_other_versions |= self.accept_other_versions;
+        settings.mailboxes.compatible.extend(&self.compatible);
+
+        // A lease is safe only if its holder and its grantor have the same settings.
+        let resources = self.resources.iter().cloned();
+        settings.resources = resources.map(|Resource(name, own)| (name, own)).collect();
+    }
+}

@@ -1,0 +1,158 @@
+//! A member node's registration with every fixed node.
+//!
+//! A refusal may be due to a dead connection that the fixed node has yet to notice, such as the one that this member
+//! had before it lost power. The node therefore fails only if a refusal outlasts any such connection.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::sync::Arc;
+
+use futures_util::future::try_join_all;
+use parking_lot::Mutex;
+use tokio::sync::watch;
+
+use super::protocol::{Entry, Request, Response, Roster};
+use super::{Directory, CHANNEL};
+use crate::deploy::cluster::NodeSpec;
+use crate::deploy::error::{Error, Result};
+use crate::host::{self, Boxed, Warnings};
+use crate::resource::{Control, MailboxConfig};
+
+/// The number of times that the delay before reconnecting doubles.
+const MAX_DOUBLINGS: u32 = 6;
+
+struct Registration {
+    entry: Arc<Entry>,
+    config: MailboxConfig,
+    directory: Arc<Directory>,
+    /// The roster of each connected fixed node, by its name.
+    rosters: Mutex<BTreeMap<String, Roster>>,
+    /// The fixed nodes that have neither admitted this node nor been unreachable.
+    undecided: watch::Sender<BTreeSet<String>>,
+    warnings: Warnings,
+}
+
+/// Waits until each fixed node has admitted `entry` or is unreachable. Returns the task that keeps it registered.
+pub(super) async fn register(
+    entry: Entry,
+    config: MailboxConfig,
+    directory: Arc<Directory>,
+) -> Result<Boxed<Result<()>>> {
+    let fixed = directory.fixed_nodes.borrow().clone();
+    if fixed.is_empty() {
+        return Err(Error::new(
+            "the members of an open set need a fixed node to register with: add one to the cluster",
+        ));
+    }
+
+    let (undecided, mut decisions) =
+        watch::channel(fixed.into_iter().map(|node| node.name).collect());
+    let registration = Registration {
+        entry: Arc::new(entry),
+        config,
+        directory,
+        rosters: Mutex::default(),
+        undecided,
+        warnings: Warnings::default(),
+    };
+
+    let mut task: Boxed<_> = Box::pin(registration.run());
+    tokio::select! {
+        biased;
+        Err(refusal) = &mut task => return Err(refusal),
+        _ = decisions.wait_for(BTreeSet::is_empty) => {}
+    }
+    Ok(task)
+}
+
+impl Registration {
+    /// Maintains the connections, and starts over when the list of fixed nodes changes.
+    async fn run(self) -> Result<()> {
+        let mut changes = self.directory.fixed_nodes.subscribe();
+        loop {
+            let nodes = changes.borrow_and_update().clone();
+            let connections = try_join_all(nodes.iter().map(|node| self.keep_connecting(node)));
+
+            tokio::select! {
+                biased;
+                Err(refusal) = connections => return Err(refusal),
+                _ = changes.changed() => self.rosters.lock().clear(),
+            }
+        }
+    }
+
+    async fn keep_connecting(&self, node: &NodeSpec) -> Result<()> {
+        let name = &node.name;
+        let mut refused_since = None;
+        let mut doublings = 0;
+        loop {
+            let outcome = self.connect(node).await;
+            let was_admitted = self.forget(name);
+
+            match outcome {
+                Ok(reason) => {
+                    let message =
+                        format!("the node `{name}` refuses this member, because {reason}");
+                    let since = *refused_since.get_or_insert_with(host::now);
+                    if host::now() - since > Control::silence_limit(&self.config) {
+                        return Err(Error::new(message));
+                    }
+                    self.warnings.local(&message);
+                }
+                Err(error) => {
+                    refused_since = None;
+                    self.undecided.send_if_modified(|all| all.remove(name));
+                    self.warnings
+                        .warn_unless_down("registration", &node.address, true, &error);
+                }
+            }
+
+            doublings = if was_admitted {
+                0
+            } else {
+                MAX_DOUBLINGS.min(doublings + 1)
+            };
+            host::sleep(self.config.reconnect_after * (1 << doublings)).await;
+        }
+    }
+
+    /// Registers with `node`, and follows its roster until the connection breaks. `Ok` holds the reason for a refusal.
+    async fn connect(&self, node: &NodeSpec) -> io::Result<String> {
+        let mut control = Control::connect(&node.address.channel(CHANNEL), &self.config).await?;
+        control.send(&Request::Register(self.entry.clone())).await?;
+
+        loop {
+            match control.receive().await? {
+                Response::Changes { joined, departed } => self.apply(&node.name, joined, &departed),
+                Response::Refused(reason) => return Ok(reason),
+                Response::Cluster { .. } => return Err(io::ErrorKind::InvalidData.into()),
+            }
+        }
+    }
+
+    fn apply(&self, node: &str, joined: Roster, departed: &[u64]) {
+        let mut rosters = self.rosters.lock();
+        let roster = rosters.entry(node.to_owned()).or_default();
+        roster.extend(joined);
+        for serial in departed {
+            roster.remove(serial);
+        }
+
+        self.directory
+            .replace(rosters.values().flat_map(Roster::values));
+        self.undecided.send_if_modified(|all| all.remove(node));
+    }
+
+    /// Drops the roster of `node`. Returns `true` if there was one.
+    fn forget(&self, node: &str) -> bool {
+        let mut rosters = self.rosters.lock();
+        let was_connected = rosters.remove(node).is_some();
+
+        // While no fixed node is reachable, the members reach each other at their last known addresses.
+        if was_connected && !rosters.is_empty() {
+            self.directory
+                .replace(rosters.values().flat_map(Roster::values));
+        }
+        was_connected
+    }
+}

@@ -1,0 +1,136 @@
+//! One end of a tunnel: the table of its streams, and the packets of its connection.
+
+use std::collections::BTreeMap;
+use std::future::pending;
+use std::io;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use tokio::sync::mpsc::{unbounded_channel, UnboundedReceiver, UnboundedSender};
+use tokio::task::JoinSet;
+
+use super::stream::{Event, Packet, StreamState};
+use super::OpenRequest;
+use crate::base::encoding::{decode_prefix, encode};
+use crate::host::{self, Channels, Stream, Warnings};
+use crate::resource::net::mailbox::Control;
+
+/// The most streams that a peer may have open in one tunnel.
+const MAX_STREAMS: usize = 1 << 18;
+
+/// The number of unwritten bytes at which the session stops taking packets from its streams.
+const WRITE_BATCH: usize = 64 << 10;
+
+/// The time for which the streams of a broken tunnel still deliver the bytes that had arrived.
+const LINGER: Duration = Duration::from_secs(1);
+
+pub(super) enum Role {
+    /// The node that opens the streams.
+    Connects(UnboundedReceiver<OpenRequest>),
+    /// The node that passes the streams to its channels, with the peer's address.
+    Accepts(Channels, SocketAddr),
+}
+
+struct Session {
+    role: Role,
+    streams: BTreeMap<u64, StreamState>,
+    pumps: JoinSet<u64>,
+    out: UnboundedSender<Packet>,
+    last_id: u64,
+    warnings: Warnings,
+}
+
+/// Serves a tunnel until its connection breaks.
+pub(super) async fn run(control: Control, role: Role) -> io::Result<()> {
+    let (out, packets) = unbounded_channel();
+    let mut session = Session {
+        role,
+        streams: BTreeMap::new(),
+        pumps: JoinSet::new(),
+        out,
+        last_id: 0,
+        warnings: Warnings::default(),
+    };
+    let outcome = session.serve(control, packets).await;
+
+    let mut pumps = std::mem::take(&mut session.pumps);
+    drop(session);
+    let delivered = async { while pumps.join_next().await.is_some() {} };
+    let _ = host::timeout(LINGER, delivered).await;
+    outcome
+}
+
+impl Role {
+    async fn next_request(&mut self) -> Option<OpenRequest> {
+        match self {
+            Self::Connects(requests) => requests.recv().await,
+            Self::Accepts(..) => pending().await,
+        }
+    }
+}
+
+impl Session {
+    async fn serve(
+        &mut self,
+        mut control: Control,
+        mut packets: UnboundedReceiver<Packet>,
+    ) -> io::Result<()> {
+        loop {
+            let has_room = control.unwritten() < WRITE_BATCH;
+            tokio::select! {
+                biased;
+                Some(Ok(id)) = self.pumps.join_next() => drop(self.streams.remove(&id)),
+                Some(request) = self.role.next_request() => self.on_request(request),
+                Some((id, event, bytes)) = packets.recv(), if has_room => {
+                    control.queue(&[&encode(&(id, event)), &bytes])?;
+                }
+                frame = control.exchange() => {
+                    if let Some(frame) = frame? {
+                        self.on_frame(&frame)?;
+                    }
+                }
+            }
+        }
+    }
+
+    fn open(&mut self, id: u64) -> Stream {
+        let (state, stream, pump) = StreamState::open(id, self.out.clone());
+        self.last_id = id;
+        self.streams.insert(id, state);
+        self.pumps.spawn(host::task(pump));
+        stream
+    }
+
+    fn on_request(&mut self, OpenRequest { channel, reply }: OpenRequest) {
+        let id = self.last_id + 1;
+        let _ = self.out.send((id, Event::Open, channel.into_bytes()));
+        let _ = reply.send(Ok(self.open(id)));
+    }
+
+    fn on_frame(&mut self, frame: &[u8]) -> io::Result<()> {
+        let ((id, event), bytes) = decode_prefix(frame).ok_or(io::ErrorKind::InvalidData)?;
+        match (event, self.streams.get_mut(&id)) {
+            (_, Some(stream)) => stream.handle(event, bytes),
+            (Event::Open, None) => self.on_open(id, bytes),
+            // The peer credits the last bytes of a stream after this end has finished with it.
+            (Event::Credit, None) => Ok(()),
+            (Event::Data | Event::End, None) => Err(io::ErrorKind::InvalidData.into()),
+        }
+    }
+
+    fn on_open(&mut self, id: u64, channel: &[u8]) -> io::Result<()> {
+        let is_allowed = id > self.last_id && self.streams.len() < MAX_STREAMS;
+        let stream = self.open(id);
+        let (Role::Accepts(port, from), true) = (&self.role, is_allowed) else {
+            return Err(io::ErrorKind::InvalidData.into());
+        };
+
+        if !port.deliver(channel, stream, *from) {
+            let peer = from.ip();
+            self.warnings.local(&format!(
+                "{peer} cannot reach a shard of this node: if this persists, give all nodes the same `shards`"
+            ));
+        }
+        Ok(())
+    }
+}
