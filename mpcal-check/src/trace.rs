@@ -10,7 +10,8 @@
 //! takes effect at some instant between its invocation and its return, and the model specifies what one step may do.
 //! This is a linearizability check, and it does require accurate times.
 //!
-//! A set that `@rust` binds to a Rust type is extended by the values that occur in the recording.
+//! A set that `@rust` binds to a Rust type is extended by the values that occur in the recording. An open set
+//! consists of its members that have a log.
 //!
 //! A crashed process may have committed steps that had not yet reached its write-ahead log on disk. No other process
 //! can have observed those steps, so validation may treat the last steps before a crash as undone.
@@ -234,7 +235,9 @@ pub fn validate_run(
     {
         return Err(format!("the model has no global variable `{unknown}`"));
     }
-    let extended = model.for_recording(|| recording.opaque_values())?;
+    let logs = recording.processes.iter();
+    let processes: Vec<_> = logs.map(|log| (log.archetype.as_str(), &log.id)).collect();
+    let extended = model.for_recording(&processes, || recording.opaque_values())?;
     let model = extended.as_ref().unwrap_or(model);
     let open = model
         .program()

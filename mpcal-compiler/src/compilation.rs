@@ -355,6 +355,7 @@ impl Compilation {
             self.check_crashes(&model, &normal, out);
             crate::front::check::warn_computed_inboxes(&model, &normal, out);
             crate::front::check::check_requests(&self.sources, &model, &normal, out);
+            crate::front::check::check_open_sets(&model, &normal, out);
             crate::front::check::warn_old_values(&model, &normal, out);
             crate::middle::environment::warn_answers_in_one_step(
                 &self.sources,
@@ -512,6 +513,7 @@ impl Compilation {
             Some(&asked),
             out,
         );
+        model.open_sets = crate::middle::annotations::open::find(&self.sources, &model);
         crate::front::check::warn_impossible_labels(&model, &names, out);
         crate::front::check::warn_renamed_labels(&self.sources, &model, &names.labels, out);
         // Normalizing the block has already reported its diagnostics once.
@@ -625,7 +627,7 @@ impl Compilation {
             crate::syntax::label::add(&mut file.block, options.labelling);
             // Afterwards, every name is an id.
             let configuration = &parsed.configuration;
-            let model = crate::front::resolve::resolve(
+            let mut model = crate::front::resolve::resolve(
                 &self.sources,
                 &file.module,
                 &parsed.modules,
@@ -634,6 +636,7 @@ impl Compilation {
                 None,
                 out,
             );
+            model.open_sets = crate::middle::annotations::open::find(&self.sources, &model);
             let mut rules = self.options.rules;
             rules.no_multiple_writes |= crate::syntax::has_plain_algorithm(self.sources.model());
             // Afterwards, every critical section is well formed, unless an error was reported.

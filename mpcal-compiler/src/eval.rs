@@ -32,6 +32,7 @@ mod mismatch;
 mod obligations;
 mod observation;
 mod opaque;
+mod open_sets;
 mod paths;
 mod predicate;
 mod process_encoding;

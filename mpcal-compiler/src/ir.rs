@@ -10,6 +10,8 @@
 //! * `trees`: a resolved model bundled with its normal form.
 //! * `types`: the static types that inference assigns.
 //! * `layout`: the encodings of those types, for comparing two versions of a model.
+//! * `production`: the part of a model that a node evaluates.
+//! * `open_sets`: the sets of processes whose members join and leave.
 //! * `opaque`: the sets whose elements are bound to Rust types.
 //! * `translated` and `origins`: maps between the model's names and those of its PlusCal translation.
 //! * `terms`: the translation of expressions and operators to those of `mpcal-eval`.
@@ -23,7 +25,9 @@ pub(crate) mod layout;
 pub(crate) mod normal;
 pub(crate) mod observed;
 pub(crate) mod opaque;
+pub(crate) mod open_sets;
 pub(crate) mod origins;
+pub(crate) mod production;
 pub(crate) mod regions;
 pub(crate) mod requests;
 pub(crate) mod resolved;

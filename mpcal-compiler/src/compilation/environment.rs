@@ -23,7 +23,7 @@ impl Compilation {
     /// Returns the [normal form](Self::normal) with its environment steps.
     pub(crate) fn normal_with_environment(&self) -> Option<&Trees> {
         let plain = self.normal()?;
-        if plain.model.environment.marked.is_empty() || self.scenario.omits_environment {
+        if !plain.model.may_have_environment_steps() || self.scenario.omits_environment {
             return Some(plain);
         }
 

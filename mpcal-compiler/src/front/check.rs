@@ -16,6 +16,7 @@ mod mixed_ids;
 mod multiple_writes;
 mod no_self;
 mod old_value;
+mod open_set;
 mod procedure_set;
 mod ref_mismatch;
 mod requests;
@@ -29,6 +30,7 @@ pub(crate) use impossible_label::{warn_impossible_labels, warn_renamed_labels};
 pub(crate) use link_across_crash::warn_repeated_messages;
 pub(crate) use mixed_ids::mixed_ids;
 pub(crate) use old_value::warn_old_values;
+pub(crate) use open_set::check_open_sets;
 pub(crate) use requests::check_requests;
 pub(crate) use unchecked_crash::warn_unchecked_crashes;
 

@@ -52,6 +52,8 @@ pub(crate) struct Environment {
     pub(crate) held: Vec<VariableId>,
     /// The added variable that is `TRUE` once no more faults occur.
     pub(crate) faults_ended: Option<VariableId>,
+    /// The added variable of each open set, which holds the members that may still leave.
+    pub(crate) departable: Vec<VariableId>,
     /// The names that the last read of each added step binds.
     pub(crate) hold_reads: HashSet<BoundId>,
 }
@@ -100,10 +102,10 @@ impl Environment {
     }
 
     /// Returns the added global variables.
-    #[cfg(feature = "interpret")]
     pub(crate) fn variables(&self) -> impl Iterator<Item = VariableId> + '_ {
         self.faults_ended
             .into_iter()
+            .chain(self.departable.iter().copied())
             .chain(self.held.iter().copied())
     }
 
@@ -115,11 +117,16 @@ impl Environment {
     pub(crate) fn is_added(&self, arms: &[Block]) -> bool {
         let last = arms.last().and_then(|arm| arm.steps.last());
         matches!(last, Some(Step::Read { bound, .. }) if self.hold_reads.contains(bound))
-            || matches!(last, Some(Step::Assign { variable, .. }) if self.faults_ended == Some(*variable))
+            || matches!(last, Some(Step::Assign { variable, .. }) if self.variables().any(|added| added == *variable))
     }
 }
 
 impl Model {
+    /// Returns `true` if the model has a marker or an open set.
+    pub(crate) fn may_have_environment_steps(&self) -> bool {
+        !self.environment.marked.is_empty() || !self.open_sets.is_empty()
+    }
+
     /// Returns the substitute for the read that binds `bound`, if that read reaches `variable` through `mapping`.
     pub(crate) fn substitute(
         &self,

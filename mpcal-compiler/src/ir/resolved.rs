@@ -130,6 +130,8 @@ pub struct Model {
     pub(crate) regions: super::regions::Regions,
     /// The choices that mapping macros leave to the environment.
     pub(crate) environment: super::environment::Environment,
+    /// The constants that are annotated with `@open`.
+    pub(crate) open_sets: Vec<ConstantId>,
     /// The state of processes that mapping macros read.
     pub(crate) observed: super::observed::ObservedState,
     /// `true` if each use of an operator is typed separately.

@@ -5,6 +5,7 @@
 
 pub(crate) mod ignored;
 pub(crate) mod opaque;
+pub(crate) mod open;
 mod resource;
 
 use std::collections::{HashMap, HashSet};

@@ -10,11 +10,14 @@
 //! or { await ~faultsEnded; faultsEnded := TRUE }                            fault() blocks from now on
 //! ```
 //!
+//! The members of an open set also get steps for their [`departures`].
+//!
 //! In: a model in normal form. Out: the model that the checker and both translations use. It has every behaviour of the
 //! original, and needs no new process and no new fairness condition, so `pcal.trans` can translate it. An answer is held
 //! only where [`rejection`] finds that a guard may depend on it, which spares most models the extra states.
 
 mod builder;
+mod departures;
 mod faults;
 mod held;
 mod one_step;
@@ -27,11 +30,13 @@ mod split;
 pub(crate) use one_step::warn_answers_in_one_step;
 pub(crate) use scenario::apply_scenario;
 
+use std::collections::BTreeSet;
+
 use self::builder::Builder;
 use self::held::HeldAnswers;
 use self::resources::Resources;
 use crate::ir::normal::{Block, Body, End, Jump, Normal, Section, Step};
-use crate::ir::resolved::Model;
+use crate::ir::resolved::{Model, VariableId};
 use crate::ir::scenario::Scenario;
 
 /// Adds the environment steps to a model. `is_free` accepts the names that the surrounding module leaves to variables.
@@ -41,7 +46,7 @@ pub(crate) fn add_steps(
     scenario: &Scenario,
     is_free: &dyn Fn(&str) -> bool,
 ) {
-    if model.environment.marked.is_empty() {
+    if !model.may_have_environment_steps() {
         return;
     }
 
@@ -67,9 +72,12 @@ pub(crate) fn add_steps(
         faults::guard_faults(&mut builder);
     }
 
+    let departable = departures::declare(&mut builder, &bodies);
     let mut held = HeldAnswers::new(&resources);
-    for section in bodies.iter_mut().flat_map(|body| &mut body.sections) {
-        add_to_section(&mut builder, &mut held, &resources, section);
+    for (body, departable) in bodies.iter_mut().zip(&departable) {
+        for section in &mut body.sections {
+            add_to_section(&mut builder, &mut held, &resources, departable, section);
+        }
     }
 
     // An answer that is held at one label is consumed at any label, so this needs the complete set of held resources.
@@ -92,6 +100,7 @@ fn add_to_section(
     builder: &mut Builder<'_>,
     held: &mut HeldAnswers<'_>,
     resources: &Resources,
+    departable: &BTreeSet<VariableId>,
     section: &mut Section,
 ) {
     let label = section.label;
@@ -100,7 +109,7 @@ fn add_to_section(
         let mut added = held.hold_steps(builder, block, label);
         builder.span = span;
         added.extend(faults::end_step(builder, resources, block));
-        if added.is_empty() {
+        if added.is_empty() && departable.is_empty() {
             return false;
         }
 
@@ -109,11 +118,12 @@ fn add_to_section(
             end: End::Goto(Jump::Label(label)),
         };
         let own = std::mem::replace(block, stay(Vec::new()));
-        block.end = End::Either(
-            std::iter::once(own)
-                .chain(added.into_iter().map(stay))
-                .collect(),
-        );
+        let mut arms = vec![own];
+        arms.extend(added.into_iter().map(stay));
+        for variable in departable {
+            arms.extend(departures::steps(builder, *variable, label));
+        }
+        block.end = End::Either(arms);
         true
     };
 

@@ -6,19 +6,25 @@ use std::any::Any;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::future::{pending, Future};
+use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use mpcal_runtime::deploy::{
-    self, BoxError, Cluster, Deployable, Deployment, NodeHandle, NodeSpec, ProcessHandle, Settings,
+    self, BoxError, Cluster, Deployable, Deployment, Member, NodeHandle, NodeSpec, ProcessHandle,
+    Settings,
 };
-use mpcal_runtime::host::Boxed;
+use mpcal_runtime::host::{self, Boxed};
 use tokio::sync::watch;
 
 use super::Simulation;
 
 /// The port of the first node in the default layout of a cluster.
 const BASE_PORT: u16 = 7000;
+
+/// A time that no run reaches, and that does not overflow a clock.
+const FOREVER: Duration = Duration::from_secs(1 << 28);
 
 /// A node's [`NodeHandle`], whose type depends on the version of the model that the node runs.
 type AnyNode = Arc<dyn Any + Send + Sync>;
@@ -118,6 +124,42 @@ impl Simulation {
         simulated
     }
 
+    /// Adds the node `name` for a new member of an open set, which joins `simulated` through one of its nodes.
+    ///
+    /// The member leaves for good, without notice, at the end of its `lifetime`. The times count from the start of the
+    /// run, on the member's clock. [Invariants](Self::invariants) need a configuration whose open set has the id.
+    pub fn join<M: Deployable>(
+        &mut self,
+        simulated: &SimulatedCluster,
+        deployment: &Deployment<M>,
+        name: &str,
+        mut member: Member,
+        lifetime: Range<Duration>,
+    ) -> &mut Self {
+        // A fault may keep the contact down for any length of time.
+        member.settings.peer_wait = Duration::MAX;
+        let deployment = simulated.with_registration(deployment);
+        let first_start = Arc::new(OnceLock::new());
+        let own_name = name.to_owned();
+
+        self.node(name, move || {
+            let running = run_member(deployment.clone(), member.clone(), own_name.clone());
+            let first_start = first_start.clone();
+            let lifetime = lifetime.clone();
+            async move {
+                let start = *first_start.get_or_init(host::now);
+                let until = |time: Duration| time.saturating_sub(host::now() - start);
+
+                host::sleep(until(lifetime.start)).await;
+                let remaining = until(lifetime.end).min(FOREVER);
+                if !remaining.is_zero() {
+                    host::timeout(remaining, running).await.unwrap_or(Ok(()))?;
+                }
+                Ok::<_, deploy::Error>(())
+            }
+        })
+    }
+
     /// Replaces the program of each node of `simulated` with `deployment`, in a [rolling upgrade](Self::upgrade). The
     /// new deployment may be that of another version of the model: its nodes have the setting `accept_other_versions`.
     ///
@@ -164,6 +206,16 @@ impl Simulation {
         }
         self
     }
+}
+
+async fn run_member<M: Deployable>(
+    deployment: Deployment<M>,
+    member: Member,
+    name: String,
+) -> deploy::Result<()> {
+    let mut cluster = deployment.discover(&member).await?;
+    cluster.nodes[0].name.clone_from(&name);
+    deployment.run_node(&cluster, &name).await
 }
 
 fn default_layout<M: Deployable>(deployment: &Deployment<M>) -> Cluster<M::Constants> {
@@ -231,15 +283,10 @@ impl SimulatedCluster {
         }
     }
 
-    /// Returns the program of the node `name`.
-    fn program<M: Deployable>(
-        &self,
-        deployment: &Deployment<M>,
-        cluster: &Cluster<M::Constants>,
-        name: &str,
-    ) -> impl FnMut() -> Boxed<deploy::Result<()>> + Send + use<M> {
+    /// Returns `deployment` with the service that publishes each node's handle.
+    fn with_registration<M: Deployable>(&self, deployment: &Deployment<M>) -> Deployment<M> {
         let simulated = self.clone();
-        let deployment = deployment.clone().serve(move |node| {
+        deployment.clone().serve(move |node| {
             let (name, node): (_, AnyNode) = (node.name().to_owned(), Arc::new(node));
             simulated
                 .running
@@ -253,7 +300,17 @@ impl SimulatedCluster {
                 let _registration = registration;
                 pending::<Result<(), BoxError>>().await
             }
-        });
+        })
+    }
+
+    /// Returns the program of the node `name`.
+    fn program<M: Deployable>(
+        &self,
+        deployment: &Deployment<M>,
+        cluster: &Cluster<M::Constants>,
+        name: &str,
+    ) -> impl FnMut() -> Boxed<deploy::Result<()>> + Send + use<M> {
+        let deployment = self.with_registration(deployment);
         let cluster = cluster.clone();
         let name = name.to_owned();
         let is_fail_stop = self.is_fail_stop.clone();

@@ -7,7 +7,7 @@ mod patterns;
 
 use fastrand::Rng;
 
-use crate::model::{Model, Parameter, Process, BUDGET, JOB_COUNT, LOCALS};
+use crate::model::{Model, Parameter, Process, BUDGET, JOB_COUNT, LOCALS, MEMBER};
 
 struct Generator {
     rng: Rng,
@@ -32,6 +32,7 @@ pub(crate) fn generate(seed: u64) -> Model {
         generator.choose_durability(process);
     }
     generator.limit_link();
+    generator.choose_member();
     generator.model
 }
 
@@ -267,6 +268,15 @@ impl Generator {
             0 => process.is_durable = true,
             1 => process.durable_locals = LOCALS.into_iter().filter(|_| self.rng.bool()).collect(),
             _ => {}
+        }
+    }
+
+    /// Makes a process the member of an open set, in half of the models that allow it.
+    fn choose_member(&mut self) {
+        if self.rng.bool() {
+            self.model.processes[MEMBER - 1].is_member = true;
+            let is_allowed = self.model.compile(JOB_COUNT).normal().is_some();
+            self.model.processes[MEMBER - 1].is_member = is_allowed;
         }
     }
 

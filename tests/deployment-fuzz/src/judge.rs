@@ -145,10 +145,16 @@ fn follow(graph: &mut Graph<impl Worker>, state: StateId, event: &Event) -> Resu
 
 /// Returns `true` if a running process has the label and the local variables that it has in the model.
 fn agrees(variables: &Variables, process: &Inspection) -> bool {
+    // A local variable is an integer or, in a set of processes, a function from their ids to integers.
+    let local = |name: &str| match variables.get(name)? {
+        Value::Function(entries) => entries.get(&process.process),
+        value => Some(value),
+    };
+
     process
         .variables
         .iter()
-        .all(|(name, value)| variables.get(*name) == Some(value))
+        .all(|(name, value)| local(name) == Some(value))
         && labels(variables)
             .get(&process.process)
             .is_some_and(|label| is_label(label, process.label))

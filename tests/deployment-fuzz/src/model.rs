@@ -13,6 +13,9 @@ pub(crate) const BUDGET: &str = "faults";
 /// The number of values of a computed index.
 pub(crate) const JOB_COUNT: usize = 3;
 
+/// The id of the process that may be the member of an open set.
+pub(crate) const MEMBER: usize = 2;
+
 /// The local variables. A step writes `$seen` for `seen1`, `seen2` and so on.
 pub(crate) const LOCALS: [&str; 3] = ["seen", "job", "asked"];
 
@@ -37,6 +40,8 @@ pub(crate) struct Process {
     /// The statements under each label.
     pub(crate) steps: Vec<String>,
     pub(crate) is_durable: bool,
+    /// `true` if the instance is the member of the open set `Members`.
+    pub(crate) is_member: bool,
     pub(crate) durable_locals: Vec<&'static str>,
 }
 
@@ -78,7 +83,11 @@ impl Model {
             "---- MODULE m{} ----\n\\* @crashes: {};\n",
             self.seed, self.crash_count
         );
-        text += "EXTENDS Naturals, Sequences, TLC\nCONSTANT MaxJobs\n(*\n--mpcal Fuzzed {\n";
+        text += "EXTENDS Naturals, Sequences, TLC\nCONSTANT MaxJobs\n";
+        if self.processes.iter().any(|process| process.is_member) {
+            text += "\\* @open\n";
+        }
+        text += "CONSTANT Members\n(*\n--mpcal Fuzzed {\n";
 
         let imports = Vec::from_iter(self.macros());
         if !imports.is_empty() {
@@ -151,8 +160,13 @@ impl Process {
     fn instance(&self, id: usize) -> String {
         let argument = |own: &Parameter| format!("ref {}{}", own.variable, own.index());
         let arguments: Vec<_> = self.parameters.values().map(argument).collect();
+        let ids = if self.is_member {
+            "\\in Members".to_owned()
+        } else {
+            format!("= {id}")
+        };
         let mut text = format!(
-            "  fair process (p{id} = {id}) == instance A{id}({})",
+            "  fair process (p{id} {ids}) == instance A{id}({})",
             arguments.join(", ")
         );
 
@@ -185,5 +199,5 @@ fn declaration(name: &str, initial: &str, is_durable: bool) -> String {
 
 /// Returns the configuration in which a variable with a computed index has `job_count` entries.
 pub(crate) fn configuration(job_count: usize) -> String {
-    format!("SPECIFICATION Spec\nCONSTANT MaxJobs = {job_count}\n")
+    format!("SPECIFICATION Spec\nCONSTANTS MaxJobs = {job_count} Members = {{{MEMBER}}}\n")
 }

@@ -246,3 +246,48 @@ fn a_passing_result_lists_its_assumptions() {
         Value::Array(Vec::new())
     );
 }
+
+/// Writes the model `crew`, which has an open set, and a configuration with its liveness property.
+fn crew() -> TempDir {
+    let directory = tempfile::tempdir().unwrap();
+    let model = include_str!("../../deployment/models/crew.tla");
+    let configuration =
+        include_str!("../../deployment/models/crew.cfg").replace("CHECK_DEADLOCK FALSE", "");
+
+    fs::write(directory.path().join("crew.tla"), model).unwrap();
+    fs::write(directory.path().join("crew.cfg"), configuration).unwrap();
+    directory
+}
+
+#[test]
+#[cfg_attr(not(tlc), ignore = "needs TLA2TOOLS_JAR and Java")]
+fn tlc_finds_the_same_departures() {
+    let directory = crew();
+    let ours = verify(directory.path(), "--allow-deadlock crew.tla");
+
+    assert!(mpcal(directory.path(), "pluscal crew.tla").status.success());
+    Tools::get().translate(directory.path(), "crew.tla");
+    let (code, output) = Tools::get().tlc(directory.path(), &["-deadlock", "crew.tla"]);
+
+    assert_eq!(code, Some(0), "{output}");
+    assert_eq!(
+        ours["distinct"],
+        serde_json::json!(distinct_states(&output))
+    );
+}
+
+#[test]
+fn members_that_a_cluster_file_omits_are_checked_and_crash() {
+    let directory = crew();
+    let cluster =
+        "constants.Workers = []\n[[node]]\nname = 'hub'\naddress = 'hub:1'\nprocesses = [0]";
+    fs::write(directory.path().join("cluster.toml"), cluster).unwrap();
+
+    let [default, placed] = ["", "--cluster cluster.toml"].map(|flags| {
+        verify(
+            directory.path(),
+            &format!("--allow-deadlock --crashes 1 {flags} crew.tla"),
+        )
+    });
+    assert_eq!(placed["distinct"].as_u64().unwrap(), default["distinct"]);
+}

@@ -45,6 +45,10 @@ pub(super) fn find(compilation: &Compilation, scope: &Scope<'_>) -> Vec<Assumpti
                 .archetypes
                 .iter()
                 .any(|archetype| archetype.is_durable)
+            || model
+                .processes
+                .iter()
+                .any(|own| model.open_set_of(own).is_some())
             || scope.has_cluster
             || scope.crash_count > 0
     };
@@ -71,6 +75,7 @@ pub(super) fn find(compilation: &Compilation, scope: &Scope<'_>) -> Vec<Assumpti
     finder.requests();
     finder.capacities();
     finder.timing();
+    finder.members();
     finder.user_code();
     finder.absent_processes();
     finder.found
@@ -206,6 +211,21 @@ impl<'m> Finder<'m> {
             self.add(
                 "clocks",
                 "clocks drift by at most the lease's `drift_percent`, and never stop".to_owned(),
+            );
+        }
+    }
+
+    fn members(&mut self) {
+        let model = self.model;
+        for set in model
+            .processes
+            .iter()
+            .filter_map(|own| model.open_set_of(own))
+        {
+            let name = model.constants[set.index()].name;
+            self.add(
+                "members",
+                format!("no more members join `{name}` than were checked, and one of them stays"),
             );
         }
     }

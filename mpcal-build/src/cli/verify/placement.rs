@@ -38,7 +38,8 @@ pub(super) fn apply(
     let mut outline = ClusterOutline::parse(&file.text, path, &constants)
         .map_err(|error| refuse(error.to_string()))?;
 
-    let changed = configure(&outline, &compilation, format).map_err(refuse)?;
+    let open_sets = open_sets(&compilation);
+    let changed = configure(&outline, &compilation, &open_sets, format).map_err(refuse)?;
     if let Some(changed) = &changed {
         config.configuration(changed.path());
         compilation = config.compilation(model).map_err(unreadable)?;
@@ -46,14 +47,30 @@ pub(super) fn apply(
 
     let survey =
         Survey::of(&compilation).map_err(|message| report::model_error(format, model, &message))?;
-    place(&mut outline, survey, config).map_err(refuse)?;
+    place(&mut outline, survey, &open_sets, config).map_err(refuse)?;
     Ok(changed)
+}
+
+/// The constant of each open set, by the name of its process declaration.
+type OpenSets = BTreeMap<String, String>;
+
+fn open_sets(compilation: &Compilation) -> OpenSets {
+    let Some(model) = compilation.model() else {
+        return OpenSets::new();
+    };
+
+    let entries = model.processes.iter().filter_map(|process| {
+        let set = &model.constants[model.open_set_of(process)?.index()];
+        Some((process.name.to_string(), set.name.to_string()))
+    });
+    entries.collect()
 }
 
 /// Writes a copy of the model's configuration with the cluster's constants, unless they are the same.
 fn configure(
     outline: &ClusterOutline<'_>,
     compilation: &Compilation,
+    open_sets: &OpenSets,
     format: MessageFormat,
 ) -> Result<Option<NamedTempFile>, String> {
     let mut configuration = compilation.configuration().cloned().unwrap_or_default();
@@ -76,8 +93,19 @@ fn configure(
             return Ok(());
         };
 
-        let new = convert(given, Some(old))
+        let mut new = convert(given, Some(old))
             .ok_or_else(|| format!("`{name}` needs a value like {old}, found {given}"))?;
+
+        // Further members may join, so a short list in the file must not shrink the check.
+        let is_open = open_sets.values().any(|set| set == name);
+        if let (true, Value::Set(listed), Value::Set(samples)) = (is_open, &mut new, old) {
+            for sample in samples.iter() {
+                if listed.len() < samples.len() {
+                    listed.insert(sample.clone());
+                }
+            }
+        }
+
         if new != *old && configuration.set_value(name, &new) {
             changes.push(format!("{name} = {new}"));
         }
@@ -146,6 +174,7 @@ fn convert(given: &Value, sample: Option<&Value>) -> Option<Value> {
 fn place(
     outline: &mut ClusterOutline<'_>,
     survey: Survey,
+    open_sets: &OpenSets,
     config: &mut Config,
 ) -> Result<(), String> {
     // The runtime expects the names to be literals of generated code.
@@ -166,13 +195,15 @@ fn place(
 
     let placement = outline.place().map_err(|error| error.to_string())?;
     let mut nodes: BTreeMap<usize, Vec<String>> = BTreeMap::new();
+    let mut joining = Vec::new();
     for ((name, id), node) in survey.processes.iter().zip(placement) {
         match node {
             Some(node) => nodes.entry(node).or_default().push(id.to_string()),
+            None if open_sets.contains_key(name) => joining.push(vec![id.to_string()]),
             None => config.unplaced.push(format!("{name}({id})")),
         }
     }
-    config.scenario.nodes = Some(nodes.into_values().collect());
+    config.scenario.nodes = Some(nodes.into_values().chain(joining).collect());
 
     let capacities = survey
         .links

@@ -54,9 +54,10 @@ impl Interpreted {
     }
 
     /// Returns the system that a recording is validated against, or `None` if that is this one. It has no environment
-    /// steps, and the opaque `values` are added to their sets.
+    /// steps, its open sets have the recorded `processes`, and the opaque `values` are added to their sets.
     pub(crate) fn for_recording(
         &self,
+        processes: &[(&str, &Value)],
         values: impl FnOnce() -> BTreeSet<Value>,
     ) -> Result<Option<Self>, String> {
         let ModelContext {
@@ -68,6 +69,11 @@ impl Interpreted {
             BTreeSet::new()
         };
         let original = program.without_environment();
+        let original = original
+            .as_ref()
+            .unwrap_or(program)
+            .with_members(&self.shared.first, processes)
+            .or(original);
         let program = original.as_ref().unwrap_or(program);
 
         let extended = (!values.is_empty())

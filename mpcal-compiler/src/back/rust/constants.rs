@@ -1,5 +1,7 @@
 //! Code generation for the `Constants` struct, which has the model's constants as fields and its operators as methods.
 
+use std::collections::BTreeSet;
+
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 
@@ -8,7 +10,8 @@ use super::expression::rust;
 use super::names::ident;
 use super::{production, EmittedOperator, Emitter};
 use crate::base::fresh_name::fresh_snake_name;
-use crate::ir::resolved::{Constant, ConstantId, Expr, ExprKind, Literal};
+use crate::ir::normal::Normal;
+use crate::ir::resolved::{Constant, ConstantId, Expr, ExprKind, Literal, Model};
 use crate::ir::types::Type;
 
 /// A constant that has a field in `Constants`.
@@ -27,6 +30,13 @@ pub(super) struct ProductionMethods {
     pub(super) check: Ident,
     /// `production_identity`, the counterpart of `identity`.
     pub(super) identity: Ident,
+}
+
+/// Returns the constants that a production node may evaluate. All other constants are *checker-only*.
+pub(crate) fn used_constants(model: &Model, normal: &Normal) -> BTreeSet<ConstantId> {
+    let mut roots = production::roots(model, normal);
+    roots.extend(super::deployment::domains(model, normal));
+    production::constants_of(model, roots)
 }
 
 impl<'m> Emitter<'m> {
@@ -54,7 +64,7 @@ impl<'m> Emitter<'m> {
 
     /// Returns the fields of `Constants` that a production node uses, in declaration order.
     pub(super) fn production_fields(&self) -> Vec<ConstantField<'m>> {
-        let used = production::used_constants(self.model, self.normal);
+        let used = used_constants(self.model, self.normal);
         // The field of an opaque set has only the checker's samples.
         let is_used = |id| used.contains(&id) && self.model.opaque_type(id).is_none();
         self.constant_fields()
@@ -225,7 +235,7 @@ impl<'m> Emitter<'m> {
         // Serde implements `Serialize` only for short tuples, so these nest. Nesting does not change the encoding.
         let mut hashed: Vec<_> = used
             .iter()
-            .filter(|f| f.constant.arity == 0)
+            .filter(|f| f.constant.arity == 0 && !self.model.open_sets.contains(&f.id))
             .map(|f| &f.name)
             .map(|name| quote!(&self.#name))
             .collect();
@@ -337,9 +347,12 @@ impl<'m> Emitter<'m> {
             let before = self.problems.borrow().len();
             let scope = Scope::of_constants(rust!(self));
             let test = self.owned(e, &Type::Bool, &scope);
-            // An assumption that cannot be compiled is skipped without a diagnostic and left to TLC.
+            // An assumption that cannot be compiled is skipped without a diagnostic and left to TLC, unless it
+            // is about an open set, whose real ids no check has seen.
             let can_run = self.problems.borrow().len() == before;
-            self.problems.borrow_mut().truncate(before);
+            if !self.mentions_open_set(e) {
+                self.problems.borrow_mut().truncate(before);
+            }
             if can_run {
                 let message = format!(
                     "ASSUME {} ({})",

@@ -546,7 +546,11 @@ impl Emitter<'_> {
         match &process.selves {
             Initial::Element(e) => {
                 let set = self.by_ref(e, &Type::Set(Box::new((*id_type).clone())), &constants);
-                quote!(for #id in (#set).iter().cloned() { #body })
+                let open_set = self.model.open_set_of(process).map(|open| {
+                    let constant = &*self.model.constants[open.index()].name;
+                    quote!(node.open_set(#name, #constant);)
+                });
+                quote!(#open_set for #id in (#set).iter().cloned() { #body })
             }
             Initial::Value(e) => {
                 let t = self.rust_type(id_type);

@@ -247,6 +247,7 @@ impl<'m> Layouts<'m> {
         };
         let values = fields.into_iter().filter(|field| field.constant.arity == 0);
         values
+            .filter(|field| !(is_production && self.cx.model.open_sets.contains(&field.id)))
             .map(|field| {
                 (
                     field.constant,

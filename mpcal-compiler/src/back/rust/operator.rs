@@ -294,7 +294,8 @@ impl Emitter<'_> {
         e: &Expr,
         s: &Scope,
     ) -> Code {
-        if let Some(code) = self.opaque_subset(op, args, s) {
+        let subset = self.opaque_subset(op, args, s);
+        if let Some(code) = subset.or_else(|| self.open_subset(op, args, s)) {
             return code;
         }
         match op.runtime {

@@ -60,7 +60,7 @@ impl Finder<'_> {
         term.each_child(|child| self.add_all(child));
     }
 
-    /// Returns `true` if `arm`, which follows the arm `previous`, holds an answer or ends the faults.
+    /// Returns `true` if `arm`, which follows the arm `previous`, holds an answer, ends the faults or is a departure.
     fn is_environment_step(&self, previous: &Term, arm: &Term) -> bool {
         let start =
             self.text_before(span(previous)).len() + self.sources.slice(span(previous)).len();
@@ -69,7 +69,13 @@ impl Finder<'_> {
 
         let holds = |line: &str| line.contains("\\* Hold ") && line.contains(" via ");
         let is_set = |variable: &usize| {
-            text.contains(&format!("{}' = TRUE", self.spec.variables[*variable]))
+            let name = &self.spec.variables[*variable];
+            let value = if name.starts_with("departable") {
+                ""
+            } else {
+                " TRUE"
+            };
+            text.contains(&format!("{name}' ={value}"))
         };
         comments.lines().chain(text.lines()).any(holds) || self.added.iter().any(is_set)
     }

@@ -3,7 +3,7 @@
 //! In: the source files, the resolved model and the `@durable` markers that took effect. Out: a warning for each word
 //! after an `@` that resembles an annotation and is neither in effect nor prose.
 
-use super::{annotation_above, opaque, starts_with_declaration, DECLARATION_PREFIXES};
+use super::{annotation_above, opaque, open, starts_with_declaration, DECLARATION_PREFIXES};
 use crate::base::diagnostic::{nearest, Diagnostic, Diagnostics};
 use crate::base::source::{Source, Sources, Span};
 use crate::front::imports::Libraries;
@@ -16,6 +16,7 @@ enum Keyword {
     Default,
     Durable,
     Resource,
+    Open,
     Rust,
     Specialize,
     Type,
@@ -31,7 +32,7 @@ struct Form {
     place: &'static str,
 }
 
-static FORMS: [Form; 8] = [
+static FORMS: [Form; 9] = [
     Form {
         keyword: Keyword::Crashes,
         name: "crashes",
@@ -55,6 +56,12 @@ static FORMS: [Form; 8] = [
         name: "resource",
         value: ": some_crate::Type;",
         place: "directly above a mapping macro",
+    },
+    Form {
+        keyword: Keyword::Open,
+        name: "open",
+        value: "",
+        place: "directly above a constant",
     },
     Form {
         keyword: Keyword::Rust,
@@ -372,6 +379,9 @@ impl Context<'_> {
                             .eq(["mapping", "macro"])
                     })
             }
+            Keyword::Open => self.model.constants.iter().any(|constant| {
+                open::marker_above(self.sources, constant.span) == Some(mention.span)
+            }),
             Keyword::Rust => {
                 self.model
                     .constants

@@ -14,20 +14,8 @@ use crate::ir::resolved::{
     VariableId, VariableKind,
 };
 
-/// Returns the constants that a production node may evaluate. All other constants are *checker-only*.
-pub(crate) fn used_constants(model: &Model, normal: &Normal) -> BTreeSet<ConstantId> {
-    constants_of(
-        model,
-        [
-            roots(model, normal),
-            super::deployment::domains(model, normal),
-        ]
-        .concat(),
-    )
-}
-
 /// Returns the constants that `exprs` mention, directly or through operators.
-pub(super) fn constants_of<'m>(model: &'m Model, exprs: Vec<&'m Expr>) -> BTreeSet<ConstantId> {
+pub(crate) fn constants_of<'m>(model: &'m Model, exprs: Vec<&'m Expr>) -> BTreeSet<ConstantId> {
     let mut found = BTreeSet::new();
     walk(model, exprs, &mut |e, pending| {
         if let ExprKind::Constant(id) | ExprKind::CallConstant(id, _) = e.kind {
@@ -40,7 +28,7 @@ pub(super) fn constants_of<'m>(model: &'m Model, exprs: Vec<&'m Expr>) -> BTreeS
 
 /// Calls `visit` on each of `exprs`, on the expressions that `visit` pushes, and once on the definition of each operator
 /// and the initial value of each global variable that a visited expression names.
-pub(super) fn walk<'m>(
+pub(crate) fn walk<'m>(
     model: &'m Model,
     exprs: Vec<&'m Expr>,
     visit: &mut dyn FnMut(&'m Expr, &mut Vec<&'m Expr>),
@@ -65,7 +53,7 @@ pub(super) fn walk<'m>(
 }
 
 /// Returns the outermost expressions that a production node evaluates, apart from the definitions of operators.
-pub(super) fn roots<'m>(model: &'m Model, normal: &'m Normal) -> Vec<&'m Expr> {
+pub(crate) fn roots<'m>(model: &'m Model, normal: &'m Normal) -> Vec<&'m Expr> {
     let plain: HashSet<ArchetypeId> = model
         .processes
         .iter()
@@ -140,7 +128,8 @@ fn is_plain(model: &Model, process: &Process) -> bool {
         && (process.span.start..=process.span.end).contains(&archetype.span.start)
 }
 
-fn expression(initial: &Initial) -> Option<&Expr> {
+/// Returns the expression of an initializer.
+pub(crate) fn expression(initial: &Initial) -> Option<&Expr> {
     match initial {
         Initial::Value(e) | Initial::Element(e) => Some(e),
         Initial::None => None,

@@ -1,0 +1,260 @@
+//! The check `open-set`: no node may need the whole of an open set, or rely on a member that can leave.
+//!
+//! Each node has its own value of an open set. These rules ensure that no step depends on that value.
+
+use std::collections::{BTreeMap, HashSet};
+
+use crate::base::diagnostic::{Diagnostic, Diagnostics};
+use crate::base::operators::Op;
+use crate::base::source::Span;
+use crate::ir::normal::Normal;
+use crate::ir::production;
+use crate::ir::resolved::{
+    Argument, ConstantId, Expr, ExprId, ExprKind, Initial, Model, Standard, VariableId,
+};
+use crate::ir::storage::uses::Access;
+use crate::ir::storage::{Backing, Delivery, ParameterStorage, ProcessStorage};
+
+const CODE: &str = "open-set";
+
+/// One instance's use of a variable.
+struct Use<'s> {
+    instance: &'s ProcessStorage<'s>,
+    parameter: &'s ParameterStorage<'s>,
+    /// The argument that the instance passes.
+    span: Span,
+    initial: Option<&'s Expr>,
+    is_member: bool,
+}
+
+pub(crate) fn check_open_sets(model: &Model, normal: &Normal, out: &mut Diagnostics) {
+    if model.open_sets.is_empty() {
+        return;
+    }
+    let instances = ProcessStorage::of_instances(model, normal);
+    for set in &model.open_sets {
+        check_declaration(model, *set, &instances, out);
+    }
+
+    let mut globals: BTreeMap<VariableId, Vec<Use<'_>>> = BTreeMap::new();
+    for usage in instances.iter().flat_map(|own| uses(model, own)) {
+        match (usage.parameter.backing, usage.parameter.global) {
+            (Backing::Standard(standard), _) => check_resource(model, &usage, standard, out),
+            (Backing::Memory | Backing::Log, Some(global)) => {
+                globals.entry(global).or_default().push(usage);
+            }
+            (Backing::Memory | Backing::Log, None) | (Backing::Custom, _) => {}
+        }
+    }
+
+    // The initial values of which a node reads only the entries of its own processes.
+    let mut partitioned = HashSet::new();
+    for all in globals.values() {
+        if all.iter().all(Use::stays_at_self) {
+            partitioned.extend(all[0].initial.map(|initial| initial.id));
+        } else {
+            check_sharing(model, all, out);
+        }
+    }
+    check_enumeration(model, normal, &partitioned, out);
+}
+
+fn uses<'s>(model: &'s Model, instance: &'s ProcessStorage<'s>) -> impl Iterator<Item = Use<'s>> {
+    let process = instance.process;
+    let parameters = &model.archetypes[process.archetype.index()].parameters;
+
+    let arguments = parameters.iter().zip(&process.arguments);
+    arguments.filter_map(move |(parameter, argument)| {
+        let (span, initial) = match argument {
+            Argument::Value(e) => (e.span, Some(e)),
+            Argument::Ref(global, _, span) => {
+                let initial = production::expression(&model.variable(*global).initial);
+                (*span, initial)
+            }
+        };
+        Some(Use {
+            instance,
+            parameter: instance.parameter(*parameter)?,
+            span,
+            initial,
+            is_member: model.open_set_of(process).is_some(),
+        })
+    })
+}
+
+impl Use<'_> {
+    fn stays_at_self(&self) -> bool {
+        let is_own = |access: &Access<'_>| access.indices.first().is_some_and(|e| is_self(e));
+        self.parameter.accesses.iter().all(is_own)
+    }
+
+    /// Returns an index at which the process reads an inbox that may be another process's.
+    fn foreign_inbox(&self) -> Option<&Expr> {
+        if !self.is_member {
+            return self.parameter.computed_inbox(&self.instance.fixed);
+        }
+
+        let is_own = |e: &Expr| {
+            is_self(e)
+                || matches!(&e.kind, ExprKind::Tuple(parts) if parts.first().is_some_and(is_self))
+        };
+        let reads = self.parameter.accesses.iter().filter(|own| !own.is_write);
+        reads
+            .filter_map(|access| access.indices.first().copied())
+            .find(|index| !is_own(index))
+    }
+}
+
+fn is_self(e: &Expr) -> bool {
+    matches!(e.kind, ExprKind::SelfId)
+}
+
+/// Checks that one declaration has the members of `set`, and that they have a node to join through.
+fn check_declaration(
+    model: &Model,
+    set: ConstantId,
+    instances: &[ProcessStorage<'_>],
+    out: &mut Diagnostics,
+) {
+    let constant = &model.constants[set.index()];
+    let name = constant.name;
+    let count = |wanted| {
+        let sets = instances.iter().map(|own| model.open_set_of(own.process));
+        sets.filter(|own| *own == wanted).count()
+    };
+    let mut report = |problem: &str, help: String| {
+        let message = format!("the open set `{name}` {problem}");
+        out.push(Diagnostic::error(CODE, constant.span, message).help(help));
+    };
+
+    if count(Some(set)) != 1 {
+        report(
+            "must be the ids of exactly one instance declaration",
+            format!("write `process (p \\in {name}) == instance …`"),
+        );
+    } else if count(None) == 0 {
+        report(
+            "has no process through which a member could join",
+            "add an instance whose ids are fixed".to_owned(),
+        );
+    } else if constant.replaced.is_some() {
+        report(
+            "is replaced by an operator in the configuration",
+            format!("list the ids to check, as in `{name} = {{1, 2}}`"),
+        );
+    }
+}
+
+fn check_resource(model: &Model, usage: &Use<'_>, standard: Standard, out: &mut Diagnostics) {
+    let constants = production::constants_of(model, Vec::from_iter(usage.initial));
+    let covers_members = model.open_sets.iter().any(|set| constants.contains(set));
+    let delivery = Delivery::of(standard);
+    let is_lossless =
+        standard == Standard::Broadcast || delivery.is_some_and(|own| own != Delivery::Relaxed);
+
+    if standard == Standard::FailureDetector && covers_members {
+        out.push(
+            Diagnostic::error(
+                CODE,
+                usage.span,
+                "a failure detector cannot watch an open set",
+            )
+            .because("a detector must know its processes when the node starts")
+            .help("give each member a `Lease`, or use a `Timeout`"),
+        );
+    } else if is_lossless && (usage.is_member || covers_members) {
+        let message = format!("an open set cannot use `{}`", standard.name());
+        out.push(
+            Diagnostic::error(CODE, usage.span, message)
+                .because("the messages to and from a departed member are dropped")
+                .help("use `LossyLink`, `ReorderingLink` or `LossyBroadcast`, and retransmit"),
+        );
+    } else if delivery.is_some() && (usage.is_member || covers_members) {
+        if let Some(index) = usage.foreign_inbox() {
+            out.push(
+                Diagnostic::error(CODE, index.span, "this inbox may be on another node")
+                    .because("each member of an open set joins with its own node and inboxes")
+                    .help("start the index with `self`"),
+            );
+        }
+    }
+}
+
+/// Reports a variable that changes, and that a member would share with other processes.
+fn check_sharing(model: &Model, all: &[Use<'_>], out: &mut Diagnostics) {
+    let mut accesses = all.iter().flat_map(|usage| &usage.parameter.accesses);
+    if !accesses.any(|access| access.is_write) {
+        return;
+    }
+
+    let members = all.iter().filter(|usage| usage.is_member);
+    for usage in members.filter(|usage| !usage.parameter.accesses.is_empty()) {
+        let name = model.variable(usage.parameter.parameter).name;
+        let message = format!("the members of an open set cannot share `{name}`");
+        out.push(
+            Diagnostic::error(CODE, usage.span, message)
+                .because("each member joins with its own node")
+                .help("let every process use only the entry at `self`, or send messages"),
+        );
+    }
+}
+
+/// Reports each mention of an open set in an expression that a node evaluates.
+fn check_enumeration(
+    model: &Model,
+    normal: &Normal,
+    partitioned: &HashSet<ExprId>,
+    out: &mut Diagnostics,
+) {
+    let is_declaration = |e: &Expr| {
+        let mut all = model.processes.iter();
+        model.named_open_set(e).is_some()
+            && all.any(|own| matches!(&own.selves, Initial::Element(ids) if ids.id == e.id))
+    };
+
+    let mut roots = Vec::new();
+    for root in production::roots(model, normal) {
+        match &root.kind {
+            ExprKind::Function(bindings, entry) if partitioned.contains(&root.id) => {
+                push_fixed_ids(model, &bindings[0].set, &mut roots);
+                roots.extend(bindings[1..].iter().map(|binding| &*binding.set));
+                roots.push(entry);
+            }
+            _ if is_declaration(root) => {}
+            _ => roots.push(root),
+        }
+    }
+
+    production::walk(model, roots, &mut |e, pending| {
+        e.each_child(&mut |child| pending.push(child));
+        let Some(set) = model.named_open_set(e) else {
+            return;
+        };
+
+        let name = model.constants[set.index()].name;
+        let message = format!("a node would need the whole of the open set `{name}`");
+        out.push(
+            Diagnostic::error(CODE, e.span, message)
+                .because("no node knows which members have joined or will join")
+                .help("learn the members from their messages, and keep them in a variable"),
+        );
+    });
+}
+
+/// Adds the operands of the union `ids` to `found`, except the open sets.
+fn push_fixed_ids<'m>(model: &'m Model, ids: &'m Expr, found: &mut Vec<&'m Expr>) {
+    let mut expanded = HashSet::new();
+    let mut pending = vec![ids];
+    while let Some(e) = pending.pop() {
+        match &e.kind {
+            ExprKind::Builtin(op, operands) if op.id == Op::Union => pending.extend(operands),
+            ExprKind::Call(id, arguments) if arguments.is_empty() => {
+                if expanded.insert(*id) {
+                    pending.push(&model.operators[id.index()].body);
+                }
+            }
+            _ if model.named_open_set(e).is_some() => {}
+            _ => found.push(e),
+        }
+    }
+}
