@@ -15,6 +15,7 @@ mod model;
 mod node;
 #[doc(hidden)]
 pub mod parts;
+mod replicated_log;
 mod requests;
 mod resources;
 #[cfg(feature = "simulation")]
@@ -33,4 +34,5 @@ pub use crate::config::Config;
 pub use crate::error::{Error, Result};
 pub use crate::ledger::Member;
 pub use crate::node::{Node, Replica, Status};
+pub use crate::replicated_log::ReplicatedLog;
 pub use crate::state_machine::StateMachine;

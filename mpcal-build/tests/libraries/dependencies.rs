@@ -72,6 +72,19 @@ fn a_build_script_imports_from_each_kind_of_dependency() {
     assert!(krate.generated().contains("7003"));
     krate.assert_fresh();
 
+    let announcing = krate.0.join("vendor/announcing");
+    write_library(&announcing, 0);
+    write_library(&announcing.join("models"), 7005);
+    let script = r#"fn main() { println!("cargo::metadata=models={}/models", env!("CARGO_MANIFEST_DIR")); }"#;
+    fs::write(announcing.join("build.rs"), script).unwrap();
+    fs::write(
+        announcing.join("Cargo.toml"),
+        "[package]\nname = \"the-lib\"\nversion = \"2.0.0\"\nlinks = \"the-lib\"\n",
+    )
+    .unwrap();
+    depend("version = \"2\"");
+    assert!(krate.generated().contains("7005"));
+
     let repository = scratch("importer-repository");
     write_library(&repository.join("nested"), 7004);
     for arguments in [

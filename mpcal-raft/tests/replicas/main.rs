@@ -4,6 +4,7 @@ mod cluster;
 mod commands;
 mod disks;
 mod members;
+mod replicated_log;
 #[cfg(target_os = "linux")]
 mod shards;
 mod simulated;

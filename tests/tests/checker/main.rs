@@ -22,6 +22,7 @@ mod observed;
 mod pages;
 mod raftkv;
 mod reduced;
+mod replicated_log;
 mod resumed;
 mod searches;
 mod simulated;

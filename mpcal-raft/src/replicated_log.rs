@@ -1,0 +1,202 @@
+//! The resource of the mapping macro in `ReplicatedLog.tla`.
+//!
+//! A critical section touches only its node's write-ahead log: an append goes to a transactional outbox, and a read
+//! advances a durable position. Once those changes are on disk, the [`relay`] passes them to a Raft group, whose state
+//! machine is the [`backlog`].
+
+mod backlog;
+mod relay;
+
+use std::marker::PhantomData;
+use std::sync::Arc;
+
+use mpcal_runtime::deploy::{BoxError, LibraryResource, ResourceContext};
+use mpcal_runtime::resource::{input, output, Durable, DurableLog, Input, Output};
+use mpcal_runtime::value::{Data, Value};
+use mpcal_runtime::{Abort, Durability, Error, MappingMacro, Section, StepResult};
+use tokio::sync::watch;
+
+use self::backlog::Cursor;
+use self::relay::{Acknowledgement, Relay};
+use crate::{codec, Config};
+
+/// The capacity of each queue between the critical sections and the relay.
+const QUEUE_CAPACITY: usize = 1024;
+
+/// The default number of entries that the group retains for a replica that lags.
+const RETAINED_ENTRIES: usize = 1_000_000;
+
+const MAX_ENTRY_BYTES: usize = 8 << 20;
+
+/// The resource that a generated node opens for the mapping macro `ReplicatedLog`. It reads `R` and appends `W`.
+///
+/// A model imports the macro with `import ReplicatedLog from mpcal_raft::ReplicatedLog;`, and the program never names
+/// this type. The processes that map one variable form a Raft group on their nodes' ports.
+pub struct ReplicatedLog<R, W> {
+    appended_count: Durable<i64>,
+    read_count: Durable<i64>,
+    /// The latest appends, including all that are not known to be committed.
+    outbox: DurableLog<Value>,
+    appends: Output<Value>,
+    reads: Output<i64>,
+    /// The committed entries, each with `false` if the group has discarded it.
+    entries: Input<(bool, Value)>,
+    acknowledged: watch::Receiver<Acknowledgement>,
+    types: PhantomData<fn(W) -> R>,
+}
+
+impl<R: Data, W: Data> LibraryResource for ReplicatedLog<R, W> {
+    fn open(context: &ResourceContext<'_>) -> Result<Self, BoxError> {
+        let (config, members) = group(context)?;
+
+        let wal = context.wal()?;
+        let name = format!("{}[{}]", context.name(), context.id());
+        let appended_count = Durable::new(&wal, &format!("{name}.appended"), 0)?;
+        let read_count = Durable::new(&wal, &format!("{name}.read"), 0)?;
+        let outbox = DurableLog::new(&wal, &format!("{name}.outbox"))?;
+
+        let counts = (appended_count.clone(), read_count.clone());
+        let cursor = move || Cursor {
+            appended: counts.0.load(),
+            read: counts.1.load(),
+        };
+
+        let (appends, flushed_appends) = output(QUEUE_CAPACITY);
+        let (reads, flushed_reads) = output(QUEUE_CAPACITY);
+        let (deliveries, entries) = input(QUEUE_CAPACITY);
+        let (acknowledge, acknowledged) = watch::channel(Acknowledgement::default());
+        let relay = Relay {
+            name,
+            id: context.id().to_string(),
+            members,
+            capacity: context.settings().capacity.unwrap_or(RETAINED_ENTRIES),
+            recovered: cursor(),
+            flushed_appends,
+            flushed_reads,
+            deliveries,
+            acknowledge,
+        };
+        context.spawn(relay.run(config, outbox.load()));
+
+        // The peers may need this node's vote to read as far as it has.
+        let progress = acknowledged.clone();
+        context.drain(move || {
+            let own = cursor();
+            let mut progress = progress.clone();
+            async move {
+                let _ = progress
+                    .wait_for(|it| it.committed >= own.appended && it.read_by_all >= own.read)
+                    .await;
+            }
+        });
+
+        Ok(Self {
+            appended_count,
+            read_count,
+            outbox,
+            appends,
+            reads,
+            entries,
+            acknowledged,
+            types: PhantomData,
+        })
+    }
+}
+
+/// Returns the configuration of the process's Raft node, and the ids of all replicas.
+fn group(context: &ResourceContext<'_>) -> Result<(Config, Arc<[String]>), BoxError> {
+    let members = context.members()?;
+    for (at, (id, address)) in members.iter().enumerate() {
+        if let Some((other, _)) = members[..at].iter().find(|(_, known)| known == address) {
+            return Err(
+                format!("the replicas {other} and {id} share a node: give each its own").into(),
+            );
+        }
+    }
+
+    let rank = members.partition_point(|(id, _)| id <= context.id());
+    let founders = (1..).zip(members.iter().map(|(_, address)| address));
+    let mut config = Config::member(rank as u64, context.directory(), founders)
+        .channel(&context.port()?, &context.name());
+    config.mailboxes = context.mailbox_config();
+    if let Some(timeout) = context.settings().timeout {
+        config = config.election_timeout(timeout);
+    }
+
+    Ok((
+        config,
+        members.iter().map(|(id, _)| id.to_string()).collect(),
+    ))
+}
+
+impl<R, W> ReplicatedLog<R, W> {
+    /// Adds `entry`, if any, to the outbox, and removes the entries that the group has committed.
+    fn update_outbox(&mut self, section: &mut Section, entry: Option<Value>) -> StepResult<()> {
+        let appended = self.appended_count.read(section, &())?;
+        let mut outbox = self.outbox.read(section, &())?;
+
+        // An outdated acknowledgement only keeps more entries, so it need not be part of the transaction.
+        let pending = appended - self.acknowledged.borrow().committed;
+        let is_changed = entry.is_some() || outbox.len() as i64 > pending;
+        while outbox.len() as i64 > pending.max(0) {
+            outbox.pop_front();
+        }
+
+        if let Some(entry) = entry {
+            outbox.push(entry);
+            self.appended_count.write(section, &(), appended + 1)?;
+        }
+        if is_changed {
+            self.outbox.write(section, &(), outbox)?;
+        }
+        Ok(())
+    }
+}
+
+impl<R: Data, W: Data> MappingMacro for ReplicatedLog<R, W> {
+    type Index = ();
+    type Read = R;
+    type Write = W;
+
+    fn read(&mut self, section: &mut Section, (): &()) -> StepResult<R> {
+        let (is_retained, entry) = self.entries.read(section, &())?;
+        let position = self.read_count.read(section, &())? + 1;
+        if !is_retained {
+            return Err(failure(format!(
+                "this replica has fallen too far behind, and the replicated log has discarded its entry {position}"
+            )));
+        }
+
+        self.read_count.write(section, &(), position)?;
+        self.reads.write(section, &(), position)?;
+        self.update_outbox(section, None)?;
+
+        R::from_value(&entry).map_err(|error| {
+            failure(format!("entry {position} of the replicated log does not fit this version of the model: {error}"))
+        })
+    }
+
+    fn write(&mut self, section: &mut Section, (): &(), entry: W) -> StepResult<()> {
+        // In the outbox, an entry that cannot be replicated would stop the node after every restart.
+        let entry = entry.to_value();
+        let bytes = codec::encode(&entry).map_err(|error| failure(error.to_string()))?;
+        if bytes.len() > MAX_ENTRY_BYTES {
+            return Err(failure(format!(
+                "the entry has {} bytes, but the limit is {MAX_ENTRY_BYTES}",
+                bytes.len()
+            )));
+        }
+        codec::decode::<Value>(&bytes).map_err(|reason| failure(format!("the entry {reason}")))?;
+
+        self.appends.write(section, &(), entry.clone())?;
+        self.update_outbox(section, Some(entry))
+    }
+
+    fn class(&self) -> Durability {
+        Durability::Durable
+    }
+}
+
+fn failure(message: String) -> Abort {
+    Error::Resource(message).into()
+}

@@ -1,0 +1,176 @@
+//! The state machine behind a replicated log: the entries that some replica has yet to read.
+//!
+//! The backlog is bounded. If it is full, it discards the entries that a majority has read, and otherwise refuses appends.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use crate::codec::Encoded;
+use crate::StateMachine;
+
+const MAX_BYTES: usize = 256 << 20;
+
+/// The numbers of entries that one replica has appended and read.
+#[derive(Clone, Copy, Default, Serialize, Deserialize)]
+pub(super) struct Cursor {
+    pub appended: i64,
+    pub read: i64,
+}
+
+/// A replica's new entries and its position. Applying a report twice has no further effect.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Report {
+    pub replica: String,
+    /// The ids of all replicas, which the group's first report fixes.
+    pub members: Arc<[String]>,
+    /// The maximum length of the backlog.
+    pub capacity: usize,
+    /// The replica's cursor, without `entries`.
+    pub cursor: Cursor,
+    pub entries: Vec<Encoded>,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct Backlog {
+    pub cursors: BTreeMap<String, Cursor>,
+    /// The number of entries that precede `entries`.
+    discarded_count: i64,
+    entries: VecDeque<Encoded>,
+    byte_count: usize,
+}
+
+impl Backlog {
+    /// Returns the number of entries that were ever committed.
+    pub(super) fn end(&self) -> i64 {
+        self.discarded_count + self.entries.len() as i64
+    }
+
+    /// Returns the entry after the first `count`, or `None` if it is discarded or not committed.
+    pub(super) fn after(&self, count: i64) -> Option<&Encoded> {
+        self.entries
+            .get(usize::try_from(count - self.discarded_count).ok()?)
+    }
+
+    pub(super) fn cursor(&self, replica: &str) -> Cursor {
+        self.cursors.get(replica).copied().unwrap_or_default()
+    }
+
+    /// Returns the position of the slowest replica that can still catch up.
+    pub(super) fn read_by_all(&self) -> i64 {
+        let positions = self.cursors.values().map(|cursor| cursor.read);
+        positions
+            .filter(|read| *read >= self.discarded_count)
+            .min()
+            .unwrap_or(0)
+    }
+
+    fn read_by_majority(&self) -> i64 {
+        let mut positions: Vec<_> = self.cursors.values().map(|cursor| cursor.read).collect();
+        positions.sort_unstable();
+        positions[(positions.len() - 1) / 2]
+    }
+
+    fn is_full(&self, capacity: usize) -> bool {
+        self.entries.len() >= capacity || self.byte_count >= MAX_BYTES
+    }
+
+    fn discard_while(&mut self, condition: impl Fn(&Self) -> bool) {
+        while condition(self) {
+            let Some(entry) = self.entries.pop_front() else {
+                return;
+            };
+            self.discarded_count += 1;
+            self.byte_count -= entry.len();
+        }
+    }
+}
+
+impl StateMachine for Backlog {
+    type Command = Report;
+    /// The number of the replica's appends that are committed.
+    type Output = i64;
+
+    fn apply(&mut self, report: Report) -> i64 {
+        if self.cursors.is_empty() {
+            self.cursors.extend(
+                report
+                    .members
+                    .iter()
+                    .map(|id| (id.clone(), Cursor::default())),
+            );
+        }
+        let Some(cursor) = self.cursors.get_mut(&report.replica) else {
+            return 0;
+        };
+        cursor.read = cursor.read.max(report.cursor.read);
+        let mut cursor = *cursor;
+
+        let read_by_all = self.read_by_all();
+        self.discard_while(|log| log.discarded_count < read_by_all);
+
+        let read_by_majority = self.read_by_majority();
+        for (earlier_count, entry) in (report.cursor.appended..).zip(report.entries) {
+            if earlier_count != cursor.appended {
+                continue;
+            }
+            self.discard_while(|log| {
+                log.is_full(report.capacity) && log.discarded_count < read_by_majority
+            });
+            if self.is_full(report.capacity) {
+                break;
+            }
+
+            self.byte_count += entry.len();
+            self.entries.push_back(entry);
+            cursor.appended += 1;
+        }
+
+        self.cursors.insert(report.replica, cursor);
+        cursor.appended
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn report(replica: &str, appended: i64, read: i64, entries: &[u8]) -> Report {
+        Report {
+            replica: replica.to_owned(),
+            members: ["a", "b", "c"].map(String::from).into(),
+            capacity: 3,
+            cursor: Cursor { appended, read },
+            entries: entries.iter().map(|byte| vec![*byte].into()).collect(),
+        }
+    }
+
+    fn retained(backlog: &Backlog) -> Vec<u8> {
+        backlog.entries.iter().map(|entry| entry[0]).collect()
+    }
+
+    #[test]
+    fn an_entry_is_appended_once_and_kept_until_all_have_read_it() {
+        let mut backlog = Backlog::default();
+        assert_eq!(backlog.apply(report("a", 0, 0, &[1])), 1);
+        assert_eq!(backlog.apply(report("a", 0, 1, &[1, 2])), 2);
+        backlog.apply(report("b", 0, 2, &[]));
+        assert_eq!(retained(&backlog), [1, 2]);
+
+        backlog.apply(report("c", 0, 2, &[]));
+        assert_eq!(retained(&backlog), [2]);
+    }
+
+    #[test]
+    fn a_full_backlog_abandons_only_a_minority() {
+        let mut backlog = Backlog::default();
+        assert_eq!(backlog.apply(report("a", 0, 0, &[1, 2, 3, 4])), 3);
+        assert_eq!(backlog.apply(report("a", 3, 3, &[4])), 3);
+
+        backlog.apply(report("b", 0, 1, &[]));
+        assert_eq!(backlog.apply(report("a", 3, 3, &[4, 5])), 4);
+        assert_eq!(retained(&backlog), [2, 3, 4]);
+        assert!(backlog.after(0).is_none());
+    }
+}

@@ -1,0 +1,202 @@
+//! The task that connects one replica's outbox and read position to the Raft group of a replicated log.
+
+use std::collections::VecDeque;
+use std::future::Future;
+use std::sync::Arc;
+use std::time::Duration;
+
+use mpcal_runtime::deploy::BoxError;
+use mpcal_runtime::host;
+use mpcal_runtime::resource::{InputSender, OutputReceiver};
+use mpcal_runtime::value::{Seq, Value};
+use tokio::sync::watch;
+
+use super::backlog::{Backlog, Cursor, Report};
+use crate::{codec, Config, Error, Replica};
+
+/// The time for which a new read position waits for an append to travel with, and the pause after a refused append.
+const REPORT_DELAY: Duration = Duration::from_millis(100);
+
+/// The size at which a report takes no further entries.
+const REPORT_BYTES: usize = 1 << 20;
+
+type Result<T = ()> = std::result::Result<T, BoxError>;
+
+/// The progress of the group, as one replica knows it.
+#[derive(Clone, Copy, Default, PartialEq)]
+pub(super) struct Acknowledgement {
+    /// The number of this replica's appends that are committed.
+    pub committed: i64,
+    pub read_by_all: i64,
+}
+
+pub(super) struct Relay {
+    pub name: String,
+    pub id: String,
+    pub members: Arc<[String]>,
+    pub capacity: usize,
+    /// The cursor in the node's write-ahead log when the node started.
+    pub recovered: Cursor,
+    pub flushed_appends: OutputReceiver<Value>,
+    pub flushed_reads: OutputReceiver<i64>,
+    pub deliveries: InputSender<(bool, Value)>,
+    pub acknowledge: watch::Sender<Acknowledgement>,
+}
+
+impl Relay {
+    /// Runs the replica until it fails. `outbox` holds the appends from before the node's start.
+    pub(super) fn run(self, config: Config, outbox: Seq<Value>) -> host::Boxed<Result> {
+        Box::pin(async move {
+            let ended = self.serve(config, outbox).await;
+            ended.map_err(|error| {
+                format!("the replicated log `{}` has failed: {error}", self.name).into()
+            })
+        })
+    }
+
+    async fn serve(&self, config: Config, outbox: Seq<Value>) -> Result {
+        let replica = Replica::<Backlog>::start(config).await?;
+        let committed = self.recovered.appended - outbox.len() as i64;
+        self.retry(|| replica.read(|backlog| self.check(backlog, committed)))
+            .await??;
+
+        let (position, positions) = watch::channel(self.recovered.read);
+        let follow_reads = async {
+            loop {
+                position.send_replace(self.flushed_reads.receive().await);
+            }
+        };
+
+        tokio::select! {
+            biased;
+            failed = follow_reads => failed,
+            failed = self.observe(&replica) => failed,
+            failed = self.report(&replica, outbox, positions) => failed,
+            failed = self.deliver(&replica) => failed,
+        }
+    }
+
+    /// Fails unless the group and the node's write-ahead log have the same history. Otherwise the group would take new
+    /// appends for duplicates. `committed` is the number of appends that have left the outbox.
+    fn check(&self, backlog: &Backlog, committed: i64) -> Result {
+        let stored: Vec<_> = backlog.cursors.keys().cloned().collect();
+        let is_same =
+            stored.len() == self.members.len() && stored.iter().all(|id| self.members.contains(id));
+        if !stored.is_empty() && !is_same {
+            return Err(format!(
+                "its replicas are {}, and cannot change to {}",
+                stored.join(", "),
+                self.members.join(", ")
+            )
+            .into());
+        }
+
+        let known = backlog.cursor(&self.id);
+        if known.appended > self.recovered.appended || known.read > self.recovered.read {
+            return Err(
+                "the node's write-ahead log was deleted or replaced by an older copy".into(),
+            );
+        }
+        if known.appended < committed || backlog.end() < self.recovered.read {
+            return Err("its directories were deleted or replaced by older copies".into());
+        }
+        Ok(())
+    }
+
+    /// Proposes the appends and the read position, one report at a time.
+    async fn report(
+        &self,
+        replica: &Replica<Backlog>,
+        outbox: Seq<Value>,
+        mut positions: watch::Receiver<i64>,
+    ) -> Result {
+        let mut report = Report {
+            replica: self.id.clone(),
+            members: self.members.clone(),
+            capacity: self.capacity,
+            cursor: self.recovered,
+            entries: Vec::new(),
+        };
+        report.cursor.appended -= outbox.len() as i64;
+        let mut waiting: VecDeque<_> = outbox.iter().cloned().collect();
+
+        loop {
+            let mut byte_count: usize = report.entries.iter().map(|entry| entry.len()).sum();
+            while byte_count < REPORT_BYTES {
+                let Some(entry) = waiting
+                    .pop_front()
+                    .or_else(|| self.flushed_appends.try_receive())
+                else {
+                    break;
+                };
+                let entry = codec::encode(&entry)?;
+                byte_count += entry.len();
+                report.entries.push(entry);
+            }
+            report.cursor.read = *positions.borrow_and_update();
+
+            let committed = self.retry(|| replica.propose(report.clone())).await?;
+            let accepted =
+                (committed - report.cursor.appended).clamp(0, report.entries.len() as i64);
+            report.entries.drain(..accepted as usize);
+            report.cursor.appended += accepted;
+
+            if !report.entries.is_empty() {
+                host::sleep(REPORT_DELAY).await;
+            } else if waiting.is_empty() {
+                let has_read = async {
+                    let _ = positions.changed().await;
+                    host::sleep(REPORT_DELAY).await;
+                };
+                tokio::select! {
+                    biased;
+                    entry = self.flushed_appends.receive() => waiting.push_back(entry),
+                    () = has_read => {}
+                }
+            }
+        }
+    }
+
+    /// Passes the committed entries to the critical sections.
+    async fn deliver(&self, replica: &Replica<Backlog>) -> Result {
+        let mut count = self.recovered.read;
+        loop {
+            let next =
+                |backlog: &Backlog| (count < backlog.end()).then(|| backlog.after(count).cloned());
+            let delivery = match replica.wait_for(next).await? {
+                Some(entry) => (true, codec::decode(&entry)?),
+                None => (false, Value::Bool(false)),
+            };
+
+            self.deliveries.send(delivery).await;
+            count += 1;
+        }
+    }
+
+    /// Publishes the group's progress.
+    async fn observe(&self, replica: &Replica<Backlog>) -> Result {
+        let publish = |backlog: &Backlog| {
+            self.acknowledge.send_replace(Acknowledgement {
+                committed: backlog.cursor(&self.id).appended,
+                read_by_all: backlog.read_by_all(),
+            });
+            None
+        };
+        Ok(replica.wait_for(publish).await?)
+    }
+
+    /// Repeats an idempotent call until it does not time out.
+    async fn retry<T, F: Future<Output = crate::Result<T>>>(
+        &self,
+        call: impl Fn() -> F,
+    ) -> Result<T> {
+        loop {
+            match call().await {
+                Err(Error::TimedOut) => {
+                    tracing::warn!(log = self.name, "waiting for a majority of the replicas")
+                }
+                outcome => return Ok(outcome?),
+            }
+        }
+    }
+}

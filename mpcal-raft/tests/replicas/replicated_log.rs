@@ -1,0 +1,138 @@
+//! Tests of generated nodes that share a `ReplicatedLog`. The model is `tests/models/journal.tla`.
+
+use std::net::TcpListener;
+use std::path::Path;
+use std::time::Duration;
+
+use mpcal_runtime::deploy::{BoxError, Cluster};
+use mpcal_runtime::host;
+use mpcal_sim::simulation::{Fault, Faults, SimulatedCluster, Simulation};
+
+use self::journal::{Constants, ReplicaHandle};
+
+mod journal {
+    mpcal_macros::mpcal!("tests/models/journal.tla");
+}
+
+const SECOND: Duration = Duration::from_secs(1);
+
+/// The author and the number of each note.
+type Notes = Vec<(i64, i64)>;
+
+fn layout(replica_count: i64, note_count: i64, port: u16) -> Cluster<Constants> {
+    let constants = Constants::for_production(replica_count, note_count);
+    journal::deployment()
+        .constants(constants)
+        .loopback(port)
+        .unwrap()
+}
+
+async fn read(replica: ReplicaHandle, count: usize) -> Notes {
+    let notes = replica
+        .notes()
+        .unwrap()
+        .wait_for(|notes| notes.len() >= count)
+        .await;
+    notes
+        .iter()
+        .map(|note| (note.author, note.number))
+        .collect()
+}
+
+async fn read_simulated(cluster: &SimulatedCluster, id: i64, count: usize) -> Notes {
+    loop {
+        if let Some(notes) = cluster
+            .with_process(id, |replica| read(replica, count))
+            .await
+        {
+            return notes;
+        }
+    }
+}
+
+#[test]
+fn replicas_read_each_append_once_and_in_one_order_under_faults() {
+    for seed in 1..=crate::size("LOG_SEEDS", 2, 50) {
+        let mut simulation = Simulation::new(seed);
+        let layout = layout(3, 40, 7000).timer("tick", SECOND / 4);
+        let cluster = simulation.deploy_cluster(&journal::deployment(), &layout);
+
+        let faults = Faults {
+            during: 12 * SECOND,
+            power_losses: 15.0,
+            kills: 15.0,
+            ambushes: 15.0,
+            ..Faults::default()
+        };
+        let run = simulation.faults(faults).run(|world| async move {
+            host::sleep(12 * SECOND).await;
+            world.healed().await;
+
+            let mut all = Vec::new();
+            for id in 1..=3 {
+                all.push(read_simulated(&cluster, id, 120).await);
+            }
+            Ok::<_, String>(all)
+        });
+
+        let all = run
+            .outcome
+            .unwrap_or_else(|failure| panic!("seed {seed}: {failure}"));
+        assert!(all.iter().all(|notes| *notes == all[0]), "seed {seed}");
+        for author in 1..=3 {
+            let own = all[0].iter().filter(|note| note.0 == author);
+            assert!(own.map(|note| note.1).eq(1..=40), "seed {seed}");
+        }
+    }
+}
+
+#[test]
+fn a_majority_goes_on_and_a_replica_that_lags_too_far_stops() {
+    let mut simulation = Simulation::new(1);
+    let layout = layout(3, 20, 7000)
+        .timer("tick", SECOND / 4)
+        .resource("log", |log| log.capacity = Some(8));
+    let cluster = simulation.deploy_cluster(&journal::deployment(), &layout);
+    simulation.fault(2 * SECOND, Fault::Kill("replica-3".to_owned(), 15 * SECOND));
+
+    let run = simulation.faults(Faults::none()).run(|_| async move {
+        host::timeout(16 * SECOND, read_simulated(&cluster, 1, 40))
+            .await
+            .unwrap();
+        Ok::<_, String>(read_simulated(&cluster, 3, 60).await)
+    });
+    let failure = run.outcome.unwrap_err().to_string();
+    assert!(failure.contains("too far behind"), "{failure}");
+}
+
+/// Runs one replica on real files until it has read `count` notes.
+fn run_alone(data: &Path, count: i64) -> Result<Notes, BoxError> {
+    let port = TcpListener::bind("127.0.0.1:0")?.local_addr()?.port();
+    let cluster = layout(1, count, port)
+        .data(data)
+        .timer("tick", SECOND / 100);
+
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()?;
+    runtime.block_on(async {
+        let mut running = journal::deployment().start_all(&cluster).await?;
+        let replica = running.process(1)?;
+        let notes = running
+            .watch(async { Ok::<_, BoxError>(read(replica, count as usize).await) })
+            .await?;
+        running.shut_down().await?;
+        Ok(notes)
+    })
+}
+
+#[test]
+fn a_restart_continues_unless_a_part_of_the_data_is_lost() {
+    let data = tempfile::tempdir().unwrap();
+    assert_eq!(run_alone(data.path(), 1).unwrap(), [(1, 1)]);
+    assert_eq!(run_alone(data.path(), 2).unwrap(), [(1, 1), (1, 2)]);
+
+    std::fs::remove_dir_all(data.path().join("replica.log.d")).unwrap();
+    let error = run_alone(data.path(), 3).unwrap_err().to_string();
+    assert!(error.contains("directories were deleted"), "{error}");
+}

@@ -1,0 +1,75 @@
+//! Model checks of mpcal-raft's library `ReplicatedLog`, and of its refinement by the model of Raft.
+
+use std::fs;
+use std::process::Command;
+
+use mpcal_tests::tier::is_nightly;
+use mpcal_tests::{root, text};
+
+const CORRECT: &str = "no error was found";
+const NO_REFINEMENT: &str = "property Refines is violated";
+
+/// Runs `verify` with `flags`, after adding `entries` to the model's configuration. An entry replaces the line that
+/// starts with the same word.
+#[track_caller]
+fn expect(model: &str, flags: &str, entries: &[&str], verdict: &str) {
+    let model = root().join("mpcal-raft/tests/models").join(model);
+    let original = fs::read_to_string(model.with_extension("cfg")).unwrap();
+    let key = |line: &str| line.split_whitespace().next().map(str::to_owned);
+    let kept = original
+        .lines()
+        .filter(|line| entries.iter().all(|entry| key(entry) != key(line)));
+    let lines: Vec<_> = kept.chain(entries.iter().copied()).collect();
+
+    let directory = tempfile::tempdir().unwrap();
+    let configuration = directory.path().join("changed.cfg");
+    fs::write(&configuration, lines.join("\n")).unwrap();
+
+    let mut verify = Command::new(env!("CARGO_BIN_EXE_mpcal"));
+    verify
+        .args(["verify", "--config"])
+        .args([configuration, model]);
+    let output = text(&verify.args(flags.split_whitespace()).output().unwrap());
+    assert!(output.contains(verdict), "{entries:?}: {output}");
+}
+
+#[test]
+fn durable_replicas_read_everything_in_one_order_despite_crashes() {
+    expect("journal.tla", "--crashes 2", &[], CORRECT);
+}
+
+#[test]
+fn two_servers_refine_the_log() {
+    let check = |entries: &[&str], verdict| expect("refinement.tla", "", entries, verdict);
+    check(&[], CORRECT);
+    check(
+        &["Timeouts = 2", "Crashes = 0", "Forwarding = FALSE"],
+        CORRECT,
+    );
+
+    check(&["INVARIANT OneWriter"], "OneWriter is violated");
+    check(&["IsNext <- Always"], NO_REFINEMENT);
+}
+
+#[test]
+fn three_servers_refine_the_log_on_random_walks() {
+    let walk_count = if is_nightly() { 200_000 } else { 1000 };
+    let flags = format!("--simulate --seed 1 --threads 1 --walks {walk_count}");
+    let mut entries = vec![
+        "NumServers = 3",
+        "Timeouts = 4",
+        "Heartbeats = 3",
+        "Proposals = 5",
+        "Keep = 0",
+        "Lossy = TRUE",
+    ];
+    expect("refinement.tla", &flags, &entries, CORRECT);
+
+    entries.push("ByQuorum <- ByAny");
+    expect(
+        "refinement.tla",
+        "--simulate --seed 1 --threads 1 --walks 200000",
+        &entries,
+        NO_REFINEMENT,
+    );
+}
