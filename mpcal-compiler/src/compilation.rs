@@ -355,7 +355,7 @@ impl Compilation {
             self.check_crashes(&model, &normal, out);
             crate::front::check::warn_computed_inboxes(&model, &normal, out);
             crate::front::check::check_requests(&self.sources, &model, &normal, out);
-            crate::front::check::check_open_sets(&model, &normal, out);
+            crate::front::check::check_open_sets(&model, &normal, self.configuration()?, out);
             crate::front::check::warn_old_values(&model, &normal, out);
             crate::middle::environment::warn_answers_in_one_step(
                 &self.sources,

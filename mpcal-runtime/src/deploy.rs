@@ -515,8 +515,9 @@ impl<M: Wiring> Deployment<M> {
         let mut membership = None;
         if !plan.open_sets.is_empty() {
             let constants = membership::constant_values::<M>(&cluster.constants)?;
-            membership =
-                Some(Membership::enter(M::NAME, cluster.erased(), index, plan, constants).await?);
+            membership = Some(
+                Membership::enter(M::NAME, cluster.erased(), index, checked, constants).await?,
+            );
         }
 
         let wire = |core: &_, launches: &mut _| self.wire(core, launches, console);

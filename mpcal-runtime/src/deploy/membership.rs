@@ -26,11 +26,12 @@ use futures_util::future::BoxFuture;
 pub(super) use self::directory::Directory;
 pub use self::discovery::Member;
 pub(super) use self::discovery::{constant_values, ConstantValues};
-use self::protocol::{Description, Entry};
+use self::protocol::{Description, Entry, Terms};
 use super::cluster::{AnyCluster, NodeSpec, Settings};
 use super::error::{Error, Result};
 use super::node::NodeCore;
 use super::plan::{Placement, Plan};
+use crate::base::identity::Identity;
 use crate::host::Boxed;
 
 /// The channel of a fixed node's port on which members register. No variable has this name.
@@ -87,7 +88,7 @@ impl Membership {
         model: &'static str,
         cluster: AnyCluster,
         index: usize,
-        plan: &'a Plan,
+        (plan, identity): &'a (Arc<Plan>, Identity),
         constants: ConstantValues,
     ) -> BoxFuture<'a, Result<Self>> {
         Box::pin(async move {
@@ -100,7 +101,8 @@ impl Membership {
                 return Ok(Self { directory, role });
             }
 
-            let entry = Entry::new(model, node, plan, |own| placement[own] == Some(index));
+            let terms = Terms::new(model, *identity, plan, &cluster.settings);
+            let entry = Entry::new(terms, node, plan, |own| placement[own] == Some(index));
             let config = cluster.settings.mailboxes.clone();
             let task = registration::register(entry, config, directory.clone()).await?;
             let role = Role::Member(task);

@@ -1,7 +1,7 @@
 //! Handles to a started node and to its processes, and the resources that the processes of a node share.
 
 use std::any::{type_name, Any};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 use std::ops::Deref;
 use std::path::Path;
@@ -19,7 +19,7 @@ use super::plan::{Placement, Plan};
 use crate::base::identity::Identity;
 use crate::base::shard_name;
 use crate::exec::node::{FinalState, StopHandle};
-use crate::host::{self, Address, Boxed, Channels, Listener};
+use crate::host::{self, Address, Boxed, Channels, Listener, Members};
 use crate::resource::{
     self, Delivery, FailureDetector, Input, MailboxConfig, Mailboxes, Message, Output, Peers,
 };
@@ -233,6 +233,19 @@ impl NodeCore {
         update(&addresses(&self.cluster.nodes, &self.placement));
         self.resources.lock().address_books.push(Box::new(update));
         peers
+    }
+
+    /// Returns the addresses of the cluster's nodes, for a listener that recognizes their connections and certificates.
+    pub(super) fn known_nodes(&self) -> Arc<Members> {
+        let known = Arc::<Members>::default();
+        let list = known.clone();
+        let update = move |addresses: &[Option<Address>]| {
+            list.set(BTreeSet::from_iter(addresses.iter().flatten().cloned()));
+        };
+
+        update(&addresses(&self.cluster.nodes, &self.placement));
+        self.resources.lock().address_books.push(Box::new(update));
+        known
     }
 
     /// Returns the position in the plan of each process that has one of the `ids`.

@@ -44,6 +44,8 @@ pub(super) struct Plan {
     pub(super) durable: BTreeSet<String>,
     /// The patterns that the program replaces, each with its replacement.
     pub(super) stored_names: BTreeMap<String, String>,
+    /// The variables of the standard leases.
+    pub(super) leases: BTreeSet<&'static str>,
     /// The constant of each open set, by the name of its process declaration.
     pub(super) open_sets: BTreeMap<&'static str, &'static str>,
     pub(super) embedded: Vec<EmbeddedModel>,
@@ -158,6 +160,7 @@ impl Plan {
         for (name, settings) in &model.plan.resources {
             self.resources.entry(name).or_default().extend(settings);
         }
+        self.leases.extend(&model.plan.leases);
         self.missing.extend(model.plan.missing.iter().cloned());
         self.embedded.push(model);
         Ok(())

@@ -358,7 +358,7 @@ impl<C: Any + Send + Sync> NodeHandle<C> {
 
         if let Some(directory) = &core.resources.lock().directory {
             let fixed = core.plan.fixed_nodes(&cluster.nodes, &placement);
-            directory.fixed_nodes.send_replace(fixed);
+            directory.set_fixed_nodes(fixed);
         }
         Ok(())
     }

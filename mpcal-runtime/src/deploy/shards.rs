@@ -34,7 +34,8 @@ impl NodeCore {
         let Some(port) = port.filter(|_| count > 1) else {
             return Ok(());
         };
-        self.resources.lock().tunnels = Some(Tunnels::new(&port, &settings.mailboxes));
+        let tunnels = Tunnels::new(&port, self.known_nodes(), &settings.mailboxes);
+        self.resources.lock().tunnels = Some(tunnels);
 
         for shard in 1..count {
             let mut cluster = self.cluster.clone();

@@ -273,7 +273,7 @@ impl Generator {
 
     /// Makes a process the member of an open set, in half of the models that allow it.
     fn choose_member(&mut self) {
-        if self.rng.bool() {
+        if self.rng.bool() && !self.model.macros().contains("FailureDetector") {
             self.model.processes[MEMBER - 1].is_member = true;
             let is_allowed = self.model.compile(JOB_COUNT).normal().is_some();
             self.model.processes[MEMBER - 1].is_member = is_allowed;

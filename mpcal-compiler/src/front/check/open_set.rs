@@ -7,10 +7,11 @@ use std::collections::{BTreeMap, HashSet};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::operators::Op;
 use crate::base::source::Span;
+use crate::front::configuration::{configure, Configuration};
 use crate::ir::normal::Normal;
 use crate::ir::production;
 use crate::ir::resolved::{
-    Argument, ConstantId, Expr, ExprId, ExprKind, Initial, Model, Standard, VariableId,
+    Argument, ConstantId, Expr, ExprId, ExprKind, Initial, Literal, Model, Standard, VariableId,
 };
 use crate::ir::storage::uses::Access;
 use crate::ir::storage::{Backing, Delivery, ParameterStorage, ProcessStorage};
@@ -27,10 +28,19 @@ struct Use<'s> {
     is_member: bool,
 }
 
-pub(crate) fn check_open_sets(model: &Model, normal: &Normal, out: &mut Diagnostics) {
+pub(crate) fn check_open_sets(
+    model: &Model,
+    normal: &Normal,
+    configuration: &Configuration,
+    out: &mut Diagnostics,
+) {
     if model.open_sets.is_empty() {
         return;
     }
+    let model = &mut model.clone();
+    configure(model, configuration);
+    let model = &*model;
+
     let instances = ProcessStorage::of_instances(model, normal);
     for set in &model.open_sets {
         check_declaration(model, *set, &instances, out);
@@ -51,6 +61,7 @@ pub(crate) fn check_open_sets(model: &Model, normal: &Normal, out: &mut Diagnost
     let mut partitioned = HashSet::new();
     for all in globals.values() {
         if all.iter().all(Use::stays_at_self) {
+            all.iter().for_each(|usage| check_domain(model, usage, out));
             partitioned.extend(all[0].initial.map(|initial| initial.id));
         } else {
             check_sharing(model, all, out);
@@ -142,34 +153,45 @@ fn check_declaration(
             "is replaced by an operator in the configuration",
             format!("list the ids to check, as in `{name} = {{1, 2}}`"),
         );
+    } else if matches!(&constant.given, Some(Literal::Set(ids)) if ids.len() < 2) {
+        out.push(
+            Diagnostic::warning(
+                CODE,
+                constant.span,
+                format!("no member of `{name}` leaves in this check"),
+            )
+            .because("the last member always stays")
+            .help("list at least two ids in the configuration"),
+        );
     }
 }
 
 fn check_resource(model: &Model, usage: &Use<'_>, standard: Standard, out: &mut Diagnostics) {
-    let constants = production::constants_of(model, Vec::from_iter(usage.initial));
-    let covers_members = model.open_sets.iter().any(|set| constants.contains(set));
+    if !usage.is_member && mentions(model, Vec::from_iter(usage.initial)).is_empty() {
+        return;
+    }
     let delivery = Delivery::of(standard);
     let is_lossless =
         standard == Standard::Broadcast || delivery.is_some_and(|own| own != Delivery::Relaxed);
 
-    if standard == Standard::FailureDetector && covers_members {
+    if standard == Standard::FailureDetector {
         out.push(
             Diagnostic::error(
                 CODE,
                 usage.span,
-                "a failure detector cannot watch an open set",
+                "an open set cannot use `FailureDetector`",
             )
-            .because("a detector must know its processes when the node starts")
+            .because("a detector and the processes that it watches must know each other when they start")
             .help("give each member a `Lease`, or use a `Timeout`"),
         );
-    } else if is_lossless && (usage.is_member || covers_members) {
+    } else if is_lossless {
         let message = format!("an open set cannot use `{}`", standard.name());
         out.push(
             Diagnostic::error(CODE, usage.span, message)
                 .because("the messages to and from a departed member are dropped")
                 .help("use `LossyLink`, `ReorderingLink` or `LossyBroadcast`, and retransmit"),
         );
-    } else if delivery.is_some() && (usage.is_member || covers_members) {
+    } else if delivery.is_some() {
         if let Some(index) = usage.foreign_inbox() {
             out.push(
                 Diagnostic::error(CODE, index.span, "this inbox may be on another node")
@@ -178,6 +200,28 @@ fn check_resource(model: &Model, usage: &Use<'_>, standard: Standard, out: &mut 
             );
         }
     }
+}
+
+/// Reports a variable that has no entry for a member with a new id.
+fn check_domain(model: &Model, usage: &Use<'_>, out: &mut Diagnostics) {
+    let set = model.open_set_of(usage.instance.process);
+    let Some(set) = set.filter(|_| !usage.parameter.accesses.is_empty()) else {
+        return;
+    };
+    let found = mentions(model, Vec::from_iter(usage.initial));
+    if found.iter().any(|(own, _)| *own == set) {
+        return;
+    }
+
+    let name = model.constants[set.index()].name;
+    out.push(
+        Diagnostic::error(
+            CODE,
+            usage.span,
+            "a member with a new id has no entry in this variable",
+        )
+        .help(format!("initialize it as `[id \\in {name} |-> …]`")),
+    );
 }
 
 /// Reports a variable that changes, and that a member would share with other processes.
@@ -225,20 +269,33 @@ fn check_enumeration(
         }
     }
 
-    production::walk(model, roots, &mut |e, pending| {
-        e.each_child(&mut |child| pending.push(child));
-        let Some(set) = model.named_open_set(e) else {
-            return;
-        };
-
+    for (set, span) in mentions(model, roots) {
         let name = model.constants[set.index()].name;
         let message = format!("a node would need the whole of the open set `{name}`");
         out.push(
-            Diagnostic::error(CODE, e.span, message)
+            Diagnostic::error(CODE, span, message)
                 .because("no node knows which members have joined or will join")
                 .help("learn the members from their messages, and keep them in a variable"),
         );
+    }
+}
+
+/// Returns each mention of an open set in `exprs`, in the operators that they use, and in the configuration's overrides.
+fn mentions<'m>(model: &'m Model, exprs: Vec<&'m Expr>) -> Vec<(ConstantId, Span)> {
+    let mut found = Vec::new();
+    let mut overrides = HashSet::new();
+    production::walk(model, exprs, &mut |e, pending| {
+        found.extend(model.named_open_set(e).map(|set| (set, e.span)));
+        e.each_child(&mut |child| pending.push(child));
+
+        if let ExprKind::Constant(id) | ExprKind::CallConstant(id, _) = e.kind {
+            let replacement = model.constants[id.index()].replaced;
+            if let Some(operator) = replacement.filter(|own| overrides.insert(*own)) {
+                pending.push(&model.operators[operator.index()].body);
+            }
+        }
     });
+    found
 }
 
 /// Adds the operands of the union `ids` to `found`, except the open sets.

@@ -15,7 +15,7 @@ use crate::value::Value;
 type Subscriber = Box<dyn Fn(&Value, Option<&Address>) + Send>;
 
 pub(in crate::deploy) struct Directory {
-    pub(in crate::deploy) fixed_nodes: watch::Sender<Vec<NodeSpec>>,
+    pub(super) fixed_nodes: watch::Sender<Vec<NodeSpec>>,
     table: Mutex<Table>,
 }
 
@@ -33,6 +33,15 @@ impl Directory {
             fixed_nodes: watch::Sender::new(fixed_nodes),
             table: Mutex::default(),
         })
+    }
+
+    /// Replaces the fixed nodes. A member node registers again only if their addresses have changed.
+    pub(in crate::deploy) fn set_fixed_nodes(&self, nodes: Vec<NodeSpec>) {
+        self.fixed_nodes.send_if_modified(|current| {
+            let previous = std::mem::replace(current, nodes);
+            let addresses = current.iter().map(|node| &node.address);
+            addresses.ne(previous.iter().map(|node| &node.address))
+        });
     }
 
     /// Returns the ids of the registered processes.

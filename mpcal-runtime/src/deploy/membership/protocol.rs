@@ -45,10 +45,63 @@ pub(super) enum Response {
 /// The registrations at one fixed node, by the serial numbers of their connections.
 pub(super) type Roster = BTreeMap<u64, Arc<Entry>>;
 
+/// The values on which a member node and a fixed node must agree. A member can outlive a change to the cluster file.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Terms {
+    model: String,
+    identity: Identity,
+    /// The duration and the drift of each lease, by its variable.
+    leases: BTreeMap<String, (Duration, u32)>,
+}
+
+impl Terms {
+    pub(super) fn new(model: &str, identity: Identity, plan: &Plan, settings: &Settings) -> Self {
+        let leases = plan.leases.iter().map(|name| {
+            let lease = settings
+                .resources
+                .get(*name)
+                .cloned()
+                .unwrap_or_default()
+                .lease();
+            ((*name).to_owned(), (lease.duration, lease.drift_percent))
+        });
+
+        Self {
+            model: model.to_owned(),
+            identity,
+            leases: leases.collect(),
+        }
+    }
+
+    /// Compares a member's terms with this fixed node's. `Err` holds the reason for a refusal.
+    pub(super) fn check(&self, member: &Self) -> Result<(), String> {
+        if member.model != self.model {
+            return Err(format!(
+                "it runs the model `{}`: check its address",
+                self.model
+            ));
+        }
+
+        // The links decide whether another version of the model may have other constants.
+        if member.identity.model == self.identity.model && member.identity != self.identity {
+            return Err("it has other constants: restart the member".to_owned());
+        }
+
+        for (name, lease) in &self.leases {
+            if member.leases.get(name).is_some_and(|other| other != lease) {
+                return Err(format!(
+                    "it has other settings for the lease `{name}`: restart the member"
+                ));
+            }
+        }
+        Ok(())
+    }
+}
+
 /// The registration of a member node.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Entry {
-    pub(super) model: String,
+    pub(super) terms: Terms,
     pub(super) address: Address,
     pub(super) ids: Vec<Value>,
     /// The variable of a link and an index, for each of the node's inboxes.
@@ -58,7 +111,7 @@ pub(super) struct Entry {
 impl Entry {
     /// Describes `node`, whose processes are those that `is_local` accepts.
     pub(super) fn new(
-        model: &str,
+        terms: Terms,
         node: &NodeSpec,
         plan: &Plan,
         is_local: impl Fn(usize) -> bool,
@@ -74,7 +127,7 @@ impl Entry {
         }
 
         Self {
-            model: model.to_owned(),
+            terms,
             address: node.address.clone(),
             ids: ids.collect(),
             inboxes,
@@ -170,5 +223,37 @@ impl Description {
         // A lease is safe only if its holder and its grantor have the same settings.
         let resources = self.resources.iter().cloned();
         settings.resources = resources.map(|Resource(name, own)| (name, own)).collect();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_member_with_outdated_constants_or_leases_is_refused() {
+        let terms = |constant: i64, seconds| {
+            let plan = Plan {
+                leases: ["lock"].into(),
+                ..Plan::default()
+            };
+            let mut settings = Settings::default();
+            settings
+                .resources
+                .entry("lock".into())
+                .or_default()
+                .duration = Some(Duration::from_secs(seconds));
+            Terms::new("M", Identity::new(1, &constant), &plan, &settings)
+        };
+
+        assert_eq!(terms(1, 2).check(&terms(1, 2)), Ok(()));
+        assert!(terms(1, 2)
+            .check(&terms(3, 2))
+            .unwrap_err()
+            .contains("constants"));
+        assert!(terms(1, 2)
+            .check(&terms(1, 10))
+            .unwrap_err()
+            .contains("`lock`"));
     }
 }

@@ -10,7 +10,7 @@ use futures_util::FutureExt;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-use super::protocol::{Description, Entry, Request, Response, Roster};
+use super::protocol::{Description, Entry, Request, Response, Roster, Terms};
 use super::{Directory, CHANNEL};
 use crate::deploy::error::{list, Result};
 use crate::deploy::node::NodeCore;
@@ -23,6 +23,7 @@ const MAX_CONNECTIONS_PER_NODE: usize = 8;
 
 struct Registry {
     description: Description,
+    terms: Terms,
     config: MailboxConfig,
     max_members: usize,
     directory: Arc<Directory>,
@@ -47,6 +48,7 @@ pub(super) fn serve(
     let settings = &core.cluster.settings;
     let registry = Arc::new(Registry {
         description,
+        terms: Terms::new(core.model, core.identity, &core.plan, settings),
         config: settings.mailboxes.clone(),
         max_members: settings.max_members,
         directory,
@@ -58,6 +60,7 @@ pub(super) fn serve(
     let listener = core.listener(CHANNEL)?;
     let served = Control::serve(
         listener,
+        core.known_nodes(),
         settings.mailboxes.clone(),
         move |control, from, stage| {
             Box::pin(
@@ -124,10 +127,7 @@ impl Registry {
     }
 
     fn check(&self, entry: &Entry, roster: &Roster) -> Result<(), String> {
-        let model = &self.description.model;
-        if entry.model != *model {
-            return Err(format!("it runs the model `{model}`: check its address"));
-        }
+        self.terms.check(&entry.terms)?;
 
         // Only one node can listen at an address, so other entries with that address are its earlier connections.
         let (earlier, others): (Vec<_>, Vec<_>) = roster

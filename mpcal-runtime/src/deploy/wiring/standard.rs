@@ -110,6 +110,14 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
                 ));
             }
 
+            let plan = &start.core.plan;
+            let mut members = (0..plan.processes.len()).filter(|own| plan.is_member(*own));
+            if members.any(|own| usage.domain.contains(&plan.processes[own].id)) {
+                return Err(Error::new(
+                    "a failure detector cannot watch an open set: use a `Lease` or a `Timeout`",
+                ));
+            }
+
             let detector = start
                 .core
                 .detector(&usage.storage_name(), indices::<I>(&usage.domain))?;

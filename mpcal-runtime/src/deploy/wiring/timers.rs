@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::adapters::adapt;
 use super::{Erased, Parameter, Start, Usage};
+use crate::deploy::cluster::ResourceSettings;
 use crate::deploy::error::Result;
 use crate::deploy::node::{NodeCore, Target};
 use crate::deploy::plan::Plan;
@@ -21,6 +22,16 @@ fn configured_durations(target: &Target, core: &NodeCore) -> Option<Range<Durati
 
     let shortest = settings.duration.unwrap_or(TIMER);
     Some(shortest..shortest.saturating_add(settings.jitter.unwrap_or_default()))
+}
+
+impl ResourceSettings {
+    pub(in crate::deploy) fn lease(&self) -> LeaseConfig {
+        let default = LeaseConfig::default();
+        LeaseConfig {
+            duration: self.duration.unwrap_or(default.duration),
+            drift_percent: self.drift_percent.unwrap_or(default.drift_percent),
+        }
+    }
 }
 
 impl Usage {
@@ -76,15 +87,11 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
         self.usage.target.is_joint = true;
 
         let survey = |usage: &Usage, plan: &mut Plan| {
+            plan.leases.insert(usage.target.channel());
             usage.configurable(plan, &["duration", "drift_percent"])
         };
         self.bind(survey, |usage, Start { core, .. }| {
-            let settings = usage.target.settings(core);
-            let default = LeaseConfig::default();
-            let config = LeaseConfig {
-                duration: settings.duration.unwrap_or(default.duration),
-                drift_percent: settings.drift_percent.unwrap_or(default.drift_percent),
-            };
+            let config = usage.target.settings(core).lease();
             usage.per_process(core, kind, || make(&config)).map(adapt)
         })
     }

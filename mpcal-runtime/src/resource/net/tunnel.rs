@@ -16,7 +16,7 @@ use tokio::task::JoinSet;
 
 use self::session::Role;
 use super::mailbox::{Control, MailboxConfig};
-use crate::host::{self, Address, Boxed, Channels, Dial, Stream, Warnings};
+use crate::host::{self, Address, Boxed, Channels, Dial, Members, Stream, Warnings};
 
 /// The channel of a node's port on which it accepts tunnels. No variable has this name.
 const CHANNEL: &str = "mpcal.tunnels";
@@ -38,22 +38,28 @@ pub(crate) struct Tunnels {
 
 impl Tunnels {
     /// Starts to accept tunnels to the channels of `port`.
-    pub(crate) fn new(port: &Channels, config: &MailboxConfig) -> Arc<Self> {
+    pub(crate) fn new(port: &Channels, known: Arc<Members>, config: &MailboxConfig) -> Arc<Self> {
         let listener = port.listener(CHANNEL);
         let port = port.clone();
         let permits = Arc::new(Semaphore::new(
             config.max_connections.min(Semaphore::MAX_PERMITS),
         ));
-        let accept = Control::serve(listener, config.clone(), move |control, from, stage| {
-            let role = Role::Accepts(port.clone(), from);
-            let permit = permits.clone().try_acquire_owned();
-            Box::pin(async move {
-                let _permit = permit
-                    .map_err(|_| io::Error::other("too many tunnels: raise `max_connections`"))?;
-                stage.mark_complete();
-                session::run(control, role).await
-            })
-        });
+        let accept = Control::serve(
+            listener,
+            known,
+            config.clone(),
+            move |control, from, stage| {
+                let role = Role::Accepts(port.clone(), from);
+                let permit = permits.clone().try_acquire_owned();
+                Box::pin(async move {
+                    let _permit = permit.map_err(|_| {
+                        io::Error::other("too many tunnels: raise `max_connections`")
+                    })?;
+                    stage.mark_complete();
+                    session::run(control, role).await
+                })
+            },
+        );
 
         let mut tasks = JoinSet::new();
         tasks.spawn(host::task(accept));
@@ -133,7 +139,7 @@ mod tests {
             .unwrap();
         let address = Address::from(listener.local_addr().unwrap());
         let port = Channels::new(listener);
-        let tunnels = Tunnels::new(&port, &MailboxConfig::default());
+        let tunnels = Tunnels::new(&port, Arc::default(), &MailboxConfig::default());
         let [_stalled, echo] = ["stalled", "echo"].map(|name| port.listener(name));
 
         let sent: Vec<_> = (0..2_000_000_u32).map(|n| (n % 251) as u8).collect();

@@ -6,6 +6,7 @@ use std::time::Duration;
 use mpcal_check::simulation::{self, Faults};
 use mpcal_check::trace::{self, Recording, ValidationOptions};
 use mpcal_check::{Interpreted, SearchOptions, Verdict};
+use mpcal_compiler::{Compilation, Options, Source};
 use mpcal_runtime::deploy::{Cluster, Member, NodeHandle, Result, RunningNode};
 use mpcal_runtime::resource::Secret;
 use mpcal_runtime::value::{Data, Str, Value};
@@ -91,6 +92,34 @@ fn all_members_but_one_may_leave_and_none_must() {
     assert!(holds("INVARIANT OneStays PROPERTY Welcomed"));
     assert!(!holds("PROPERTY AllWelcomed"));
     assert!(!holds("PROPERTY OneLeaves"));
+}
+
+#[test]
+fn a_check_that_new_members_would_invalidate_is_reported() {
+    let report = |from: &str, to: &str, constants: &str| {
+        let text = include_str!("../../models/crew.tla")
+            .replace(from, to)
+            .replace("Hub, MaxFaults", "Hub, MaxFaults, All");
+        let configuration = Source::new(
+            "crew.cfg",
+            format!("CONSTANTS Hub = 0 MaxFaults = 1 {constants}"),
+        );
+        let options = Options {
+            configuration: Some(configuration),
+            ..Options::default()
+        };
+
+        let compilation = Compilation::new(Source::new("crew.tla", text), &|_| None, options);
+        let _ = compilation.normal();
+        compilation.report(false)
+    };
+
+    let constants = "Workers = {1, 2} All <- Nodes";
+    assert!(
+        report("m.from = Hub", r"m.from \in All", constants).contains("the whole of the open set")
+    );
+    assert!(report("Workers |-> {}", "1..2 |-> {}", constants).contains("has no entry"));
+    assert!(report("", "", "Workers = {1} All = 0").contains("at least two ids"));
 }
 
 #[tokio::test]

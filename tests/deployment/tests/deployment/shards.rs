@@ -55,7 +55,8 @@ async fn resource_counts(shards: usize) -> [usize; 2] {
 
         for (id, balance) in [(1, 100 - amount), (2, 100 + amount), (3, 100)] {
             while pay(&nodes[id as usize - 1], shard, id, 0, limit).await != Some(balance) {
-                sleep(SECOND / 10).await;
+                // Each query is a durable step, so all shards together make only 200 a second.
+                sleep(SECOND / 200 * shards as u32).await;
             }
         }
     });

@@ -65,6 +65,7 @@ impl Control {
     /// The limit on pending handshakes covers a connection until `handle` marks its stage as complete.
     pub(crate) async fn serve(
         listener: Listener,
+        known: Arc<Members>,
         config: MailboxConfig,
         handle: impl Fn(Self, SocketAddr, HandshakeStage) -> Boxed<io::Result<()>>
             + Send
@@ -77,38 +78,49 @@ impl Control {
         let mut connections = JoinSet::new();
 
         while let Ok((stream, from)) = listener.accept().await {
+            let is_known = known.recognizes(from.ip());
+            let known = known.clone();
             let shared = shared.clone();
             let stage = HandshakeStage::default();
             let reached = stage.clone();
-            let served = async move {
-                let (channel, config, handle, warnings) = &*shared;
-                let control = match Self::accept(stream, from.ip(), channel, config, &reached).await
-                {
-                    Ok(control) => control,
-                    Err(error) => {
-                        return warnings.warn_unless_down("connection", &from.ip(), false, &error)
+            let served =
+                async move {
+                    let (channel, config, handle, warnings) = &*shared;
+                    let control =
+                        match Self::accept(stream, from.ip(), &known, channel, config, &reached)
+                            .await
+                        {
+                            Ok(control) => control,
+                            Err(error) => {
+                                return warnings.warn_unless_down(
+                                    "connection",
+                                    &from.ip(),
+                                    is_known,
+                                    &error,
+                                )
+                            }
+                        };
+                    if let Err(error) = handle(control, from, reached).await {
+                        tracing::debug!(%from, %error, %channel, "connection lost");
                     }
                 };
-                if let Err(error) = handle(control, from, reached).await {
-                    tracing::debug!(%from, %error, %channel, "connection lost");
-                }
-            };
 
             while connections.try_join_next().is_some() {}
             let task = connections.spawn(host::task(served.in_current_span()));
-            pending.add(from.ip(), false, stage, task);
+            pending.add(from.ip(), is_known, stage, task);
         }
     }
 
     async fn accept(
         stream: Stream,
         from: IpAddr,
+        known: &Members,
         channel: &str,
         config: &MailboxConfig,
         stage: &HandshakeStage,
     ) -> io::Result<Self> {
         let accepted = timeout(config.handshake_timeout, async {
-            let halves = transport::accept(stream, from, &Members::default(), config).await?;
+            let halves = transport::accept(stream, from, known, config).await?;
             Self::authenticate(halves, Some(channel), config, Some(stage)).await
         });
         let explain = |error| transport::explain(&error, config).unwrap_or(error);
