@@ -395,6 +395,13 @@ const FAULTS: &[Fault] = &[
         expected_error: "Invariant Agreement is violated",
     },
     Fault {
+        example: "scheduler",
+        // An overdue job does not return to the queue.
+        text: "!.queue = Append(@, s.running[w].job)",
+        replacement: "!.queue = @",
+        expected_error: "Invariant NoJobLost is violated",
+    },
+    Fault {
         example: "simplex",
         // A node votes to finalize a block although it has voted to skip the block's slot.
         text: "if (skipped < slot) {",
@@ -523,7 +530,8 @@ fn examples_hold_and_their_faults_are_found(tools: Option<&Tools>) {
         let file = format!("{}.tla", fault.example);
         let config = format!("{}.cfg", fault.example);
         let source = directory_of(fault.example);
-        let text = fs::read_to_string(source.join(&file)).expect("the model can be read");
+        let copy = mpcal_tests::copy_of_models(&source);
+        let text = fs::read_to_string(copy.path().join(&file)).expect("the model can be read");
         let broken = text.replacen(fault.text, fault.replacement, 1);
         assert_ne!(text, broken, "{file}: the fault no longer fits the model");
         for (text, is_correct) in [(&text, true), (&broken, false)] {

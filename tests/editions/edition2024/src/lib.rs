@@ -78,6 +78,11 @@ pub mod shopcart {
     include!("../../../snapshots/shopcart.rs");
 }
 
+/// The job scheduler, which imports a library.
+pub mod scheduler {
+    include!("../../../snapshots/scheduler.rs");
+}
+
 /// Simplex, a Byzantine fault-tolerant log.
 pub mod simplex {
     include!("../../../snapshots/simplex.rs");
