@@ -659,6 +659,13 @@ impl Compilation {
         Some((&self.resolved().ok()?.file, &self.parsed.ok()?.modules))
     }
 
+    /// Returns the constants of the imported libraries, each with the name of its argument.
+    #[cfg(feature = "interpret")]
+    pub(crate) fn library_parameters(&self) -> &[(Span, Symbol)] {
+        self.files()
+            .map_or(&[], |(file, _)| &file.block.linkage.parameters)
+    }
+
     /// Runs type inference and the checks that need types.
     fn infer(&self, out: &mut Diagnostics) -> Option<TypedModel> {
         let Trees {

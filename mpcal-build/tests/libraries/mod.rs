@@ -122,6 +122,7 @@ fn mistakes_in_a_library_are_reported_in_its_file() {
         ),
         ("archetype A(ref x) { x := 1; }", 1, "label-required"),
         ("import A from M;", 1, "module-cycle"),
+("\\* @resource: Queue;\nmapping macro A { read { yield 1; } write { skip; } } archetype A(ref x) { a: skip; }", 1, "malformed Rust type"),
         (
             "(* @typeAlias: id = Str; *) archetype A(ref x) { a: x := 1; }",
             1,

@@ -127,7 +127,7 @@ pub(crate) fn emit(
         .map(|n| cx.archetype(n))
         .collect();
     let environment = cx.environment();
-    let deployment = (deployment || deployment::is_implied(model)).then(|| cx.deployment());
+    let deployment = (deployment || deployment::is_implied(source, model)).then(|| cx.deployment());
     if deployment.is_some() {
         undeployed_process::warn(model, normal, out);
     }

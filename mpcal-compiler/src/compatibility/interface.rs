@@ -40,7 +40,6 @@ pub(super) enum Role {
 /// Returns `true` if the model says which variables are durable, as it does if it is written for a generated deployment.
 pub(super) fn declares_storage(model: &Model) -> bool {
     !model.imports.is_empty()
-        || !model.annotations.resources.is_empty()
         || model.variables.iter().any(|variable| variable.is_durable)
         || model
             .archetypes

@@ -302,6 +302,7 @@ impl Program {
         let opaque = opaque::find(
             compilation.sources(),
             &program.model,
+            compilation.library_parameters(),
             &mut Diagnostics::default(),
         );
         Ok(Self {

@@ -161,7 +161,6 @@ pub(crate) fn resolve(
         model: Model {
             name: block.name.text,
             is_fair: block.is_fair(),
-            library_arguments: block.linkage.parameters.clone(),
             end_is_deadlock,
             ..Model::default()
         },

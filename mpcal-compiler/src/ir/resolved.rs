@@ -81,8 +81,6 @@ pub struct Model {
     pub end_is_deadlock: bool,
     /// The names that the block imports from the standard library.
     pub imports: Vec<Symbol>,
-    /// The declaration of each constant of an imported library, with the name of its argument.
-    pub library_arguments: Vec<(Span, Symbol)>,
     /// The `CONSTANT` declarations.
     pub constants: Vec<Constant>,
     /// The operators that the block uses, directly or indirectly, in order of first use. If operator `A` contains the
@@ -177,8 +175,6 @@ pub(crate) type Aliases = HashMap<Symbol, Symbol>;
 /// The type annotations in a model's comments.
 #[derive(Clone, Debug, Default)]
 pub struct Annotations {
-    /// The Rust type in the `@resource` of each mapping macro, by the span of the macro's name.
-    pub resources: HashMap<Span, Symbol>,
     /// The aliases that `@typeAlias` defines.
     pub aliases: Aliases,
     /// The source text of each `@type` annotation, keyed by the span of the annotated declaration.

@@ -6,7 +6,7 @@
 pub(crate) mod ignored;
 pub(crate) mod opaque;
 pub(crate) mod open;
-mod resource;
+pub(crate) mod resource;
 
 use std::collections::{HashMap, HashSet};
 
@@ -45,10 +45,10 @@ pub(crate) fn find(
     out: &mut Diagnostics,
 ) -> Annotations {
     let mut annotations = Annotations {
-        opaque: opaque::find(sources, model, out),
-        resources: resource::find(sources, block, out),
+        opaque: opaque::find(sources, model, &block.linkage.parameters, out),
         ..Annotations::default()
     };
+    resource::check(sources, model, out);
     collect_all_aliases(sources, &mut annotations, out);
     reject_captured_aliases(sources, block, &annotations, out);
 
@@ -75,7 +75,7 @@ pub(crate) fn find(
         }
     }
 
-    inherit_types(sources, model, &mut annotations, out);
+    inherit_types(sources, model, block, &mut annotations, out);
 
     for (span, declared) in find_markers(sources.model(), block.span) {
         if !declared && !attached.contains(&span) {
@@ -90,11 +90,8 @@ pub(crate) fn find(
 }
 
 /// Returns the declarations of the libraries' constants that `name` replaces.
-fn replaced_by(model: &Model, name: Symbol) -> impl Iterator<Item = Span> + '_ {
-    let replaced = model
-        .library_arguments
-        .iter()
-        .filter(move |(_, by)| *by == name);
+fn replaced_by(parameters: &[(Span, Symbol)], name: Symbol) -> impl Iterator<Item = Span> + '_ {
+    let replaced = parameters.iter().filter(move |(_, by)| *by == name);
     replaced.map(|(declaration, _)| *declaration)
 }
 
@@ -102,6 +99,7 @@ fn replaced_by(model: &Model, name: Symbol) -> impl Iterator<Item = Span> + '_ {
 fn inherit_types(
     sources: &Sources,
     model: &Model,
+    block: &Block,
     annotations: &mut Annotations,
     out: &mut Diagnostics,
 ) {
@@ -109,7 +107,7 @@ fn inherit_types(
     let operators = model.operators.iter().map(|it| (it.name, it.span));
 
     for (name, span) in constants.chain(operators) {
-        for parameter in replaced_by(model, name) {
+        for parameter in replaced_by(&block.linkage.parameters, name) {
             let file = sources.file(parameter);
             let Some((text, _)) = annotation_above(&file.text[..file.range(parameter).start], WORD)
             else {

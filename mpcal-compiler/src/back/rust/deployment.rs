@@ -25,6 +25,7 @@ use super::expression::{rust, Rust, TemplatePart};
 use super::name_allocator::NameSet;
 use super::names::{ident, pascal, snake};
 use super::Emitter;
+use crate::base::source::Sources;
 use crate::ir::normal::Step;
 use crate::ir::resolved::{
     Argument, ExprKind, Initial, MappingMacroId, Model, Process, Standard, VariableId,
@@ -32,15 +33,15 @@ use crate::ir::resolved::{
 use crate::ir::storage::uses::{self, Access};
 use crate::ir::storage::{Backing, Delivery, ParameterStorage, ProcessStorage};
 use crate::ir::types::Type;
+use crate::middle::annotations::resource;
 use crate::middle::infer::{MappingUse, RefType};
 
 /// Returns `true` if `model` has a mapping macro with a resource, or marks something as durable.
-pub(super) fn is_implied(model: &Model) -> bool {
+pub(super) fn is_implied(sources: &Sources, model: &Model) -> bool {
     model
         .mapping_macros
         .iter()
-        .any(|mapping| mapping.standard.is_some())
-        || !model.annotations.resources.is_empty()
+        .any(|mapping| mapping.standard.is_some() || resource::find(sources, mapping).is_some())
         || model.variables.iter().any(|variable| variable.is_durable)
         || model
             .archetypes
@@ -294,8 +295,9 @@ impl Emitter<'_> {
                 standard: mapping.and_then(|id| self.model.mapping_macros[id.index()].standard),
                 // A closed model is compiled without the crates of its libraries.
                 resource: mapping.filter(|_| !self.model.is_closed).and_then(|id| {
-                    let name = self.model.mapping_macros[id.index()].span;
-                    self.model.annotations.resources.get(&name)?.parse().ok()
+                    let (path, _) =
+                        resource::find(self.source, &self.model.mapping_macros[id.index()])?;
+                    path.parse().ok()
                 }),
                 types: self.types.refs.get(parameter)?,
                 usage: self.find_mapping_use(

@@ -27,12 +27,18 @@ const PRELUDE: &[&str] = &[
 ];
 
 /// Returns the opaque types that the annotations in `sources` declare.
-pub(crate) fn find(sources: &Sources, model: &Model, out: &mut Diagnostics) -> Vec<OpaqueType> {
+/// `parameters` are the constants of imported libraries, each with the name of its argument.
+pub(crate) fn find(
+    sources: &Sources,
+    model: &Model,
+    parameters: &[(Span, Symbol)],
+    out: &mut Diagnostics,
+) -> Vec<OpaqueType> {
     let mut found = Vec::<OpaqueType>::new();
     let mut attached = HashSet::new();
     for (id, constant) in (0..).map(ConstantId).zip(&model.constants) {
         let mut declarations =
-            std::iter::once(constant.span).chain(super::replaced_by(model, constant.name));
+            std::iter::once(constant.span).chain(super::replaced_by(parameters, constant.name));
         let Some((marker, before, at)) = declarations.find_map(|name| marker_above(sources, name))
         else {
             continue;
@@ -60,7 +66,7 @@ pub(crate) fn find(sources: &Sources, model: &Model, out: &mut Diagnostics) -> V
         }
     }
 
-    for (parameter, argument) in &model.library_arguments {
+    for (parameter, argument) in parameters {
         let is_constant = model.constants.iter().any(|it| it.name == *argument);
         if let Some((marker, ..)) = marker_above(sources, *parameter).filter(|_| !is_constant) {
             let message = format!(

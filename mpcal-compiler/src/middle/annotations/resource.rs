@@ -1,57 +1,47 @@
 //! Extraction of `@resource` annotations, which name the Rust type that generated nodes open for a mapping macro.
 
-use std::collections::HashMap;
-
 use super::{annotation_above, opaque};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Sources, Span};
-use crate::base::symbol::Symbol;
-use crate::syntax::ast::Block;
+use crate::ir::resolved::{MappingMacro, Model};
 
 /// The marker that starts the annotation.
 const WORD: &str = "@resource:";
 
-/// Returns the type of each annotated mapping macro, by the span of the macro's name.
-pub(super) fn find(
-    sources: &Sources,
-    block: &Block,
-    out: &mut Diagnostics,
-) -> HashMap<Span, Symbol> {
-    let mut found = HashMap::new();
-    for mapping in &block.mapping_macros {
-        let file = sources.file(mapping.whole);
-        let before = &file.text[..file.range(mapping.whole).start];
-        let annotation =
-            annotation_above(before, WORD).filter(|(_, at)| opaque::starts_comment(&before[..*at]));
-        let Some((text, at)) = annotation else {
-            continue;
-        };
+/// Returns the type in the annotation of `mapping`, and the span of its marker.
+pub(crate) fn find(sources: &Sources, mapping: &MappingMacro) -> Option<(String, Span)> {
+    let file = sources.file(mapping.span);
+    let mut before = &file.text[..file.range(mapping.span).start];
+    for keyword in ["macro", "mapping"] {
+        before = before.trim_end().strip_suffix(keyword)?;
+    }
 
+    let (text, at) = annotation_above(before, WORD)?;
+    opaque::starts_comment(&before[..at]).then(|| (text, file.span(at..at + WORD.len())))
+}
+
+/// Reports the annotations that are not types with absolute paths.
+pub(super) fn check(sources: &Sources, model: &Model, out: &mut Diagnostics) {
+    for (text, marker) in model
+        .mapping_macros
+        .iter()
+        .filter_map(|mapping| find(sources, mapping))
+    {
         // `_` stands for a type that rustc infers from the parameter.
         let is_word = |c: char| c.is_alphanumeric() || c == '_';
-        let pieces = before[at + WORD.len()..].split_inclusive(|c| !is_word(c));
+        let pieces = text.split_inclusive(|c| !is_word(c));
         let concrete = pieces.map(|piece| match piece.strip_prefix('_') {
             Some(rest) if !rest.starts_with(is_word) => format!("(){rest}"),
             Some(_) | None => piece.to_owned(),
         });
 
-        match opaque::rust_type(&concrete.collect::<String>()) {
-            Ok(_) if !text.contains('[') => _ = found.insert(mapping.name.span, text.into()),
-            checked => {
-                let problem = checked
-                    .err()
-                    .unwrap_or_else(|| "it contains an array".to_owned());
-                let marker = file.span(at..at + WORD.len());
-                let error = Diagnostic::error(
-                    "rust-annotation",
-                    marker,
-                    format!("malformed Rust type: {problem}"),
-                );
-                out.push(
-                    error.help("write a path such as `some_crate::Queue<_>`, followed by `;`"),
-                );
-            }
+        if let Err(problem) = opaque::rust_type(&(concrete.collect::<String>() + ";")) {
+            let error = Diagnostic::error(
+                "rust-annotation",
+                marker,
+                format!("malformed Rust type: {problem}"),
+            );
+            out.push(error.help("write a path such as `some_crate::Queue<_>`, followed by `;`"));
         }
     }
-    found
 }
