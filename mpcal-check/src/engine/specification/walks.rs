@@ -13,6 +13,7 @@ mod policy;
 mod script;
 mod session;
 mod shrink;
+mod trail;
 mod uniform;
 mod walker;
 

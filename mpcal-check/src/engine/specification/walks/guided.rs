@@ -4,20 +4,24 @@
 
 mod rounds;
 
-use std::rc::Rc;
 use std::sync::Arc;
 
 use mpcal_eval::sampling::{ChoicePath, Guide};
 
 use self::rounds::Rounds;
 use super::archive::Archive;
-use super::origin::{Origin, Trail};
+use super::origin::Origin;
 use super::session::Lane;
+use super::trail::{Trail, TrailMeter};
 use super::walker::{Fault, Finding, Walk};
 use super::{lasso, policy, script};
 
 /// The size of the archive's values at which it is emptied.
 const MAX_LIVE_BYTES: u64 = 96 << 20;
+
+/// The size of the trails at which the archive is emptied. The number of cells has a limit too, but their trails grow
+/// longer and share ever fewer steps.
+const MAX_TRAIL_BYTES: usize = 96 << 20;
 
 /// The number of steps after which the first archive is emptied. Each later one lasts half as long again.
 const FIRST_EPOCH: u64 = 100_000;
@@ -60,6 +64,7 @@ struct GuidedSearch<'l, 's> {
     lane: &'l mut Lane<'s>,
     archive: Archive<'s>,
     rounds: Rounds<'s>,
+    trails: TrailMeter,
     /// The number of walks that have not used the archive.
     fresh_count: u64,
 }
@@ -72,6 +77,7 @@ pub(super) fn search(lane: &mut Lane<'_>) -> Option<Finding> {
         lane,
         archive,
         rounds: Rounds::default(),
+        trails: TrailMeter::default(),
         fresh_count: 0,
     };
     let constant_bytes = search.lane.walker.live_bytes;
@@ -80,7 +86,8 @@ pub(super) fn search(lane: &mut Lane<'_>) -> Option<Finding> {
     while search.lane.begin_walk() {
         // Early luck decides what an archive holds, so starting again cuts the long tail of the search time.
         let lane = &mut *search.lane;
-        let is_full = lane.walker.live_bytes > constant_bytes + MAX_LIVE_BYTES;
+        let is_full = lane.walker.live_bytes > constant_bytes + MAX_LIVE_BYTES
+            || search.trails.bytes() > MAX_TRAIL_BYTES;
         if is_full || search.rounds.is_stale() {
             search.rounds.restart();
         }
@@ -275,10 +282,7 @@ impl<'s> GuidedSearch<'_, 's> {
             let path = &walk.steps[previous].path;
             let records = lane.walker.evaluator().arm_records();
             origin.stimulus_count += u64::from(policy::is_stimulus(records, path));
-            origin.trail = Some(Rc::new(Trail {
-                path: path.clone(),
-                earlier: origin.trail.take(),
-            }));
+            origin.trail = Some(Trail::new(origin.trail.take(), path.clone(), &self.trails));
         }
         Ok(true)
     }

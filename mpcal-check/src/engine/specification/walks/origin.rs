@@ -6,18 +6,13 @@ use std::sync::Arc;
 use mpcal_eval::sampling::{Bias, ChoicePath};
 
 use super::script;
+use super::trail::Trail;
 
 /// The extra [cost](Origin::cost) of a stimulus. It usually spends a budget of the model, which a bug may need later.
 const STIMULUS_COST: u64 = 8;
 
 /// The number of latest steps that [`Origin::recent_peers`] searches.
 const RECENT_STEPS: usize = 64;
-
-/// The steps from an initial state, as a list that shares its beginning with others.
-pub(super) struct Trail {
-    pub(super) path: ChoicePath,
-    pub(super) earlier: Option<Rc<Trail>>,
-}
 
 /// The way in which a state was reached.
 #[derive(Clone)]
@@ -32,15 +27,6 @@ pub(super) struct Origin<'s> {
     pub(super) bias: Arc<Bias>,
     /// The actors that the latest round has cut off, as a bit set.
     pub(super) isolated: u16,
-}
-
-impl Drop for Trail {
-    /// Frees the list in a loop, because recursion could overflow the stack.
-    fn drop(&mut self) {
-        while let Some(mut earlier) = self.earlier.take().and_then(Rc::into_inner) {
-            self.earlier = earlier.earlier.take();
-        }
-    }
 }
 
 impl<'s> Origin<'s> {
