@@ -403,3 +403,19 @@ fn shrinking_finds_a_shorter_scenario() {
         assert_eq!(length(&report), 5, "{report}");
     }
 }
+
+/// Edits keep the initial state, and a walk that is shorter than the first result cannot afford any step backwards.
+#[test]
+fn shrinking_finds_a_scenario_that_is_shorter_only_after_edits() {
+    let body = r"VARIABLES goal, x
+        Init == goal \in {40, 41} /\ x = 0
+        Next == \E d \in 1..5 : x' = (IF (d + x) % 5 = 0 THEN x - 1 ELSE x + 1) /\ goal' = goal
+        Inv == x < goal";
+    let project = module(body, PLAIN);
+
+    // Each retry draws its goal at random, so a few seeds may miss the nearer one.
+    let reports =
+        (0..8).map(|seed| verify(&project, &format!("--simulate --threads 1 --seed {seed}")));
+    let shortest_count = reports.filter(|report| length(report) == 41).count();
+    assert!(shortest_count >= 6, "{shortest_count} of 8");
+}

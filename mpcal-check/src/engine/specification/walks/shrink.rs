@@ -1,6 +1,7 @@
 //! The shrinking of a counterexample, by delta debugging and then by local search on its [script](super::script).
 //!
-//! Edits seldom turn one scenario into another, so the search is also *retried* with walks shorter than the result.
+//! Edits seldom turn one scenario into another, so the search is also *retried* with short walks, and each new
+//! finding is shrunk in turn.
 
 use fastrand::Rng;
 use foldhash::HashMap;
@@ -18,12 +19,18 @@ const MAX_BUDGET: u64 = 400_000;
 
 /// The least and the largest number of steps of one retry.
 const MIN_RETRY_STEPS: u64 = 6_000;
-const MAX_RETRY_STEPS: u64 = 60_000;
+const MAX_RETRY_STEPS: u64 = 40_000;
 
 /// The largest number of steps of a retry, divided by the square of the walk's length. A short walk has little to gain.
-const RETRY_FACTOR: u64 = 100;
+const RETRY_FACTOR: u64 = 60;
 
-const MAX_RETRIES: usize = 4;
+/// The depth limits of consecutive fruitless retries, as multiples of the length that would be an improvement.
+///
+/// A random walk wastes about half of its steps, so a tight limit hides most scenarios that shrink to a shorter one. The
+/// last retry is tight nevertheless, because only that excludes a scenario which nearly every walk finds first.
+const RETRY_DEPTHS: [u64; 4] = [2, 2, 2, 1];
+
+const MAX_RETRIES: usize = 16;
 
 /// The number of fruitless edits for each step of the walk, after which the local search ends.
 const EDITS_PER_STEP: usize = 16;
@@ -51,23 +58,37 @@ pub(super) fn shrink<'s>(
     let mut best = shrink_by_edits(session, finding, search_steps, rng.clone())?;
     let retry_steps = search_steps.clamp(MIN_RETRY_STEPS, MAX_RETRY_STEPS);
 
+    let mut failure_count = 0;
     for _ in 0..MAX_RETRIES {
-        let len = best.walk.as_ref().map_or(0, |walk| walk.steps.len()) as u64;
-        if len < 2 || session.deadline.stops(session.system) {
+        let (Some(len @ 2..), Some(multiple)) = (length(&best), RETRY_DEPTHS.get(failure_count))
+        else {
+            break;
+        };
+        if session.deadline.stops(session.system) {
             break;
         }
 
+        let max_depth = session.walks.depth.min(multiple * (len - 1));
         let step_count = retry_steps.min(RETRY_FACTOR * len * len);
-        let mut lane = Lane::retry(session, len - 1, step_count, rng.fork())?;
+        let mut lane = Lane::retry(session, max_depth, step_count, rng.fork())?;
         let found = guided::search(&mut lane);
-        let (Some((_, shorter)), _) = lane.finish(found) else {
-            break;
-        };
-        if shorter.walk.is_some() && shorter.fault.is_like(&best.fault) {
-            best = shrink_by_edits(session, shorter, retry_steps, rng.fork())?;
+        let (found, _) = lane.finish(found);
+
+        failure_count += 1;
+        if let Some((_, other)) = found.filter(|(_, other)| other.fault.is_like(&best.fault)) {
+            let other = shrink_by_edits(session, other, retry_steps, rng.fork())?;
+            if length(&other).is_some_and(|other_len| other_len < len) {
+                best = other;
+                failure_count = 0;
+            }
         }
     }
     Ok(best)
+}
+
+/// Returns the number of steps of a finding, or `None` if it has no walk.
+fn length(finding: &Finding) -> Option<u64> {
+    finding.walk.as_ref().map(|walk| walk.steps.len() as u64)
 }
 
 fn shrink_by_edits(
