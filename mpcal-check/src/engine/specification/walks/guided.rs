@@ -71,67 +71,73 @@ struct GuidedSearch<'l, 's> {
 
 /// Takes the walks of one thread, and returns its first violation.
 pub(super) fn search(lane: &mut Lane<'_>) -> Option<Finding> {
-    let system = lane.session.system;
-    let archive = Archive::new(&lane.walker, &mut lane.rng);
-    let mut search = GuidedSearch {
-        lane,
-        archive,
-        rounds: Rounds::default(),
-        trails: TrailMeter::default(),
-        fresh_count: 0,
-    };
-    let constant_bytes = search.lane.walker.live_bytes;
-    let mut epoch_end = FIRST_EPOCH;
-
-    while search.lane.begin_walk() {
-        // Early luck decides what an archive holds, so starting again cuts the long tail of the search time.
-        let lane = &mut *search.lane;
-        let is_full = lane.walker.live_bytes > constant_bytes + MAX_LIVE_BYTES
-            || search.trails.bytes() > MAX_TRAIL_BYTES;
-        if is_full || search.rounds.is_stale() {
-            search.rounds.restart();
-        }
-        if is_full || lane.step_count > epoch_end {
-            search.archive = Archive::new(&lane.walker, &mut lane.rng);
-            lane.walker.live_bytes = constant_bytes;
-            epoch_end = lane.step_count + lane.step_count / 2 + FIRST_EPOCH;
-        }
-
-        let has_rounds = search.are_rounds_due();
-        let mut run = if has_rounds {
-            search.quiescent_run()
-        } else {
-            search.archived_run().unwrap_or_else(|| search.fresh_run())
-        };
-        let start = run.origin.clone();
-
-        for record in search.lane.walker.evaluator().arm_records() {
-            record.pending_count = 0;
-        }
-        let mut result = if has_rounds {
-            search.take_rounds(&mut run)
-        } else {
-            search.take_phases(&mut run)
-        };
-        if result.is_ok() && start.depth == 0 && system.has_deterministic_walks() {
-            // A fairness condition may be the first to evaluate a random operator.
-            let checked = lasso::check(&mut search.lane.walker, &mut run.walk);
-            if system.has_deterministic_walks() {
-                result = checked;
-            }
-        }
-
-        if let Err(fault) = result {
-            return Some(Finding {
-                walk: search.complete(&start, run.walk),
-                fault,
-            });
-        }
-    }
-    None
+    GuidedSearch::new(lane).take_walks(MAX_TRAIL_BYTES)
 }
 
-impl<'s> GuidedSearch<'_, 's> {
+impl<'l, 's> GuidedSearch<'l, 's> {
+    fn new(lane: &'l mut Lane<'s>) -> Self {
+        Self {
+            archive: Archive::new(&lane.walker, &mut lane.rng),
+            lane,
+            rounds: Rounds::default(),
+            trails: TrailMeter::default(),
+            fresh_count: 0,
+        }
+    }
+
+    fn take_walks(&mut self, max_trail_bytes: usize) -> Option<Finding> {
+        let system = self.lane.session.system;
+        let constant_bytes = self.lane.walker.live_bytes;
+        let mut epoch_end = FIRST_EPOCH;
+
+        while self.lane.begin_walk() {
+            // Early luck decides what an archive holds, so starting again cuts the long tail of the search time.
+            let lane = &mut *self.lane;
+            let is_full = lane.walker.live_bytes > constant_bytes + MAX_LIVE_BYTES
+                || self.trails.bytes() > max_trail_bytes;
+            if is_full || self.rounds.is_stale() {
+                self.rounds.restart();
+            }
+            if is_full || lane.step_count > epoch_end {
+                self.archive = Archive::new(&lane.walker, &mut lane.rng);
+                lane.walker.live_bytes = constant_bytes;
+                epoch_end = lane.step_count + lane.step_count / 2 + FIRST_EPOCH;
+            }
+
+            let has_rounds = self.are_rounds_due();
+            let mut run = if has_rounds {
+                self.quiescent_run()
+            } else {
+                self.archived_run().unwrap_or_else(|| self.fresh_run())
+            };
+            let start = run.origin.clone();
+
+            for record in self.lane.walker.evaluator().arm_records() {
+                record.pending_count = 0;
+            }
+            let mut result = if has_rounds {
+                self.take_rounds(&mut run)
+            } else {
+                self.take_phases(&mut run)
+            };
+            if result.is_ok() && start.depth == 0 && system.has_deterministic_walks() {
+                // A fairness condition may be the first to evaluate a random operator.
+                let checked = lasso::check(&mut self.lane.walker, &mut run.walk);
+                if system.has_deterministic_walks() {
+                    result = checked;
+                }
+            }
+
+            if let Err(fault) = result {
+                return Some(Finding {
+                    walk: self.complete(&start, run.walk),
+                    fault,
+                });
+            }
+        }
+        None
+    }
+
     fn new_run(&self, state: Vec<u32>, origin: Origin<'s>, step_count: u64) -> Run<'s> {
         let session = self.lane.session;
         Run {
@@ -300,5 +306,51 @@ impl<'s> GuidedSearch<'_, 's> {
         let is_joined = walk.last() == rest.first;
         walk.steps.extend(rest.steps);
         is_joined.then_some(walk)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use mpcal_compiler::{Source, SpecCompilation, SpecOptions};
+
+    use super::super::session::Session;
+    use super::*;
+    use crate::search::walks::Walks;
+    use crate::{SearchOptions, Specification, SpecificationOptions};
+
+    /// Returns the size of the trails after a search in which nearly every state is new.
+    fn kept_bytes(max_trail_bytes: usize) -> usize {
+        let module = r"---- MODULE M ----
+            EXTENDS Naturals
+            VARIABLE x
+            Spec == x = 0 /\ [][\E d \in 1..100 : x' = (31 * x + d) % 1000003]_x
+            ====";
+        let mut options = SpecOptions::default();
+        options.configuration = Some(Source::new("M.cfg", "SPECIFICATION Spec"));
+        let compilation =
+            SpecCompilation::new(Source::new("M.tla", module), &|_| Ok(None), options);
+        let system = Specification::new(&compilation, SpecificationOptions::default()).unwrap();
+
+        let mut session = Session::new(
+            &system,
+            &SearchOptions::default(),
+            Walks::default(),
+            &|_| {},
+        );
+        session.list_initial_states().unwrap();
+        let mut lane = Lane::new(&session, 0, 1).unwrap();
+
+        let mut search = GuidedSearch::new(&mut lane);
+        assert!(search.take_walks(max_trail_bytes).is_none());
+        search.trails.bytes()
+    }
+
+    #[test]
+    fn trails_are_freed_when_they_exceed_their_limit() {
+        let limit = 64 << 10;
+        assert!(kept_bytes(usize::MAX) > 8 * limit);
+
+        // The limit is checked between walks, so the last walk may exceed it.
+        assert!(kept_bytes(limit) < 2 * limit);
     }
 }
