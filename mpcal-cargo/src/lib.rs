@@ -17,7 +17,7 @@ use metadata::Metadata;
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Location {
-    /// The path of the module's file, which may not exist. It is a message if the model is in no crate, or if a
+    /// The path of the module's file, which may not exist. It is `Err` if the model is in no crate, or if a
     /// dependency is not declared or not downloaded.
     pub file: Result<PathBuf, String>,
     /// The manifests and the lock file on which `file` depends.
@@ -115,7 +115,9 @@ fn look_up(root: &Path, crates: &str, inputs: &mut Vec<PathBuf>) -> Result<PathB
             Metadata::resolved(root)
                 .and_then(|graph| graph.manifest_of(&manifest, name, &dependency.package))
                 .or_else(|error| downloads::find(&lock_file, &dependency.package).ok_or(error))
-                .map_err(|error| format!("run `cargo fetch` to download `{name}` ({error})"))?
+                .map_err(|error| {
+                    format!("{error}; if `{name}` is not downloaded, run `cargo fetch`")
+                })?
         };
     }
 

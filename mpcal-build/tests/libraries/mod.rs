@@ -209,3 +209,25 @@ fn a_library_brings_its_modules_and_shares_those_of_the_importer() {
         project.expect(command, 0, "no error was found");
     }
 }
+
+#[test]
+fn two_imports_share_a_definition_unless_their_arguments_differ() {
+    let library = [
+        "CONSTANT N Double == 2 * N a ++ b == a + b",
+        "archetype A(ref x) { a: x := Double ++ 1; }",
+    ];
+    for (second, code, message) in [(1, 0, ""), (2, 1, "`L_Double2` for the second")] {
+        let block = format!("import A from L with N <- 1; import A as B from L with N <- {second}; define {{ D == Double }}");
+        project(library, ["", &block]).expect("check M.tla", code, message);
+    }
+}
+
+#[test]
+fn a_chain_of_assumptions_needs_all_its_constants() {
+    let library = ["CONSTANTS N, K, J ASSUME K > J ASSUME N > K", COPY];
+    project(library, ["", "import A from L with N <- 1, K <- 0;"]).expect(
+        "check M.tla",
+        1,
+        "needs a value for `J`",
+    );
+}

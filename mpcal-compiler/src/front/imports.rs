@@ -4,10 +4,12 @@
 //! keep their spans, and diagnostics therefore point into the library's file.
 //!
 //! For each `import`, [`library`] reads the module, [`selection`] drops the parts that are not imported, and
-//! [`substitution`] binds the constants and renames whatever would clash with the [`importer`]. [`text`] prints the
+//! [`substitution`] binds the constants and renames whatever would clash with the [`importer`]. [`duplicates`] merges
+//! what several imports have in common, and [`text`] prints the
 //! copied definitions for the translations. Items of the standard library stay in the block as names, because the
 //! compiler has their bodies and further rules for them.
 
+mod duplicates;
 mod importer;
 mod library;
 mod occurrences;
@@ -16,6 +18,7 @@ mod substitution;
 mod text;
 
 use self::importer::Importer;
+use self::occurrences::NameSet;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Sources, Span};
 use crate::front::load::{self, ModuleReader};
@@ -95,9 +98,10 @@ pub(crate) fn link(
 impl Linker<'_> {
     /// Links each `import` of `importer`. `package` is the path of the importer's crate, such as `a::b::`.
     fn link(&mut self, importer: &mut Importer<'_>, package: &str) {
+        let own_uses = importer.scope(Span::default()).names.uses;
         for import in importer.block.imports.clone() {
             match library_of(&import) {
-                Some(from) => _ = self.import(importer, &import, from, package),
+                Some(from) => _ = self.import(importer, &import, from, package, &own_uses),
                 None => self.check_standard(&import),
             }
         }
@@ -113,6 +117,7 @@ impl Linker<'_> {
         import: &Import,
         from: &ImportSource,
         package: &str,
+        own_uses: &NameSet,
     ) -> Option<()> {
         let mut library = self.read_library(from, package, &importer.extended)?;
         self.select_items(&mut library, import)?;
@@ -120,8 +125,10 @@ impl Linker<'_> {
         let scope = importer.scope(import.whole);
         let arguments = self.arguments(&library, from, &scope)?;
         self.select_definitions(&mut library, from, &arguments, &scope);
-        substitution::apply(&mut library, import, arguments, &scope);
+        let renaming = substitution::apply(&mut library, import, arguments, &scope);
 
+        self.reuse_definitions(&mut library, importer);
+        self.withdraw_ambiguous(&mut library, &renaming, importer, &scope, own_uses);
         importer.absorb(library, import.whole, &scope, self.out);
         Some(())
     }

@@ -24,6 +24,8 @@ pub(super) struct Importer<'b> {
     inherited: Vec<Unit>,
     above: Vec<Unit>,
     below: Vec<Unit>,
+    /// The names that two imports define differently, and that no later import may take.
+    pub(super) ambiguous: NameSet,
 }
 
 /// The importer's names, as one `import` sees them.
@@ -33,6 +35,8 @@ pub(super) struct Scope {
     pub(super) earlier: HashMap<Symbol, usize>,
     /// The constants and operators that follow the `import`.
     pub(super) later: NameSet,
+    /// The definitions from earlier imports.
+    pub(super) copied: NameSet,
     /// The names that the definitions before the `import` use.
     pub(super) early_uses: NameSet,
 }
@@ -47,6 +51,7 @@ impl<'b> Importer<'b> {
             inherited: Vec::new(),
             above,
             below: Vec::new(),
+            ambiguous: NameSet::new(),
         }
     }
 
@@ -108,6 +113,15 @@ impl<'b> Importer<'b> {
         is_new
     }
 
+    /// Returns the units above the block, those of extended modules, and the copies so far.
+    pub(super) fn earlier_units(&mut self) -> impl Iterator<Item = &mut Unit> {
+        let copies = self.copies.iter_mut().map(|(_, unit)| unit);
+        self.inherited
+            .iter_mut()
+            .chain(&mut self.above)
+            .chain(copies)
+    }
+
     /// Returns the names around the `import` at `import`.
     pub(super) fn scope(&mut self, import: Span) -> Scope {
         let definitions = self.block.definitions.iter().cloned();
@@ -120,6 +134,7 @@ impl<'b> Importer<'b> {
         let mut names = Occurrences::of(self.block);
         names.add(&mut before);
         names.add(&mut after);
+        names.globals.extend(&self.ambiguous);
         names
             .globals
             .extend(Occurrences::of(&mut self.inherited).globals);
@@ -136,6 +151,11 @@ impl<'b> Importer<'b> {
         Scope {
             names,
             earlier,
+            copied: self
+                .copies
+                .iter_mut()
+                .flat_map(|(_, unit)| Occurrences::of(unit).globals)
+                .collect(),
             later: Occurrences::of(&mut after).globals,
             early_uses: Occurrences::of(&mut before).free(),
         }

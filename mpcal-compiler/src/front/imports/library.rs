@@ -6,6 +6,7 @@ use super::importer::{position, Importer};
 use super::occurrences::{is_identifier, NameSet, Occurrences, Renaming, Tree};
 use super::Linker;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
+use crate::base::fresh_name::fresh_name;
 use crate::base::operators::STANDARD_MODULES;
 use crate::base::source::{Source, Span};
 use crate::base::symbol::Symbol;
@@ -119,15 +120,17 @@ impl Linker<'_> {
         self.chain.pop();
         extended?;
 
+        let names = Occurrences::of(&mut module.units);
         let mut locals = Renaming::new();
         for name in module.units.iter().filter_map(local_name) {
-            locals.insert(name, format!("{}_{name}", header.text).into());
+            let hidden = fresh_name(&format!("{}_{name}", header.text), |it| !names.declares(it));
+            locals.insert(name, hidden.into());
         }
         module.units.rename(&locals);
 
-        let text = |span| &self.sources.file(span).text;
+        let text = |span| self.sources.file(span).text.split_whitespace();
         let other = into.extended.get(&header.text);
-        let is_shared = other.is_some_and(|other| text(*other) == text(header.span));
+        let is_shared = other.is_some_and(|other| text(*other).eq(text(header.span)));
 
         for unit in module.units {
             match &unit {

@@ -1,4 +1,4 @@
-//! A traversal of all names in a syntax tree, apart from labels and record fields, for collecting and renaming them.
+//! A traversal of all names in a syntax tree, apart from record fields, for collecting and renaming them.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -21,6 +21,8 @@ pub(super) enum Role {
     Use,
     /// The declaration or a use of an archetype, a procedure, a macro or a mapping macro.
     Item,
+    /// The declaration of a label.
+    Label,
 }
 
 pub(super) type Visitor<'v> = dyn FnMut(Role, &mut Symbol, Span) + 'v;
@@ -38,6 +40,7 @@ pub(super) struct Occurrences {
     pub(super) locals: NameSet,
     pub(super) uses: NameSet,
     pub(super) items: NameSet,
+    pub(super) labels: NameSet,
 }
 
 impl Occurrences {
@@ -54,6 +57,7 @@ impl Occurrences {
                 Role::Local => &mut self.locals,
                 Role::Use => &mut self.uses,
                 Role::Item => &mut self.items,
+                Role::Label => &mut self.labels,
             };
             set.entry(*name).or_insert(span);
         });
@@ -75,10 +79,10 @@ impl Occurrences {
 pub(super) trait Tree {
     fn visit(&mut self, visitor: &mut Visitor<'_>);
 
-    /// Renames everything but items, in all scopes alike.
+    /// Renames everything but items and labels, in all scopes alike.
     fn rename(&mut self, renaming: &Renaming) {
         self.visit(&mut |role, name, _| {
-            if role != Role::Item {
+            if !matches!(role, Role::Item | Role::Label) {
                 *name = *renaming.get(name).unwrap_or(name);
             }
         });
@@ -206,6 +210,12 @@ impl Tree for Expr {
 
 impl Tree for Stmt {
     fn visit(&mut self, visitor: &mut Visitor<'_>) {
+        names(
+            Role::Label,
+            self.label.as_mut().map(|label| &mut label.name),
+            visitor,
+        );
+
         match &mut self.kind {
             StmtKind::Assign(assignments) => {
                 for (target, value) in assignments {

@@ -213,21 +213,25 @@ fn needed_names(
     }
 
     let mut needed = uses.closure(roots);
-    let mut assumed = NameSet::new();
-    for unit in library
+    let assumptions = library
         .units
         .iter_mut()
-        .filter(|unit| matches!(unit, Unit::Assume(_)))
-    {
-        let names = uses.closure(Occurrences::of(unit).free());
-        if names
+        .filter(|unit| matches!(unit, Unit::Assume(_)));
+    let mut pending: Vec<_> = assumptions
+        .map(|unit| uses.closure(Occurrences::of(unit).free()))
+        .collect();
+
+    // An assumption is left out only if it concerns nothing but constants that are not needed.
+    let applies = |names: &NameSet, needed: &NameSet| {
+        let mut concerned = names
             .keys()
-            .any(|name| constants.contains_key(name) && needed.contains_key(name))
-        {
-            assumed.extend(names);
-        }
+            .filter(|name| constants.contains_key(*name))
+            .peekable();
+        concerned.peek().is_none() || concerned.any(|name| needed.contains_key(name))
+    };
+    while let Some(at) = pending.iter().position(|names| applies(names, &needed)) {
+        needed.extend(pending.remove(at));
     }
-    needed.extend(assumed);
     needed
 }
 
@@ -275,8 +279,8 @@ fn unavailable(name: Symbol, span: Span, library: &Library) -> Diagnostic {
                 "variables, named instances and definitions below the block are not imported",
             )
             .help("pass it as a parameter"),
-        None => error(format!("there is no `{name}` in module `{}`", library.name))
+        None => error(format!("`{name}` in module `{}` would mean the importer's", library.name))
             .because("a library does not see the names of its importer")
-            .help("declare it as a constant of the library, or pass it as a parameter"),
+            .help("declare it as a constant of the library; if it is a built-in operator, rename the importer's definition"),
     }
 }

@@ -74,10 +74,14 @@ impl Linker<'_> {
                     self.libraries.references.push((name.span, constant.span));
                     value.clone()
                 }
-                None if scope.earlier.contains_key(&constant.text) => Expr {
-                    kind: ExprKind::Name(constant.text),
-                    span: from.module.span,
-                },
+                None if scope.earlier.contains_key(&constant.text)
+                    && !scope.copied.contains_key(&constant.text) =>
+                {
+                    Expr {
+                        kind: ExprKind::Name(constant.text),
+                        span: from.module.span,
+                    }
+                }
                 None => continue,
             };
 
@@ -162,12 +166,13 @@ impl Argument {
 }
 
 /// Replaces the constants of `library`, and renames everything in it that would clash with `scope`.
+/// Returns the new names of its definitions.
 pub(super) fn apply(
     library: &mut Library,
     import: &Import,
     arguments: Vec<Argument>,
     scope: &Scope,
-) {
+) -> Renaming {
     let mut own = Occurrences::of(&mut library.block);
     own.add(&mut library.units);
 
@@ -181,11 +186,13 @@ pub(super) fn apply(
 
     let mut renaming = Renaming::new();
     for name in own.globals.keys().filter(|name| is_identifier(name)) {
-        if scope.names.declares(name) || is_reserved(name) {
+        if scope.names.declares(name) || scope.names.labels.contains_key(name) || is_reserved(name)
+        {
             renaming.insert(*name, fresh(format!("{}_{name}", library.name)));
         }
     }
 
+    let prefixed = renaming.clone();
     let is_local =
         |name: &Symbol| own.locals.contains_key(name) || scope.names.locals.contains_key(name);
     let mut definitions = Vec::new();
@@ -236,6 +243,7 @@ pub(super) fn apply(
         .sort_by_key(|unit| !matches!(unit, Unit::Instance(_)));
 
     rename_items(library, import, &own.items, scope);
+    prefixed
 }
 
 /// Gives the named items their local names, and hides the others from the importer.

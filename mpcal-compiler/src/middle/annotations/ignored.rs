@@ -361,8 +361,11 @@ impl Context<'_> {
         });
 
         match mention.form.keyword {
-            // These describe the library's own model.
-            Keyword::Crashes | Keyword::Specialize if self.is_library(file) => true,
+            // This describes the library's own model.
+            Keyword::Crashes if self.is_library(file) => true,
+            Keyword::Specialize if self.is_library(file) => {
+                self.sources.model().text.contains("@specialize")
+            }
             Keyword::Durable if self.is_library(file) => {
                 self.libraries.durable_markers.contains(&mention.span)
             }
