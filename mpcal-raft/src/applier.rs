@@ -3,6 +3,7 @@
 //! Its input has passed the runtime's output commit, so `apply` never sees an entry that an aborted attempt or a crash
 //! could take back.
 
+use std::io::{self, Write};
 use std::panic::{catch_unwind, AssertUnwindSafe};
 use std::sync::atomic::Ordering;
 use std::sync::Arc;
@@ -168,6 +169,9 @@ impl<S: StateMachine> Applier<S> {
             self.group.settings.id
         );
         tracing::error!(group = self.group.name, "{message}");
+        if !tracing::dispatcher::has_been_set() {
+            let _ = writeln!(io::stderr(), "group `{}`: {message}", self.group.name);
+        }
         metrics::gauge!("mpcal_raft_diverged", &self.group.labels()).set(1);
         self.divergence = Some(message.into());
     }

@@ -56,10 +56,10 @@ impl Node {
     /// Fails if the configuration is invalid, if the directory or the port is in use, or if the log is damaged.
     pub async fn start(config: Config) -> Result<Self> {
         let settings = Arc::new(config.settings()?);
+        let transport = Transport::open(config, &settings).await?;
         let pool = BlockingPool::new();
         let log_settings = settings.clone();
         let wal = pool.run(move || storage::open_log(&log_settings)).await?;
-        let transport = Transport::open(config, &settings).await?;
 
         let mut tasks = JoinSet::new();
         if let Some(transport) = &transport {

@@ -55,6 +55,10 @@ pub fn check<S>(
 ) where
     S: StateMachine<Command: Clone + Debug, Output: Debug + PartialEq> + Clone + Debug + Eq,
 {
+    // Without a dispatcher, the runtime would print a warning for connections that the faults break.
+    let dispatcher = tracing::dispatcher::get_default(Clone::clone);
+    let _quiet = tracing::dispatcher::set_default(&dispatcher);
+
     let command: Generator<S> = Arc::new(command);
     for seed in seeds {
         if let Err(reason) = run::<S>(seed, &command).and_then(|history| verify::<S>(&history)) {

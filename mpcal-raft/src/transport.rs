@@ -1,10 +1,11 @@
 //! The two links that all groups of a node share: one for Raft's messages, and one for the chunks of snapshots.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpcal_runtime::host::{self, Channels};
+use mpcal_runtime::host::{self, Address, Channels, Listener};
 use mpcal_runtime::resource::{Delivery, InputSender, MailboxConfig, Mailboxes, Peers, Rpc};
 use mpcal_runtime::value::Str;
 use mpcal_runtime::Identity;
@@ -23,6 +24,7 @@ const PROTOCOL: u64 = 1;
 /// The limits on the messages that wait for one peer, or for this node. Further messages are dropped.
 const MAX_QUEUED_MESSAGES: usize = 1 << 14;
 const MAX_QUEUED_BYTES: usize = 64 << 20;
+const PORT_RELEASE_TIME: Duration = Duration::from_secs(1);
 const PRUNING_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A message after the name of its group and the address of its sender.
@@ -57,7 +59,7 @@ impl Transport {
         };
         let (port, name) = match config.port {
             Port::OwnAddress => (
-                Channels::new(address.listen().await.map_err(Error::failed)?),
+                Channels::new(listen(address).await.map_err(Error::failed)?),
                 "raft".to_owned(),
             ),
             Port::Listener(listener) => (Channels::new(listener), "raft".to_owned()),
@@ -139,6 +141,19 @@ impl Transport {
             version = group.configuration.changed(version).await;
             let configuration = group.configuration.load();
             self.book.lock().follow(&configuration);
+        }
+    }
+}
+
+/// Binds `address`. A node that has just shut down releases its port in the background, so a busy port is tried again.
+async fn listen(address: &Address) -> io::Result<Listener> {
+    let deadline = host::now() + PORT_RELEASE_TIME;
+    loop {
+        match address.listen().await {
+            Err(error) if error.kind() == io::ErrorKind::AddrInUse && host::now() < deadline => {
+                host::sleep(PORT_RELEASE_TIME / 50).await;
+            }
+            result => return result,
         }
     }
 }

@@ -52,8 +52,10 @@ impl RunningNode {
             )));
         }
 
+        // An empty directory may have been wiped, so former peers get an election timeout in which to object.
+        let may_be_wiped = self.transport.is_some() && group.storage.term.load() == 0;
+        let is_alone = configuration.voters.iter().eq([&id]) && !may_be_wiped;
         let timeout = self.settings.election_timeout;
-        let is_alone = configuration.voters.iter().eq([&id]);
         let timer = ElectionTimer::new(timeout / HEARTBEATS_PER_TIMEOUT, timeout, is_alone);
         let (beat, beats) = input(1);
         let (heartbeat, linger) = heartbeat::start(beat.clone(), beats);

@@ -8,6 +8,7 @@ mod replicated_log;
 #[cfg(target_os = "linux")]
 mod shards;
 mod simulated;
+mod tls;
 
 /// Returns the number in the environment variable `name`, or else the size for CI or for the nightly tests.
 fn size(name: &str, ci: u64, nightly: u64) -> u64 {

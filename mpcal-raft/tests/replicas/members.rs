@@ -84,3 +84,23 @@ async fn a_member_can_restart_at_another_address() {
     cluster.ports.swap(3, 7);
     assert_eq!(length(&cluster.start(3).await).await, 20);
 }
+
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn a_node_that_has_shut_down_releases_its_port_despite_its_handles() {
+    // No other test uses this loopback address, so the port stays free.
+    let address = std::net::TcpListener::bind("127.0.0.64:0")
+        .unwrap()
+        .local_addr()
+        .unwrap();
+    let data = tempfile::tempdir().unwrap();
+
+    let mut handles = Vec::new();
+    for count in 1..=3 {
+        let config = Config::member(1, data.path(), [(1, address)]).request_timeout(LIMIT);
+        let replica = Replica::<Journal>::start(config).await.unwrap();
+        assert_eq!(replica.propose("line".into()).await, Ok(count));
+        replica.node().shutdown().await.unwrap();
+        handles.push(replica);
+    }
+}
