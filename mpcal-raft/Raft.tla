@@ -207,15 +207,15 @@ Learned(snapshot, log, commit, index, term) ==
   LET known == Min(index, Last(snapshot, log))
   IN IF known > commit /\ TermAt(snapshot, log, known) = term THEN known ELSE commit
 
-\* Group commit. While the leader has few `unstable` entries, it holds them back until it has applied its earlier
+\* Group commit. While the leader has few unstable entries `fresh`, it holds them back until it has applied its earlier
 \* entries. They then share one message and one fsync, and the replies to the earlier entries do not wait for that
 \* fsync. Nothing is held back before the index `change` is applied, because that entry may change the quorum. A
 \* `Window` below 16 turns group commit off.
-IsFew(unstable) ==
-  /\ Len(unstable) < Window \div 8
-  /\ IF unstable = <<>> THEN TRUE ELSE unstable[Len(unstable)].end - unstable[1].end < WindowBytes \div 8
-IsHeldBack(snapshot, log, unstable, applied, change) ==
-  IsFew(unstable) /\ change <= applied /\ applied < Last(snapshot, log)
+IsFew(fresh) ==
+  /\ Len(fresh) < Window \div 8
+  /\ IF fresh = <<>> THEN TRUE ELSE fresh[Len(fresh)].end - fresh[1].end < WindowBytes \div 8
+IsHeldBack(snapshot, log, fresh, applied, change) ==
+  IsFew(fresh) /\ change <= applied /\ applied < Last(snapshot, log)
 
 NoSnapshot ==
   [index |-> 0, machine |-> NewMachine, from |-> 0, term |-> 0, end |-> 0, configuration |-> NoConfiguration]
@@ -466,7 +466,7 @@ RedirectFor(request, leader) ==
   \* heartbeat. A server that needs compacted entries gets the snapshot instead. `next` advances without waiting for a
   \* response (pipelining).
   macro Replicate(to) {
-    with (all = log \o unstable;
+    with (all = log \o fresh;
           upTo = [s \in to |-> BatchEnd(snapshot, all, match[s], Last(snapshot, all), Window, WindowBytes)]) {
       Send([s \in to |->
               IF next[s] <= snapshot.from
@@ -511,11 +511,11 @@ RedirectFor(request, leader) ==
 
   \* Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
   macro AppendChange(change) {
-    with (all = log \o unstable;
+    with (all = log \o fresh;
           index = Last(snapshot, all) + 1;
           entry = [term |-> term, request |-> NoRequest, origin |-> Nobody, end |-> EndAt(snapshot, all, index - 1),
                    change |-> IF change = <<>> THEN <<>> ELSE <<[change[1] EXCEPT !.index = index]>>]) {
-      unstable := Append(unstable, entry);
+      fresh := Append(fresh, entry);
       configuration := Newest(configuration, <<entry>>);
       with (others = (DOMAIN configuration.members) \ {self}) {
         next := [s \in others |-> IF s \in DOMAIN next THEN next[s] ELSE index];
@@ -544,8 +544,8 @@ RedirectFor(request, leader) ==
   macro StepDown() {
     if (role = Leader) {
       election := TRUE;
-      log := log \o unstable;
-      unstable := <<>> || sentTimeoutNow := FALSE || transferee := Nobody || active := {} || silent := {};
+      log := log \o fresh;
+      fresh := <<>> || handing := FALSE || heir := Nobody || active := {} || silent := {};
       next := NoneReached || match := NoneReached || heard := NoneReached || resent := NoneReached;
     };
     role := Follower;
@@ -571,7 +571,7 @@ RedirectFor(request, leader) ==
   \* entries. Only an entry of the current term is committed by counting replicas, because an election could still
   \* overwrite an entry of an earlier term (figure 8 of the paper).
   macro Commit() {
-    with (all = log \o unstable;
+    with (all = log \o fresh;
           index = ByQuorum((self :> Last(snapshot, log)) @@ match, configuration.voters)) {
       if (index > commit /\ TermAt(snapshot, all, index) = term) {
         commit := index;
@@ -686,15 +686,15 @@ RedirectFor(request, leader) ==
 
   \* Tells the target of a leadership transfer to start an election, once its log is complete.
   macro SendTimeoutNow() {
-    if (match[transferee] = Last(snapshot, log \o unstable)) {
-      sentTimeoutNow := TRUE;
-      Send(transferee :> [kind |-> TimeoutNow, from |-> self, term |-> term]);
+    if (match[heir] = Last(snapshot, log \o fresh)) {
+      handing := TRUE;
+      Send(heir :> [kind |-> TimeoutNow, from |-> self, term |-> term]);
     };
   }
 
   \* Begins a leadership transfer. The leader takes no requests until its next quorum check, so that `to` catches up.
   macro TransferLeadership(to) {
-    transferee := to;
+    heir := to;
     quorum := TRUE;
     SendTimeoutNow();
   }
@@ -704,7 +704,7 @@ RedirectFor(request, leader) ==
   \* voter only when it has caught up, and a voter is removed only if a quorum of the others responds.
   macro HandleOrder(order) {
     with (s = order.server; rest = configuration.voters \ {order.server}) {
-      if (role = Leader /\ self \in configuration.voters /\ transferee = Nobody
+      if (role = Leader /\ self \in configuration.voters /\ heir = Nobody
           /\ order.base \in {0, configuration.index}) {
         if (order.operation = MoveLeader) {
           if (s \in configuration.voters \ {self}) {
@@ -743,15 +743,15 @@ RedirectFor(request, leader) ==
       next[m.from] := m.index + 1;
       resent[m.from] := round;
     };
-    with (all = log \o unstable) {
+    with (all = log \o fresh) {
       if (\/ next[m.from] <= snapshot.from
           \/ m.fits /\ match[m.from] < snapshot.from
           \/ /\ next[m.from] <= BatchEnd(snapshot, all, match[m.from], Last(snapshot, all), Window, WindowBytes)
-             /\ ~m.fits \/ ~IsFew(unstable) \/ next[m.from] <= Last(snapshot, log)) {
+             /\ ~m.fits \/ ~IsFew(fresh) \/ next[m.from] <= Last(snapshot, log)) {
         Replicate({m.from});
       };
     };
-    if (transferee = m.from) {
+    if (heir = m.from) {
       SendTimeoutNow();
     } else if (configuration.members[m.from].promotes) {
       HandleOrder(NewOrder(Promote, m.from));
@@ -764,9 +764,9 @@ RedirectFor(request, leader) ==
   macro HandleRequests(batch, origin) {
     with (writes = SelectSeq(batch, IsWrite);
           gets = SelectSeq(batch, IsRead);
-          end = IF unstable = <<>> THEN EndAt(snapshot, log, Last(snapshot, log)) ELSE unstable[Len(unstable)].end;
-          leads = ~sentTimeoutNow /\ IsQuorum({self} \cup promised, configuration.voters)) {
-      unstable := unstable \o [i \in 1..Len(writes) |->
+          end = IF fresh = <<>> THEN EndAt(snapshot, log, Last(snapshot, log)) ELSE fresh[Len(fresh)].end;
+          leads = ~handing /\ IsQuorum({self} \cup promised, configuration.voters)) {
+      fresh := fresh \o [i \in 1..Len(writes) |->
                                  [term |-> term, request |-> writes[i].request, origin |-> origin,
                                   end |-> end + writes[i].end, change |-> <<>>]];
       if (gets # <<>>) {
@@ -776,9 +776,9 @@ RedirectFor(request, leader) ==
         reads := Append(reads, [round |-> IF leads THEN 0 ELSE round, from |-> Max(commit, first), origin |-> origin,
                                 requests |-> [i \in 1..Len(gets) |-> gets[i].request]]);
       };
-      if (writes # <<>> /\ (gets = <<>> \/ leads) /\ IsFew(unstable)) {
+      if (writes # <<>> /\ (gets = <<>> \/ leads) /\ IsFew(fresh)) {
         \* A later step sends the entries. If they are held back for long, an early heartbeat does.
-        if (IsHeldBack(snapshot, log, unstable, applied, Max(first, configuration.index))) {
+        if (IsHeldBack(snapshot, log, fresh, applied, Max(first, configuration.index))) {
           heartbeat := TRUE;
         };
       } else if (writes # <<>> \/ ~leads) {
@@ -835,7 +835,7 @@ RedirectFor(request, leader) ==
     };
   }
 
-  \* Starts an election for a leadership transfer. The transferee of a removed leader may be the only voter.
+  \* Starts an election for a leadership transfer. The successor of a removed leader may be the only voter.
   macro HandleTimeoutNow(m) {
     if (role = Follower /\ m.term = term) {
       StartElection(TRUE);
@@ -863,7 +863,7 @@ RedirectFor(request, leader) ==
     } else if (m.kind = TimeoutNow) {
       HandleTimeoutNow(m);
     } else if (m.kind = Forward) {
-      if (m.from \in DOMAIN next /\ transferee = Nobody) {
+      if (m.from \in DOMAIN next /\ heir = Nobody) {
         HandleRequests(m.batch, m.from);
       };
     } else if (m.kind = Propose) {
@@ -956,7 +956,7 @@ RedirectFor(request, leader) ==
     votes = NoneReached;
     \* Leader only: the unstable entries, which follow `log` and may have been sent but are not yet on the leader's
     \* disk.
-    unstable = <<>>;
+    fresh = <<>>;
     \* Leader only: nextIndex and matchIndex of each other member.
     next = NoneReached;
     match = NoneReached;
@@ -971,10 +971,10 @@ RedirectFor(request, leader) ==
     \* the check before it.
     active = {};
     silent = {};
-    \* Leader only: the target of the current leadership transfer. `sentTimeoutNow` is TRUE once a target has been told
+    \* Leader only: the target of the current leadership transfer. `handing` is TRUE once a target has been told
     \* to start an election, after which the lease must not be used.
-    transferee = Nobody;
-    sentTimeoutNow = FALSE;
+    heir = Nobody;
+    handing = FALSE;
     \* Pending batches of reads, each with the round that confirms it, its read index (`from`) and its `origin`.
     reads = <<>>;
     \* The servers whose last message came from another cluster.
@@ -985,7 +985,7 @@ RedirectFor(request, leader) ==
   {
     start:
       role := Follower || leader := Nobody || ballot := 0 || votes := NoneReached || strangers := {};
-      unstable := <<>> || reads := <<>> || sentTimeoutNow := FALSE || transferee := Nobody
+      fresh := <<>> || reads := <<>> || handing := FALSE || heir := Nobody
       || active := {} || silent := {};
       next := NoneReached || match := NoneReached || heard := NoneReached || resent := NoneReached;
       if (identity = NoIdentity) {
@@ -1037,7 +1037,7 @@ RedirectFor(request, leader) ==
           await role = Leader;
           await quorum;
           if (IsQuorum(active \cup {self}, configuration.voters)) {
-            silent := (DOMAIN next) \ active || active := {} || transferee := Nobody;
+            silent := (DOMAIN next) \ active || active := {} || heir := Nobody;
             quorum := TRUE;
           } else {
             StepDown();
@@ -1064,7 +1064,7 @@ RedirectFor(request, leader) ==
           };
         } or {
           \* Handle all queued client requests.
-          await transferee = Nobody;
+          await heir = Nobody;
           with (batch = requests[self]) {
             if (role = Leader) {
               HandleRequests(batch, self);
@@ -1075,24 +1075,24 @@ RedirectFor(request, leader) ==
         } or {
           \* Persist the leader's unstable entries, in parallel with their replication. With group commit, first send
           \* them to each follower whose window has room.
-          await unstable # <<>>;
-          await ~IsHeldBack(snapshot, log, unstable, applied, Max(first, configuration.index));
+          await fresh # <<>>;
+          await ~IsHeldBack(snapshot, log, fresh, applied, Max(first, configuration.index));
           heartbeat := FALSE;
-          with (all = log \o unstable;
-                due = {s \in IF IsFew(unstable) THEN DOMAIN next ELSE {} :
+          with (all = log \o fresh;
+                due = {s \in IF IsFew(fresh) THEN DOMAIN next ELSE {} :
                          next[s] <= BatchEnd(snapshot, all, match[s], Last(snapshot, all), Window, WindowBytes)}) {
             if (due # {}) {
               Replicate(due);
             } else {
               log := all;
-              unstable := <<>>;
+              fresh := <<>>;
               Commit();
             };
           };
         } or {
           \* Apply a batch of committed entries, and answer this server's clients. The leader tells the other origins.
           await applied < commit;
-          with (all = IF commit <= Last(snapshot, log) THEN log ELSE log \o unstable;
+          with (all = IF commit <= Last(snapshot, log) THEN log ELSE log \o fresh;
                 done = Entries(snapshot, all, applied + 1, BatchEnd(snapshot, all, applied, commit, Batch, BatchBytes));
                 before = settled;
                 served = SelectSeq(done, LAMBDA entry : entry.origin = self)) {
@@ -1153,7 +1153,7 @@ RedirectFor(request, leader) ==
           };
         } or {
           \* Transfer leadership to the voter with the longest log.
-          await role = Leader /\ transferee = Nobody /\ configuration.voters # {self};
+          await role = Leader /\ heir = Nobody /\ configuration.voters # {self};
           await transfer;
           TransferLeadership(Best(match, configuration.voters \ {self}));
         } or {
@@ -1166,7 +1166,7 @@ RedirectFor(request, leader) ==
           if (Wipes) {
             identity := NoIdentity || term := 0 || vote := Nobody || snapshot := NoSnapshot || held := NoneReached;
           };
-          log := Entries(snapshot, log, snapshot.from + 1, snapshot.index) || unstable := <<>> || role := Follower;
+          log := Entries(snapshot, log, snapshot.from + 1, snapshot.index) || fresh := <<>> || role := Follower;
           commit := snapshot.index || applied := snapshot.index || machine := snapshot.machine;
           goto start;
         };

@@ -324,11 +324,11 @@ ReadFor(machine, index, request) ==
     Learned(snapshot, log, commit, index, term) ==
       LET known == Min(index, Last(snapshot, log))
       IN IF known > commit /\ TermAt(snapshot, log, known) = term THEN known ELSE commit
-    IsFew(unstable) ==
-      /\ Len(unstable) < Window \div 8
-      /\ IF unstable = <<>> THEN TRUE ELSE unstable[Len(unstable)].end - unstable[1].end < WindowBytes \div 8
-    IsHeldBack(snapshot, log, unstable, applied, change) ==
-      IsFew(unstable) /\ change <= applied /\ applied < Last(snapshot, log)
+    IsFew(fresh) ==
+      /\ Len(fresh) < Window \div 8
+      /\ IF fresh = <<>> THEN TRUE ELSE fresh[Len(fresh)].end - fresh[1].end < WindowBytes \div 8
+    IsHeldBack(snapshot, log, fresh, applied, change) ==
+      IsFew(fresh) /\ change <= applied /\ applied < Last(snapshot, log)
     NoSnapshot ==
       [index |-> 0, machine |-> NewMachine, from |-> 0, term |-> 0, end |-> 0, configuration |-> NoConfiguration]
     Behind(snapshot, log, from) ==
@@ -346,14 +346,13 @@ ReadFor(machine, index, request) ==
   fair process (server_ \in Servers)
   variables identity = NoIdentity; term = 0; vote = Nobody; log = <<>>; snapshot = NoSnapshot; held = NoneReached;
             leader = Nobody; configuration = NoConfiguration; settled = NoConfiguration; machine = NewMachine;
-            role = Follower; ballot = 0; votes = NoneReached; unstable = <<>>; next = NoneReached; match = NoneReached;
-            first = 0; round = 0; heard = NoneReached; resent = NoneReached; active = {}; silent = {};
-            transferee = Nobody; sentTimeoutNow = FALSE; reads = <<>>; strangers = {}; commit = 0; applied = 0;
+            role = Follower; ballot = 0; votes = NoneReached; fresh = <<>>; next = NoneReached; match = NoneReached;
+            first = 0; round = 0; heard = NoneReached; resent = NoneReached; active = {}; silent = {}; heir = Nobody;
+            handing = FALSE; reads = <<>>; strangers = {}; commit = 0; applied = 0;
   {
     start:
       role := Follower || leader := Nobody || ballot := 0 || votes := NoneReached || strangers := {};
-      unstable := <<>> || reads := <<>> || sentTimeoutNow := FALSE || transferee := Nobody || active := {}
-      || silent := {};
+      fresh := <<>> || reads := <<>> || handing := FALSE || heir := Nobody || active := {} || silent := {};
       next := NoneReached || match := NoneReached || heard := NoneReached || resent := NoneReached;
       if (identity = NoIdentity) {
         \* Read origin via Origin
@@ -434,10 +433,10 @@ ReadFor(machine, index, request) ==
                       StepDown(state) ==
                         LET state2 == IF state.role = Leader THEN
                                         [state EXCEPT
-                                          !.log = state.log \o state.unstable,
-                                          !.unstable = <<>>,
-                                          !.sentTimeoutNow = FALSE,
-                                          !.transferee = Nobody,
+                                          !.log = state.log \o state.fresh,
+                                          !.fresh = <<>>,
+                                          !.handing = FALSE,
+                                          !.heir = Nobody,
                                           !.active = {},
                                           !.silent = {},
                                           !.next = NoneReached,
@@ -561,7 +560,7 @@ ReadFor(machine, index, request) ==
                       \* entries to send, the message is a heartbeat. A server that needs compacted entries gets the
                       \* snapshot instead. `next` advances without waiting for a response (pipelining).
                       Replicate(state, to2) ==
-                        LET all == state.log \o state.unstable
+                        LET all == state.log \o state.fresh
                             upTo == [s \in to2 |->
                                       BatchEnd(state.snapshot, all, state.match[s], Last(state.snapshot, all), Window,
                                                WindowBytes)]
@@ -576,7 +575,7 @@ ReadFor(machine, index, request) ==
                       \* Macro AppendChange: Appends an entry without a request, which holds `change`. A new
                       \* configuration takes effect at once.
                       AppendChange(state, founded) ==
-                        LET all == state.log \o state.unstable
+                        LET all == state.log \o state.fresh
                             index == Last(state.snapshot, all) + 1
                             entry2 == [term |-> state.term, request |-> NoRequest, origin |-> Nobody,
                                        end |-> EndAt(state.snapshot, all, index - 1),
@@ -586,7 +585,7 @@ ReadFor(machine, index, request) ==
                                                   ELSE <<[(IF founded = state.configuration THEN <<>>
                                                            ELSE <<founded>>)[1] EXCEPT !.index = index]>>]
                             states == {[state EXCEPT
-                                         !.unstable = Append(state.unstable, entry2),
+                                         !.fresh = Append(state.fresh, entry2),
                                          !.configuration = Newest(state.configuration, <<entry2>>)]}
                         IN UNION {LET others == DOMAIN state2.configuration.members \ {self}
                                       states2 == {[state2 EXCEPT
@@ -706,7 +705,7 @@ ReadFor(machine, index, request) ==
 
                       \* Macro AppendChange(<<Bound(configuration, m.from :> disk)>>)
                       AppendChange2(state, m, disk2) ==
-                        LET all == state.log \o state.unstable
+                        LET all == state.log \o state.fresh
                             index == Last(state.snapshot, all) + 1
                             entry2 == [term |-> state.term, request |-> NoRequest, origin |-> Nobody,
                                        end |-> EndAt(state.snapshot, all, index - 1),
@@ -714,7 +713,7 @@ ReadFor(machine, index, request) ==
                                                   ELSE <<[<<Bound(state.configuration, m.from :> disk2)>>[1] EXCEPT
                                                            !.index = index]>>]
                             states == {[state EXCEPT
-                                         !.unstable = Append(state.unstable, entry2),
+                                         !.fresh = Append(state.fresh, entry2),
                                          !.configuration = Newest(state.configuration, <<entry2>>)]}
                         IN UNION {LET others == DOMAIN state2.configuration.members \ {self}
                                       states2 == {[state2 EXCEPT
@@ -734,7 +733,7 @@ ReadFor(machine, index, request) ==
                       \* counting replicas, because an election could still overwrite an entry of an earlier term
                       \* (figure 8 of the paper).
                       Commit(state) ==
-                        LET all == state.log \o state.unstable
+                        LET all == state.log \o state.fresh
                             index == ByQuorum(self :> Last(state.snapshot, state.log) @@ state.match,
                                               state.configuration.voters)
                         IN IF index > state.commit /\ TermAt(state.snapshot, all, index) = state.term THEN
@@ -747,7 +746,7 @@ ReadFor(machine, index, request) ==
 
                       \* Macro Send(...)
                       Send6(state) ==
-                        LET outgoing == state.transferee :> [kind |-> TimeoutNow, from |-> self, term |-> state.term]
+                        LET outgoing == state.heir :> [kind |-> TimeoutNow, from |-> self, term |-> state.term]
                         IN WritePost(state,
                                      [peer \in DOMAIN outgoing |->
                                        [message |-> outgoing[peer], disk |-> identity.disk,
@@ -761,17 +760,17 @@ ReadFor(machine, index, request) ==
                       \* Macro SendTimeoutNow: Tells the target of a leadership transfer to start an election, once its
                       \* log is complete.
                       SendTimeoutNow(state) ==
-                        IF state.match[state.transferee] = Last(state.snapshot, state.log \o state.unstable) THEN
-                          UNION {Send6(state2) : state2 \in {[state EXCEPT !.sentTimeoutNow = TRUE]}}
+                        IF state.match[state.heir] = Last(state.snapshot, state.log \o state.fresh) THEN
+                          UNION {Send6(state2) : state2 \in {[state EXCEPT !.handing = TRUE]}}
                         ELSE {state}
 
                       \* Macro TransferLeadership: Begins a leadership transfer. The leader takes no requests until its
                       \* next quorum check, so that `to` catches up.
-                      TransferLeadership(state, to2) == SendTimeoutNow([state EXCEPT !.transferee = to2])
+                      TransferLeadership(state, to2) == SendTimeoutNow([state EXCEPT !.heir = to2])
 
                       \* Macro AppendChange(<<Reconfigured(configuration, order)>>)
                       AppendChange3(state, order) ==
-                        LET all == state.log \o state.unstable
+                        LET all == state.log \o state.fresh
                             index == Last(state.snapshot, all) + 1
                             entry2 == [term |-> state.term, request |-> NoRequest, origin |-> Nobody,
                                        end |-> EndAt(state.snapshot, all, index - 1),
@@ -779,7 +778,7 @@ ReadFor(machine, index, request) ==
                                                   ELSE <<[<<Reconfigured(state.configuration, order)>>[1] EXCEPT
                                                            !.index = index]>>]
                             states == {[state EXCEPT
-                                         !.unstable = Append(state.unstable, entry2),
+                                         !.fresh = Append(state.fresh, entry2),
                                          !.configuration = Newest(state.configuration, <<entry2>>)]}
                         IN UNION {LET others == DOMAIN state2.configuration.members \ {self}
                                       states2 == {[state2 EXCEPT
@@ -803,7 +802,7 @@ ReadFor(machine, index, request) ==
                             rest == state.configuration.voters \ {order.server}
                         IN IF /\ state.role = Leader
                               /\ self \in state.configuration.voters
-                              /\ state.transferee = Nobody
+                              /\ state.heir = Nobody
                               /\ order.base \in {0, state.configuration.index}
                            THEN
                              IF order.operation = MoveLeader THEN
@@ -843,20 +842,20 @@ ReadFor(machine, index, request) ==
                                               !.resent[m.from] = state3.round]
                                        ELSE state2}
                             afterReplicate ==
-                              UNION {LET all == state.log \o state.unstable
+                              UNION {LET all == state.log \o state.fresh
                                      IN IF \/ state3.next[m.from] <= state.snapshot.from
                                            \/ m.fits /\ state3.match[m.from] < state.snapshot.from
                                            \/ /\ state3.next[m.from]
                                                  <= BatchEnd(state.snapshot, all, state3.match[m.from],
                                                              Last(state.snapshot, all), Window, WindowBytes)
                                               /\ \/ ~m.fits
-                                                 \/ ~IsFew(state.unstable)
+                                                 \/ ~IsFew(state.fresh)
                                                  \/ state3.next[m.from] <= Last(state.snapshot, state.log)
                                         THEN
                                           Replicate(state3, {m.from})
                                         ELSE {state3}
                                      : state3 \in states}
-                        IN UNION {IF state.transferee = m.from THEN SendTimeoutNow(state3)
+                        IN UNION {IF state.heir = m.from THEN SendTimeoutNow(state3)
                                   ELSE IF state.configuration.members[m.from].promotes THEN
                                     HandleOrder(state3, NewOrder(Promote, m.from))
                                   ELSE {state3}
@@ -926,7 +925,7 @@ ReadFor(machine, index, request) ==
                           IN UNION {Send7(state3, m) : state3 \in states}
                         ELSE {state}
 
-                      \* Macro HandleTimeoutNow: Starts an election for a leadership transfer. The transferee of a
+                      \* Macro HandleTimeoutNow: Starts an election for a leadership transfer. The successor of a
                       \* removed leader may be the only voter.
                       HandleTimeoutNow(state, m) ==
                         IF state.role = Follower /\ m.term = state.term THEN
@@ -959,7 +958,7 @@ ReadFor(machine, index, request) ==
 
                       \* Macro Replicate(DOMAIN next)
                       Replicate2(state) ==
-                        LET all == state.log \o state.unstable
+                        LET all == state.log \o state.fresh
                             upTo == [s \in DOMAIN state.next |->
                                       BatchEnd(state.snapshot, all, state.match[s], Last(state.snapshot, all), Window,
                                                WindowBytes)]
@@ -978,18 +977,18 @@ ReadFor(machine, index, request) ==
                       HandleRequests(state, batch, origin) ==
                         LET writes == SelectSeq(batch, IsWrite)
                             gets == SelectSeq(batch, IsRead)
-                            end2 == IF state.unstable = <<>>
+                            end2 == IF state.fresh = <<>>
                                     THEN EndAt(state.snapshot, state.log, Last(state.snapshot, state.log))
-                                    ELSE state.unstable[Len(state.unstable)].end
+                                    ELSE state.fresh[Len(state.fresh)].end
                         IN \* Read promised via Promised
-                           UNION {LET leads == /\ ~state.sentTimeoutNow
+                           UNION {LET leads == /\ ~state.handing
                                                /\ IsQuorum({self} \cup servers, state.configuration.voters)
                                       state2 == [state EXCEPT
-                                                  !.unstable = state.unstable
-                                                               \o [i \in 1..Len(writes) |->
-                                                                    [term |-> state.term, request |-> writes[i].request,
-                                                                     origin |-> origin, end |-> end2 + writes[i].end,
-                                                                     change |-> <<>>]]]
+                                                  !.fresh = state.fresh
+                                                            \o [i \in 1..Len(writes) |->
+                                                                 [term |-> state.term, request |-> writes[i].request,
+                                                                  origin |-> origin, end |-> end2 + writes[i].end,
+                                                                  change |-> <<>>]]]
                                       states == {IF gets # <<>> THEN
                                                    LET state3 == IF ~leads THEN BeginRound(state2) ELSE state2
                                                    IN [state3 EXCEPT
@@ -1000,7 +999,7 @@ ReadFor(machine, index, request) ==
                                                                           requests |-> [i \in 1..Len(gets) |->
                                                                                          gets[i].request]])]
                                                  ELSE state2}
-                                  IN UNION {IF writes # <<>> /\ (gets = <<>> \/ leads) /\ IsFew(state3.unstable) THEN
+                                  IN UNION {IF writes # <<>> /\ (gets = <<>> \/ leads) /\ IsFew(state3.fresh) THEN
                                               {state3}
                                             ELSE IF writes # <<>> \/ ~leads THEN Replicate2(state3)
                                             ELSE {state3}
@@ -1049,7 +1048,7 @@ ReadFor(machine, index, request) ==
                                   ELSE IF m.kind = InstallSnapshot THEN HandleInstallSnapshot(state2, m)
                                   ELSE IF m.kind = TimeoutNow THEN HandleTimeoutNow(state2, m)
                                   ELSE IF m.kind = Forward THEN
-                                    IF m.from \in DOMAIN state2.next /\ state2.transferee = Nobody THEN
+                                    IF m.from \in DOMAIN state2.next /\ state2.heir = Nobody THEN
                                       HandleRequests(state2, m.batch, m.from)
                                     ELSE {state2}
                                   ELSE IF m.kind = Propose THEN HandleOrder(state2, m.order)
@@ -1092,14 +1091,13 @@ ReadFor(machine, index, request) ==
                                     IN HandleMessage(state3, message, envelope.disk)
                                   : state2 \in afterSend}
 
-                  IN LET states == {[network |-> network, strangers |-> strangers, log |-> log, unstable |-> unstable,
-                                     sentTimeoutNow |-> sentTimeoutNow, transferee |-> transferee, active |-> active,
-                                     silent |-> silent, next |-> next, match |-> match, heard |-> heard,
-                                     resent |-> resent, role |-> role, leader |-> leader, reads |-> reads,
-                                     fates |-> fates, term |-> term, vote |-> vote, promiseRead |-> FALSE,
-                                     promises |-> promises, votes |-> votes, ballot |-> ballot, first |-> first,
-                                     configuration |-> configuration, held |-> held, commit |-> commit, round |-> round,
-                                     snapshot |-> snapshot, applied |-> applied, machine |-> machine,
+                  IN LET states == {[network |-> network, strangers |-> strangers, log |-> log, fresh |-> fresh,
+                                     handing |-> handing, heir |-> heir, active |-> active, silent |-> silent,
+                                     next |-> next, match |-> match, heard |-> heard, resent |-> resent, role |-> role,
+                                     leader |-> leader, reads |-> reads, fates |-> fates, term |-> term, vote |-> vote,
+                                     promiseRead |-> FALSE, promises |-> promises, votes |-> votes, ballot |-> ballot,
+                                     first |-> first, configuration |-> configuration, held |-> held, commit |-> commit,
+                                     round |-> round, snapshot |-> snapshot, applied |-> applied, machine |-> machine,
                                      settled |-> settled, marks |-> marks]}
                      IN UNION {LET link == network[self][from2]
                                IN UNION {LET states2 == {[old EXCEPT
@@ -1115,10 +1113,10 @@ ReadFor(machine, index, request) ==
               || term := new.term || vote := new.vote || log := new.log || snapshot := new.snapshot || held := new.held
               || leader := new.leader || configuration := new.configuration || settled := new.settled
               || machine := new.machine || role := new.role || ballot := new.ballot || votes := new.votes
-              || unstable := new.unstable || next := new.next || match := new.match || first := new.first
+              || fresh := new.fresh || next := new.next || match := new.match || first := new.first
               || round := new.round || heard := new.heard || resent := new.resent || active := new.active
-              || silent := new.silent || transferee := new.transferee || sentTimeoutNow := new.sentTimeoutNow
-              || reads := new.reads || strangers := new.strangers || commit := new.commit || applied := new.applied;
+              || silent := new.silent || heir := new.heir || handing := new.handing || reads := new.reads
+              || strangers := new.strangers || commit := new.commit || applied := new.applied;
             };
           };
         } or {
@@ -1136,10 +1134,10 @@ ReadFor(machine, index, request) ==
                     StepDown(state) ==
                       LET state2 == IF state.role = Leader THEN
                                       [state EXCEPT
-                                        !.log = state.log \o state.unstable,
-                                        !.unstable = <<>>,
-                                        !.sentTimeoutNow = FALSE,
-                                        !.transferee = Nobody,
+                                        !.log = state.log \o state.fresh,
+                                        !.fresh = <<>>,
+                                        !.handing = FALSE,
+                                        !.heir = Nobody,
                                         !.active = {},
                                         !.silent = {},
                                         !.next = NoneReached,
@@ -1221,7 +1219,7 @@ ReadFor(machine, index, request) ==
                     \* to send, the message is a heartbeat. A server that needs compacted entries gets the snapshot
                     \* instead. `next` advances without waiting for a response (pipelining).
                     Replicate(state, to2) ==
-                      LET all == state.log \o state.unstable
+                      LET all == state.log \o state.fresh
                           upTo == [s \in to2 |->
                                     BatchEnd(snapshot, all, state.match[s], Last(snapshot, all), Window, WindowBytes)]
                           afterSend2 == Send2(state, to2, all, upTo)
@@ -1235,7 +1233,7 @@ ReadFor(machine, index, request) ==
                     \* Macro AppendChange: Appends an entry without a request, which holds `change`. A new configuration
                     \* takes effect at once.
                     AppendChange(state, founded) ==
-                      LET all == state.log \o state.unstable
+                      LET all == state.log \o state.fresh
                           index == Last(snapshot, all) + 1
                           entry2 == [term |-> state.term, request |-> NoRequest, origin |-> Nobody,
                                      end |-> EndAt(snapshot, all, index - 1),
@@ -1244,7 +1242,7 @@ ReadFor(machine, index, request) ==
                                                 ELSE <<[(IF founded = state.configuration THEN <<>>
                                                          ELSE <<founded>>)[1] EXCEPT !.index = index]>>]
                           states == {[state EXCEPT
-                                       !.unstable = Append(state.unstable, entry2),
+                                       !.fresh = Append(state.fresh, entry2),
                                        !.configuration = Newest(state.configuration, <<entry2>>)]}
                       IN UNION {LET others == DOMAIN state2.configuration.members \ {self}
                                     states2 == {[state2 EXCEPT
@@ -1273,12 +1271,11 @@ ReadFor(machine, index, request) ==
                                 IN AppendChange(state2, founded)
                                 : state2 \in states}
 
-                IN LET old == [timeouts |-> timeouts, promises |-> promises, log |-> log, unstable |-> unstable,
-                               sentTimeoutNow |-> sentTimeoutNow, transferee |-> transferee, active |-> active,
-                               silent |-> silent, next |-> next, match |-> match, heard |-> heard, resent |-> resent,
-                               role |-> role, leader |-> leader, reads |-> reads, term |-> term, ballot |-> ballot,
-                               vote |-> vote, votes |-> votes, network |-> network, first |-> first,
-                               configuration |-> configuration]
+                IN LET old == [timeouts |-> timeouts, promises |-> promises, log |-> log, fresh |-> fresh,
+                               handing |-> handing, heir |-> heir, active |-> active, silent |-> silent, next |-> next,
+                               match |-> match, heard |-> heard, resent |-> resent, role |-> role, leader |-> leader,
+                               reads |-> reads, term |-> term, ballot |-> ballot, vote |-> vote, votes |-> votes,
+                               network |-> network, first |-> first, configuration |-> configuration]
                        states == {[old EXCEPT
                                     !.timeouts = timeouts - 1,
                                     \* Read promise via Promise
@@ -1296,10 +1293,10 @@ ReadFor(machine, index, request) ==
                              : state \in states}) {
             network := new.network || timeouts := new.timeouts || promises := new.promises || term := new.term
             || vote := new.vote || log := new.log || leader := new.leader || configuration := new.configuration
-            || role := new.role || ballot := new.ballot || votes := new.votes || unstable := new.unstable
-            || next := new.next || match := new.match || first := new.first || heard := new.heard
-            || resent := new.resent || active := new.active || silent := new.silent || transferee := new.transferee
-            || sentTimeoutNow := new.sentTimeoutNow || reads := new.reads;
+            || role := new.role || ballot := new.ballot || votes := new.votes || fresh := new.fresh || next := new.next
+            || match := new.match || first := new.first || heard := new.heard || resent := new.resent
+            || active := new.active || silent := new.silent || heir := new.heir || handing := new.handing
+            || reads := new.reads;
           };
         } or {
           \* Check the quorum: step down unless one has responded since the last check. Abandon any transfer.
@@ -1308,12 +1305,12 @@ ReadFor(machine, index, request) ==
           await checks > 0;
           checks := checks - 1;
           if (IsQuorum(active \cup {self}, configuration.voters)) {
-            silent := DOMAIN next \ active || active := {} || transferee := Nobody;
+            silent := DOMAIN next \ active || active := {} || heir := Nobody;
           } else {
             \* Macro StepDown()
             if (role = Leader) {
-              log := log \o unstable;
-              unstable := <<>> || sentTimeoutNow := FALSE || transferee := Nobody || active := {} || silent := {};
+              log := log \o fresh;
+              fresh := <<>> || handing := FALSE || heir := Nobody || active := {} || silent := {};
               next := NoneReached || match := NoneReached || heard := NoneReached || resent := NoneReached;
             };
             role := Follower;
@@ -1341,7 +1338,7 @@ ReadFor(machine, index, request) ==
             round := round + 1;
           };
           \* Macro Replicate(DOMAIN next)
-          with (all = log \o unstable;
+          with (all = log \o fresh;
                 upTo = [s \in DOMAIN next |->
                          BatchEnd(snapshot, all, match[s], Last(snapshot, all), Window, WindowBytes)]) {
             \* Macro Send(...)
@@ -1407,7 +1404,7 @@ ReadFor(machine, index, request) ==
           };
         } or {
           \* Handle all queued client requests.
-          await transferee = Nobody;
+          await heir = Nobody;
           \* Read requests[self] via Submitted
           await requests[self] # <<>>;
           with (all = requests[self]) {
@@ -1417,15 +1414,15 @@ ReadFor(machine, index, request) ==
                 \* Macro HandleRequests(batch, self)
                 with (writes = SelectSeq(batch, IsWrite);
                       gets = SelectSeq(batch, IsRead);
-                      end2 = IF unstable = <<>> THEN EndAt(snapshot, log, Last(snapshot, log))
-                             ELSE unstable[Len(unstable)].end) {
+                      end2 = IF fresh = <<>> THEN EndAt(snapshot, log, Last(snapshot, log))
+                             ELSE fresh[Len(fresh)].end) {
                   \* Read promised via Promised
                   with (servers \in SUBSET {s \in Servers : self \in promises[s]};
-                        leads = ~sentTimeoutNow /\ IsQuorum({self} \cup servers, configuration.voters)) {
-                    unstable := unstable
-                                \o [i \in 1..Len(writes) |->
-                                     [term |-> term, request |-> writes[i].request, origin |-> self,
-                                      end |-> end2 + writes[i].end, change |-> <<>>]];
+                        leads = ~handing /\ IsQuorum({self} \cup servers, configuration.voters)) {
+                    fresh := fresh
+                             \o [i \in 1..Len(writes) |->
+                                  [term |-> term, request |-> writes[i].request, origin |-> self,
+                                   end |-> end2 + writes[i].end, change |-> <<>>]];
                     if (gets # <<>>) {
                       if (~leads) {
                         \* Macro BeginRound()
@@ -1435,12 +1432,12 @@ ReadFor(machine, index, request) ==
                                       [round |-> IF leads THEN 0 ELSE round, from |-> Max(commit, first),
                                        origin |-> self, requests |-> [i \in 1..Len(gets) |-> gets[i].request]]);
                     };
-                    if (writes # <<>> /\ (gets = <<>> \/ leads) /\ IsFew(unstable)) {
+                    if (writes # <<>> /\ (gets = <<>> \/ leads) /\ IsFew(fresh)) {
                       \* A later step sends the entries. If they are held back for long, an early heartbeat does.
                       skip;
                     } else if (writes # <<>> \/ ~leads) {
                       \* Macro Replicate(DOMAIN next)
-                      with (all2 = log \o unstable;
+                      with (all2 = log \o fresh;
                             upTo = [s \in DOMAIN next |->
                                      BatchEnd(snapshot, all2, match[s], Last(snapshot, all2), Window, WindowBytes)]) {
                         \* Macro Send(...)
@@ -1525,14 +1522,14 @@ ReadFor(machine, index, request) ==
         } or {
           \* Persist the leader's unstable entries, in parallel with their replication. With group commit, first send
           \* them to each follower whose window has room.
-          await unstable # <<>>;
-          await ~IsHeldBack(snapshot, log, unstable, applied, Max(first, configuration.index));
-          with (all = log \o unstable;
-                due = {s \in (IF IsFew(unstable) THEN DOMAIN next ELSE {}) :
+          await fresh # <<>>;
+          await ~IsHeldBack(snapshot, log, fresh, applied, Max(first, configuration.index));
+          with (all = log \o fresh;
+                due = {s \in (IF IsFew(fresh) THEN DOMAIN next ELSE {}) :
                         next[s] <= BatchEnd(snapshot, all, match[s], Last(snapshot, all), Window, WindowBytes)}) {
             if (due # {}) {
               \* Macro Replicate(due)
-              with (all2 = log \o unstable;
+              with (all2 = log \o fresh;
                     upTo = [s \in due |->
                              BatchEnd(snapshot, all2, match[s], Last(snapshot, all2), Window, WindowBytes)]) {
                 \* Macro Send(...)
@@ -1568,10 +1565,9 @@ ReadFor(machine, index, request) ==
               };
             } else {
               log := all;
-              unstable := <<>>;
+              fresh := <<>>;
               \* Macro Commit()
-              with (all2 = log \o unstable;
-                    index = ByQuorum(self :> Last(snapshot, log) @@ match, configuration.voters)) {
+              with (all2 = log \o fresh; index = ByQuorum(self :> Last(snapshot, log) @@ match, configuration.voters)) {
                 if (index > commit /\ TermAt(snapshot, all2, index) = term) {
                   commit := index;
                 };
@@ -1671,7 +1667,7 @@ ReadFor(machine, index, request) ==
                     \* to send, the message is a heartbeat. A server that needs compacted entries gets the snapshot
                     \* instead. `next` advances without waiting for a response (pipelining).
                     Replicate(state) ==
-                      LET all == state.log \o state.unstable
+                      LET all == state.log \o state.fresh
                           upTo == [s \in DOMAIN state.next |->
                                     BatchEnd(snapshot, all, state.match[s], Last(snapshot, all), Window, WindowBytes)]
                           afterSend3 == Send3(state, all, upTo)
@@ -1701,10 +1697,10 @@ ReadFor(machine, index, request) ==
                     StepDown(state) ==
                       LET state2 == IF state.role = Leader THEN
                                       [state EXCEPT
-                                        !.log = state.log \o state.unstable,
-                                        !.unstable = <<>>,
-                                        !.sentTimeoutNow = FALSE,
-                                        !.transferee = Nobody,
+                                        !.log = state.log \o state.fresh,
+                                        !.fresh = <<>>,
+                                        !.handing = FALSE,
+                                        !.heir = Nobody,
                                         !.active = {},
                                         !.silent = {},
                                         !.next = NoneReached,
@@ -1734,11 +1730,11 @@ ReadFor(machine, index, request) ==
                                 : state2 \in afterSend2}
 
                 IN LET old == [machine |-> machine, applied |-> applied, settled |-> settled, marks |-> marks,
-                               replies |-> replies, network |-> network, next |-> next, log |-> log,
-                               unstable |-> unstable, sentTimeoutNow |-> sentTimeoutNow, transferee |-> transferee,
-                               active |-> active, silent |-> silent, match |-> match, heard |-> heard,
-                               resent |-> resent, role |-> role, leader |-> leader, reads |-> reads, fates |-> fates]
-                       all == IF commit <= Last(snapshot, log) THEN log ELSE log \o unstable
+                               replies |-> replies, network |-> network, next |-> next, log |-> log, fresh |-> fresh,
+                               handing |-> handing, heir |-> heir, active |-> active, silent |-> silent,
+                               match |-> match, heard |-> heard, resent |-> resent, role |-> role, leader |-> leader,
+                               reads |-> reads, fates |-> fates]
+                       all == IF commit <= Last(snapshot, log) THEN log ELSE log \o fresh
                        done == Entries(snapshot, all, applied + 1,
                                        BatchEnd(snapshot, all, applied, commit, Batch, BatchBytes))
                        before == settled
@@ -1771,10 +1767,9 @@ ReadFor(machine, index, request) ==
                              : state2 \in afterWriteTold}) {
             network := new.network || replies := new.replies || marks := new.marks || fates := new.fates
             || log := new.log || leader := new.leader || settled := new.settled || machine := new.machine
-            || role := new.role || unstable := new.unstable || next := new.next || match := new.match
-            || heard := new.heard || resent := new.resent || active := new.active || silent := new.silent
-            || transferee := new.transferee || sentTimeoutNow := new.sentTimeoutNow || reads := new.reads
-            || applied := new.applied;
+            || role := new.role || fresh := new.fresh || next := new.next || match := new.match || heard := new.heard
+            || resent := new.resent || active := new.active || silent := new.silent || heir := new.heir
+            || handing := new.handing || reads := new.reads || applied := new.applied;
           };
         } or {
           \* Answer the oldest batch of reads, or return it to its origin, once its round is confirmed and its read
@@ -1860,7 +1855,7 @@ ReadFor(machine, index, request) ==
                     \* and an index that this disk has held. That index is committed, or was acknowledged in the
                     \* message's term. A greeting and its response have no term.
                     Send(state) ==
-                      LET outgoing == state.transferee :> [kind |-> TimeoutNow, from |-> self, term |-> term]
+                      LET outgoing == state.heir :> [kind |-> TimeoutNow, from |-> self, term |-> term]
                       IN WritePost(state,
                                    [peer \in DOMAIN outgoing |->
                                      [message |-> outgoing[peer], disk |-> identity.disk,
@@ -1874,13 +1869,13 @@ ReadFor(machine, index, request) ==
                     \* Macro SendTimeoutNow: Tells the target of a leadership transfer to start an election, once its
                     \* log is complete.
                     SendTimeoutNow(state) ==
-                      IF state.match[state.transferee] = Last(snapshot, log \o state.unstable) THEN
-                        UNION {Send(state2) : state2 \in {[state EXCEPT !.sentTimeoutNow = TRUE]}}
+                      IF state.match[state.heir] = Last(snapshot, log \o state.fresh) THEN
+                        UNION {Send(state2) : state2 \in {[state EXCEPT !.handing = TRUE]}}
                       ELSE {state}
 
                     \* Macro TransferLeadership: Begins a leadership transfer. The leader takes no requests until its
                     \* next quorum check, so that `to` catches up.
-                    TransferLeadership(state, to2) == SendTimeoutNow([state EXCEPT !.transferee = to2])
+                    TransferLeadership(state, to2) == SendTimeoutNow([state EXCEPT !.heir = to2])
 
                     \* Macro BeginRound: Starts a new heartbeat round. Messages carry the round number and responses
                     \* echo it, so the leader can tell that a response is to a message sent after this point.
@@ -1911,7 +1906,7 @@ ReadFor(machine, index, request) ==
                     \* to send, the message is a heartbeat. A server that needs compacted entries gets the snapshot
                     \* instead. `next` advances without waiting for a response (pipelining).
                     Replicate(state, to2) ==
-                      LET all == log \o state.unstable
+                      LET all == log \o state.fresh
                           upTo == [s \in to2 |->
                                     BatchEnd(snapshot, all, state.match[s], Last(snapshot, all), Window, WindowBytes)]
                           afterSend2 == Send2(state, to2, all, upTo)
@@ -1925,7 +1920,7 @@ ReadFor(machine, index, request) ==
                     \* Macro AppendChange: Appends an entry without a request, which holds `change`. A new configuration
                     \* takes effect at once.
                     AppendChange(state, order) ==
-                      LET all == log \o state.unstable
+                      LET all == log \o state.fresh
                           index == Last(snapshot, all) + 1
                           entry2 == [term |-> term, request |-> NoRequest, origin |-> Nobody,
                                      end |-> EndAt(snapshot, all, index - 1),
@@ -1933,7 +1928,7 @@ ReadFor(machine, index, request) ==
                                                 ELSE <<[<<Reconfigured(state.configuration, order)>>[1] EXCEPT
                                                          !.index = index]>>]
                           states == {[state EXCEPT
-                                       !.unstable = Append(state.unstable, entry2),
+                                       !.fresh = Append(state.fresh, entry2),
                                        !.configuration = Newest(state.configuration, <<entry2>>)]}
                       IN UNION {LET others == DOMAIN state2.configuration.members \ {self}
                                     states2 == {[state2 EXCEPT
@@ -1956,7 +1951,7 @@ ReadFor(machine, index, request) ==
                           rest == state.configuration.voters \ {order.server}
                       IN IF /\ role = Leader
                             /\ self \in state.configuration.voters
-                            /\ state.transferee = Nobody
+                            /\ state.heir = Nobody
                             /\ order.base \in {0, state.configuration.index}
                          THEN
                            IF order.operation = MoveLeader THEN
@@ -1990,10 +1985,9 @@ ReadFor(machine, index, request) ==
                                                         IF outgoing[peer].term = 0 THEN 0
                                                         ELSE Reached(state.match, peer))]])
 
-                IN LET old == [changes |-> changes, transferee |-> transferee, sentTimeoutNow |-> sentTimeoutNow,
-                               network |-> network, round |-> round, unstable |-> unstable,
-                               configuration |-> configuration, next |-> next, match |-> match, heard |-> heard,
-                               resent |-> resent]
+                IN LET old == [changes |-> changes, heir |-> heir, handing |-> handing, network |-> network,
+                               round |-> round, fresh |-> fresh, configuration |-> configuration, next |-> next,
+                               match |-> match, heard |-> heard, resent |-> resent]
                        \* Handle an operator's request. A follower forwards one that cannot take effect twice.
                        states == IF role = Leader => commit >= Max(first, configuration.index) THEN
                                    \* Read change via Wanted
@@ -2006,24 +2000,23 @@ ReadFor(machine, index, request) ==
                                            : server2 \in Servers}
                                     : operation \in Operations}
                              : state \in states}) {
-            network := new.network || changes := new.changes || configuration := new.configuration
-            || unstable := new.unstable || next := new.next || match := new.match || round := new.round
-            || heard := new.heard || resent := new.resent || transferee := new.transferee
-            || sentTimeoutNow := new.sentTimeoutNow;
+            network := new.network || changes := new.changes || configuration := new.configuration || fresh := new.fresh
+            || next := new.next || match := new.match || round := new.round || heard := new.heard
+            || resent := new.resent || heir := new.heir || handing := new.handing;
           };
         } or {
           \* Transfer leadership to the voter with the longest log.
-          await role = Leader /\ transferee = Nobody /\ configuration.voters # {self};
+          await role = Leader /\ heir = Nobody /\ configuration.voters # {self};
           \* Read transfer via Sometimes
           await transfers > 0;
           transfers := transfers - 1;
           \* Macro TransferLeadership(...)
-          transferee := Best(match, configuration.voters \ {self});
+          heir := Best(match, configuration.voters \ {self});
           \* Macro SendTimeoutNow()
-          if (match[transferee] = Last(snapshot, log \o unstable)) {
-            sentTimeoutNow := TRUE;
+          if (match[heir] = Last(snapshot, log \o fresh)) {
+            handing := TRUE;
             \* Macro Send(...)
-            with (outgoing = transferee :> [kind |-> TimeoutNow, from |-> self, term |-> term]) {
+            with (outgoing = heir :> [kind |-> TimeoutNow, from |-> self, term |-> term]) {
               \* Write send via Post
               with (value = [peer \in DOMAIN outgoing |->
                               [message |-> outgoing[peer], disk |-> identity.disk,
@@ -2056,7 +2049,7 @@ ReadFor(machine, index, request) ==
           if (Wipes) {
             identity := NoIdentity || term := 0 || vote := Nobody || snapshot := NoSnapshot || held := NoneReached;
           };
-          log := Entries(snapshot, log, snapshot.from + 1, snapshot.index) || unstable := <<>> || role := Follower;
+          log := Entries(snapshot, log, snapshot.from + 1, snapshot.index) || fresh := <<>> || role := Follower;
           commit := snapshot.index || applied := snapshot.index || machine := snapshot.machine;
           goto start;
         };
@@ -2152,7 +2145,7 @@ ReadFor(machine, index, request) ==
 
 \* A server's whole log, including its unstable entries. `Common` is the range of indices up to `end` that neither of
 \* two servers has compacted.
-All(s) == log[s] \o unstable[s]
+All(s) == log[s] \o fresh[s]
 End(s) == Last(snapshot[s], All(s))
 At(s, index) == All(s)[index - snapshot[s].from]
 Common(a, b, end) == (Max(snapshot[a].from, snapshot[b].from) + 1)..end

@@ -1,7 +1,7 @@
 //! The addresses of a node's peers, which follow the memberships of all its groups.
 //!
-//! A peer's own messages take precedence over the node's settings, and those over the address with which the peer was
-//! added. A member can therefore move, and a node can answer a leader that it has never heard of.
+//! A peer's own messages determine its address. A silent peer is sought in turns at its address in the node's settings and
+//! at that in the membership, because either may be outdated.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -22,6 +22,7 @@ pub(crate) struct AddressBook {
     /// The address in each peer's last message, and the time of that message.
     heard: BTreeMap<i64, (Str, Instant)>,
     needed_at: BTreeMap<i64, Instant>,
+    created_at: Instant,
 }
 
 impl AddressBook {
@@ -30,6 +31,7 @@ impl AddressBook {
             peers: configured.clone().into_iter().collect(),
             needed_at: configured.keys().map(|id| (*id, host::now())).collect(),
             heard: BTreeMap::new(),
+            created_at: host::now(),
             configured,
         }
     }
@@ -52,15 +54,19 @@ impl AddressBook {
         let now = host::now();
         for (id, member) in configuration.members.iter() {
             self.needed_at.insert(id, now);
-            if self.peers.get(&id).is_some() {
+            if self.is_heard(id) {
                 continue;
             }
+            self.heard.remove(&id);
 
-            let address = self
-                .configured
-                .get(&id)
-                .cloned()
-                .or_else(|| member.details.as_str().parse().ok());
+            let configured = self.configured.get(&id).cloned();
+            let stored = member.details.as_str().parse().ok();
+            let turn = (now - self.created_at).as_secs() / GRACE.as_secs();
+            let address = if turn.is_multiple_of(2) {
+                configured.or(stored)
+            } else {
+                stored.or(configured)
+            };
             if let Some(address) = address.filter(|address| !self.is_occupied(address)) {
                 self.assign(id, address);
             }
@@ -84,7 +90,11 @@ impl AddressBook {
     }
 
     fn is_occupied(&self, address: &Address) -> bool {
-        let heard = self.holder(address).and_then(|id| self.heard.get(&id));
+        self.holder(address).is_some_and(|id| self.is_heard(id))
+    }
+
+    fn is_heard(&self, id: i64) -> bool {
+        let heard = self.heard.get(&id);
         heard.is_some_and(|(_, at)| host::now() - *at <= GRACE)
     }
 

@@ -11,8 +11,9 @@ use std::sync::Arc;
 use mpcal_runtime::resource::OutputReceiver;
 use parking_lot::RwLock;
 
-use crate::audit::{Audit, Digest};
+use crate::audit::Audit;
 use crate::codec::{self, Encoded};
+use crate::digest::Digest;
 use crate::error::{Error, Result};
 use crate::group::{Group, Progress};
 use crate::ledger::{Ledger, Proposal, Receipt};
@@ -120,9 +121,8 @@ impl<S: StateMachine> Applier<S> {
 
             // Stop while the lock is held, so that no reader sees a half-applied command.
             let output = self
-                .apply_command(&mut state, command)
+                .apply_command(&mut state, command, &mut digest)
                 .inspect_err(|error| self.group.stop(error))?;
-            digest.add(&output);
             if let Some(key) = key {
                 self.ledger.remember(*key, output.clone());
             }
@@ -138,7 +138,7 @@ impl<S: StateMachine> Applier<S> {
         })
     }
 
-    fn apply_command(&self, state: &mut S, command: &[u8]) -> Result<Encoded> {
+    fn apply_command(&self, state: &mut S, command: &[u8], digest: &mut Digest) -> Result<Encoded> {
         let command = codec::decode(command).map_err(|reason| self.incompatible(&reason))?;
 
         let output = catch_unwind(AssertUnwindSafe(|| state.apply(command))).map_err(|panic| {
@@ -149,6 +149,8 @@ impl<S: StateMachine> Applier<S> {
                 message: message.unwrap_or("no message").to_owned(),
             }
         })?;
+
+        digest.append(Digest::of(&output).map_err(Error::failed)?);
         codec::encode(&output).map_err(Error::failed)
     }
 
@@ -164,7 +166,7 @@ impl<S: StateMachine> Applier<S> {
         };
 
         let message = format!(
-            "node {origin} had {difference} than node {} has now: `apply` is not deterministic, a snapshot omits \
+            "nodes {origin} and {} have computed {difference}: `apply` is not deterministic, a snapshot omits \
              part of the state, or the types have changed without a new `StateMachine::VERSION`",
             self.group.settings.id
         );
@@ -178,11 +180,7 @@ impl<S: StateMachine> Applier<S> {
 
     async fn digest_state(&mut self) -> Result<()> {
         let state = self.state.clone();
-        let job = move || {
-            let mut digest = Digest::default();
-            codec::write(&mut digest, &*state.read()).map_err(Error::failed)?;
-            Ok(digest)
-        };
+        let job = move || Digest::of(&*state.read()).map_err(Error::failed);
 
         let digest = if self.audit.state_bytes <= MAX_INLINE_BYTES {
             job()?

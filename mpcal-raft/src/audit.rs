@@ -4,9 +4,10 @@
 //! origin's digests, which the other replicas compare with their own. So does the origin when it replays its log.
 
 use std::collections::VecDeque;
-use std::io::{self, Write};
 
 use serde::{Deserialize, Serialize};
+
+use crate::digest::Digest;
 
 /// The number of digests of each kind that a replica keeps.
 const RETAINED_DIGESTS: usize = 256;
@@ -15,36 +16,6 @@ const REPORTED_ENTRIES: usize = 16;
 /// The minimum size of the entries between two digests of the state, as a multiple of the state's size.
 const LOG_PER_STATE: u64 = 8;
 const MIN_PERIOD_BYTES: u64 = 1024;
-
-/// A multiset hash of bytes. It ignores their order, because equal `HashMap`s serialize in different orders.
-#[derive(Default)]
-pub(crate) struct Digest {
-    sum: u64,
-    length: u64,
-}
-
-impl Digest {
-    pub(crate) fn add(&mut self, bytes: &[u8]) {
-        for byte in bytes {
-            let spread = (u64::from(*byte) + 1).wrapping_mul(0x9e37_79b9_7f4a_7c15);
-            self.sum = self
-                .sum
-                .wrapping_add(spread.wrapping_mul(spread ^ (spread >> 29)));
-        }
-        self.length += bytes.len() as u64;
-    }
-}
-
-impl Write for Digest {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.add(bytes);
-        Ok(bytes.len())
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
-    }
-}
 
 /// A replica's latest digests.
 #[derive(Clone, Copy, Default, Serialize, Deserialize)]
@@ -115,13 +86,13 @@ impl Audit {
         let (first, last, sum) = report.outputs?;
         if *oldest <= first && self.sum(first, last) != sum {
             return Some(format!(
-                "other outputs for the log entries {first} to {last}"
+                "different outputs for the log entries {first} to {last}"
             ));
         }
 
         let (index, theirs) = report.state?;
         let (_, ours) = self.states.iter().rfind(|(at, _)| *at == index)?;
-        (*ours != theirs).then(|| format!("another state after log entry {index}"))
+        (*ours != theirs).then(|| format!("different states after log entry {index}"))
     }
 
     fn sum(&self, first: i64, last: i64) -> u64 {

@@ -10,7 +10,7 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 
 /// The reason why a call has failed or a replica has stopped.
 ///
-/// After [`Invalid`](Self::Invalid), the call has had no effect. After any other error, its outcome is unknown.
+/// After [`Invalid`](Self::Invalid), a command has had no effect. After any other error, its outcome is unknown.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
@@ -36,9 +36,7 @@ pub enum Error {
     )]
     DataLoss(String),
     /// A stored command, output or snapshot does not fit this program's types.
-    #[error(
-        "{0}. Run a version of the program that can read it; a new field needs `#[serde(default)]`"
-    )]
+    #[error("{0}. Run a version of the program that can read it")]
     Incompatible(String),
     /// [`StateMachine::apply`](crate::StateMachine::apply) has panicked.
     #[error("`apply` panicked at log entry {index}: {message}. The command is committed, so fix `apply` and restart")]

@@ -46,6 +46,7 @@ pub(crate) struct Group {
     pub followers: Followers,
     pub progress: signal::Sender<Progress>,
     pub pool: BlockingPool,
+    wal: Wal,
     stop_reason: signal::Sender<Option<Error>>,
 }
 
@@ -72,6 +73,7 @@ impl Group {
             followers: Followers::default(),
             progress: signal::Sender::default(),
             pool: pool.clone(),
+            wal: wal.clone(),
             stop_reason: signal::Sender::default(),
             constants,
             storage,
@@ -104,7 +106,15 @@ impl Group {
         job: impl FnOnce(&SnapshotFiles) -> Result<T> + Send + 'static,
     ) -> Result<T> {
         let files = SnapshotFiles::new(&self.settings.directory, &self.name);
-        self.pool.run(move || job(&files)).await
+
+        // The job outlives a dropped node, and the log keeps the directory locked until then.
+        let wal = self.wal.clone();
+        self.pool
+            .run(move || {
+                let _lock = wal;
+                job(&files)
+            })
+            .await
     }
 
     /// Returns the labels of the group's metrics.

@@ -1,4 +1,4 @@
-//! The replicated state beside the user's: the membership, and the tables that deduplicate commands.
+//! The replicated state beside the user's: the membership, and the client sessions that deduplicate commands.
 //!
 //! A node has one proposal in flight. The proposal names the last index that its origin had applied, and takes effect
 //! only if no proposal of that node has taken effect since. A second copy therefore never does, and the table needs one
@@ -15,8 +15,10 @@ use crate::model::Configuration;
 
 /// The number of idempotency keys that a group remembers. All members must agree on it.
 const MAX_KEYS: usize = 100_000;
+/// The size of the remembered outputs, beyond which the oldest keys are forgotten.
+const MAX_OUTPUT_BYTES: usize = 64 << 20;
 
-/// An encoded command, after its idempotency key.
+/// An optional idempotency key and an encoded command.
 pub(crate) type KeyedCommand = (Option<u128>, Encoded);
 
 /// The payload of a log entry: a batch of commands from one node.
@@ -42,7 +44,7 @@ pub(crate) struct Receipt {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Member {
-    /// The address with which the member was added. It is empty for a node that began without a port.
+    /// The address that the member last announced. It is empty for a node without a port.
     pub address: String,
     /// `true` for a voter, and `false` for a learner.
     pub is_voter: bool,
@@ -63,6 +65,7 @@ pub(crate) struct Ledger {
     outputs: BTreeMap<u128, Encoded>,
     /// The keys of `outputs`, oldest first.
     keys: VecDeque<u128>,
+    output_bytes: usize,
 }
 
 impl Ledger {
@@ -78,10 +81,17 @@ impl Ledger {
     }
 
     pub(crate) fn remember(&mut self, key: u128, output: Encoded) {
-        let is_full = self.keys.len() == MAX_KEYS;
-        if let Some(oldest) = self.keys.pop_front_if(|_| is_full) {
-            self.outputs.remove(&oldest);
+        self.output_bytes += output.len();
+        while self.keys.len() >= MAX_KEYS || self.output_bytes > MAX_OUTPUT_BYTES {
+            let Some(oldest) = self.keys.pop_front() else {
+                break;
+            };
+            self.output_bytes -= self
+                .outputs
+                .remove(&oldest)
+                .map_or(0, |output| output.len());
         }
+
         self.keys.push_back(key);
         self.outputs.insert(key, output);
     }

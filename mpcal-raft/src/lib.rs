@@ -8,6 +8,7 @@ mod applier;
 mod audit;
 mod codec;
 mod config;
+mod digest;
 mod error;
 mod group;
 mod ledger;

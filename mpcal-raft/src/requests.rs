@@ -118,7 +118,7 @@ impl Requests {
             };
 
             let decided = self.group.progressed(|now| now.receipt.index > base);
-            let receipt = self.submit_until(0, command, decided).await.receipt;
+            let receipt = self.submit_until(0, command, decided).await?.receipt;
             if receipt.token == token {
                 return Ok(receipt);
             }
@@ -151,12 +151,24 @@ impl Requests {
                 reads: true,
                 payloads: Seq::new(),
             };
-            let index = self.submit_until(number, command, answered).await;
+            let index = self.submit_until(number, command, answered).await?;
 
             self.group.progressed(|now| now.applied >= index).await;
             for reply in replies.drain(..) {
                 let _ = reply.send(());
             }
+        }
+        Ok(())
+    }
+
+    /// Waits until a request that was submitted to `leader` has probably been lost.
+    async fn retry_is_due(&self, leader: i64, is_read: bool) -> Result<()> {
+        let timeout = self.group.settings.election_timeout;
+        let _ = host::timeout(timeout, self.group.leader_changed(leader)).await;
+
+        // Each copy of a write takes room in the log, so a replica that merely lags catches up first.
+        if !is_read {
+            self.read_barrier().await?;
         }
         Ok(())
     }
@@ -167,7 +179,7 @@ impl Requests {
         number: i64,
         command: Command,
         outcome: impl Future<Output = T>,
-    ) -> T {
+    ) -> Result<T> {
         let settings = &self.group.settings;
         let request = Request {
             client: settings.id,
@@ -182,10 +194,10 @@ impl Requests {
                 let _ = self.server.try_send(request.clone());
             }
             tokio::select! {
-                biased;
-                outcome = &mut outcome => return outcome,
-                _ = host::timeout(settings.election_timeout, self.group.leader_changed(leader)) => {}
-            }
+                            biased;
+                            outcome = &mut outcome => return Ok(outcome),
+            result = self.retry_is_due(leader, request.command.reads) => result?,
+                        }
         }
     }
 }

@@ -249,6 +249,15 @@ fn verify<S>(calls: &[Call<S>]) -> Result<(), String>
 where
     S: StateMachine<Command: Clone + Debug, Output: Debug + PartialEq> + Clone + Debug + Eq,
 {
+    // The search would hardly end if `apply` never gave the same state twice.
+    let mut first = S::default();
+    let mut second = S::default();
+    for command in calls.iter().filter_map(|call| call.input.as_ref()) {
+        if first.apply(command.clone()) != second.apply(command.clone()) || first != second {
+            return Err(format!("`apply` is not deterministic for {command:?}"));
+        }
+    }
+
     let prefix = match linearize(&Specification(PhantomData), calls, SEARCH_LIMIT) {
         Verdict::Linearizable(_) => return Ok(()),
         Verdict::Unknown => {

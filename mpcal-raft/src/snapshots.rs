@@ -1,6 +1,6 @@
 //! A group's snapshot files, which are written and read as streams, and the threads that do so.
 //!
-//! The file `snapshots/GROUP/INDEX` holds the ledger, the user's state, and a CRC-32 of both. It is on disk before the
+//! The file `snapshots/GROUP/INDEX` holds a header, the ledger, the state and a CRC-32. It is on disk before the
 //! write-ahead log names its index, and is deleted only after that log names a later one.
 
 use std::io::{self, BufReader, BufWriter, Read, Seek, SeekFrom, Write};
@@ -11,12 +11,15 @@ use mpcal_runtime::host::{self, Access, DiskFile};
 use tokio::sync::Semaphore;
 
 use crate::codec;
+use crate::digest::Digest;
 use crate::error::{Error, Result};
 use crate::ledger::Ledger;
 use crate::state_machine::StateMachine;
 
 /// The size of a buffer, and of the chunks in which a snapshot travels.
 pub(crate) const CHUNK_BYTES: usize = 512 << 10;
+/// The name and version of the file format. In the header, the version of the state machine follows it.
+const FORMAT: &str = "mpcal-raft snapshot 1";
 /// The number of blocking jobs that a node runs at once.
 const MAX_JOBS: u32 = 4;
 /// The temporary names of the replica's own snapshot, and of one that it downloads.
@@ -74,15 +77,19 @@ impl SnapshotFiles {
     }
 
     /// Writes the snapshot at `index` durably, and returns its size.
-    pub(crate) fn save(
+    pub(crate) fn save<S: StateMachine>(
         &self,
         index: i64,
         ledger: &Ledger,
-        state: &impl StateMachine,
+        state: &S,
     ) -> Result<u64> {
+        // The log must not be compacted if the state would be read back differently.
+        Digest::of(state).map_err(Error::failed)?;
+
         let save = || {
             let mut writer =
                 BufWriter::with_capacity(CHUNK_BYTES, Checksummed::new(self.create(SAVING)?));
+            codec::write(&mut writer, &(FORMAT, S::VERSION))?;
             codec::write(&mut writer, ledger)?;
             codec::write(&mut writer, state)?;
 
@@ -103,9 +110,27 @@ impl SnapshotFiles {
 
         let incompatible = |reason| Error::Incompatible(format!("{} {reason}", path.display()));
         let mut reader = BufReader::new(file);
+        let (format, version): (String, u32) = codec::read(&mut reader).map_err(incompatible)?;
+        if format != FORMAT || version > S::VERSION {
+            return Err(incompatible(format!(
+                "was written by a newer program, as `{format}` with `VERSION` {version}"
+            )));
+        }
+
         let ledger = codec::read(&mut reader).map_err(incompatible)?;
         let state = codec::read(&mut reader).map_err(incompatible)?;
         Ok((ledger, state, length))
+    }
+
+    /// Fails if the snapshot at `index` is damaged, unless a later one has replaced it.
+    pub(crate) fn verify(&self, index: i64) -> Result<()> {
+        let path = self.path(index);
+        match open_verified(&path) {
+            Err(error) if self.indices().contains(&index) => {
+                Err(Error::file("read", &path, &error))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Returns the chunk at `offset`. Only the last chunk is shorter than [`CHUNK_BYTES`].

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use mpcal_runtime::host;
 use tokio::sync::mpsc;
 
 use crate::codec::Encoded;
@@ -26,12 +27,20 @@ pub(crate) async fn serve(transport: Arc<Transport>) {
             let chunk = route
                 .group
                 .with_files(move |files| files.read_chunk(index, offset).map_err(Error::failed));
-            responder.respond(
-                chunk
+            let chunk = chunk.await.map_err(|error| error.to_string());
+            let is_last = chunk.as_ref().is_ok_and(|chunk| chunk.len() < CHUNK_BYTES);
+            responder.respond(chunk.map(Encoded::from));
+
+            // The follower would reject a damaged file forever, so another member has to lead.
+            if is_last {
+                if let Err(damage @ Error::DataLoss(_)) = route
+                    .group
+                    .with_files(move |files| files.verify(index))
                     .await
-                    .map(Encoded::from)
-                    .map_err(|error| error.to_string()),
-            );
+                {
+                    route.group.stop(&damage);
+                }
+            }
         }
     }
 }
@@ -57,6 +66,7 @@ pub(crate) async fn receive(
                     group = group.name,
                     "cannot download the snapshot of node {from}: {error}"
                 );
+                host::sleep(group.settings.election_timeout).await;
                 continue;
             }
             downloaded = offer;

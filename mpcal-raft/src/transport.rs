@@ -27,7 +27,7 @@ const MAX_QUEUED_BYTES: usize = 64 << 20;
 const PORT_RELEASE_TIME: Duration = Duration::from_secs(1);
 const PRUNING_INTERVAL: Duration = Duration::from_secs(1);
 
-/// A message after the name of its group and the address of its sender.
+/// The name of a group, the address of the sender, and a message.
 pub(crate) type Packet = (Str, Str, Envelope);
 /// The name of a group, the index of its snapshot, and an offset in that file.
 type ChunkRequest = (String, i64, u64);
@@ -112,7 +112,15 @@ impl Transport {
         loop {
             let (name, address, envelope) = self.mailboxes.receive(&self.id).await;
             if let Some(route) = self.route(name.as_str()) {
-                self.book.lock().learn(*envelope.message.from(), &address);
+                // A node that has a member's id but not its disk must not divert that member's messages.
+                let from = *envelope.message.from();
+                let disk = route
+                    .group
+                    .configuration
+                    .inspect(|now| now.members.get(&from).map_or(0, |member| member.disk));
+                if [0, envelope.disk].contains(&disk) {
+                    self.book.lock().learn(from, &address);
+                }
                 route.deliver(envelope);
             }
             tokio::task::coop::consume_budget().await;

@@ -27,7 +27,7 @@ mod model {
     const _: () = rt::assert_version("0.1.3");
 
     /// The hash that identifies this model. A node rejects peers whose hash differs.
-    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0xdb1a_d5df_4f1f_af7f);
+    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0xc2d6_e522_7ed0_ae80);
     pub use self::opaque_types::*;
     mod opaque_types {
         use ::mpcal_runtime::generated as rt;
@@ -1164,22 +1164,20 @@ mod model {
             )
         }
 
-        /// Group commit. While the leader has few `unstable` entries, it holds them back until it has applied its earlier
+        /// Group commit. While the leader has few unstable entries `fresh`, it holds them back until it has applied its earlier
         /// entries. They then share one message and one fsync, and the replies to the earlier entries do not wait for that
         /// fsync. Nothing is held back before the index `change` is applied, because that entry may change the quorum. A
         /// `Window` below 16 turns group commit off.
         ///
         /// `IsFew`, Raft.tla:214
-        pub fn is_few(&self, unstable: &rt::Seq<Entry>) -> rt::Eval<bool> {
+        pub fn is_few(&self, fresh: &rt::Seq<Entry>) -> rt::Eval<bool> {
             Ok(
-                rt::len(unstable) < rt::divide(self.window, 8)?
-                    && (if unstable.is_empty() {
+                rt::len(fresh) < rt::divide(self.window, 8)?
+                    && (if fresh.is_empty() {
                         true
                     } else {
-                        rt::subtract(
-                            unstable.at(rt::len(unstable))?.end,
-                            unstable.at(1)?.end,
-                        )? < rt::divide(self.window_bytes, 8)?
+                        rt::subtract(fresh.at(rt::len(fresh))?.end, fresh.at(1)?.end)?
+                            < rt::divide(self.window_bytes, 8)?
                     }),
             )
         }
@@ -1269,12 +1267,12 @@ mod model {
             &self,
             snapshot: &Snapshot,
             log: &rt::Seq<Entry>,
-            unstable: &rt::Seq<Entry>,
+            fresh: &rt::Seq<Entry>,
             applied: i64,
             change: i64,
         ) -> rt::Eval<bool> {
             Ok(
-                self.is_few(unstable)? && change <= applied
+                self.is_few(fresh)? && change <= applied
                     && applied < self.last(snapshot, log)?,
             )
         }
@@ -4123,8 +4121,8 @@ mod model {
             /// Leader only: the unstable entries, which follow `log` and may have been sent but are not yet on the leader's
             /// disk.
             ///
-            /// `unstable = <<>>`, Raft.tla:959
-            pub unstable: rt::Seq<Entry>,
+            /// `fresh = <<>>`, Raft.tla:959
+            pub fresh: rt::Seq<Entry>,
             /// Leader only: nextIndex and matchIndex of each other member.
             ///
             /// `next = NoneReached`, Raft.tla:961
@@ -4152,13 +4150,13 @@ mod model {
             pub active: rt::Set<i64>,
             /// `silent = {}`, Raft.tla:973
             pub silent: rt::Set<i64>,
-            /// Leader only: the target of the current leadership transfer. `sentTimeoutNow` is TRUE once a target has been told
+            /// Leader only: the target of the current leadership transfer. `handing` is TRUE once a target has been told
             /// to start an election, after which the lease must not be used.
             ///
-            /// `transferee = Nobody`, Raft.tla:976
-            pub transferee: i64,
-            /// `sentTimeoutNow = FALSE`, Raft.tla:977
-            pub sent_timeout_now: bool,
+            /// `heir = Nobody`, Raft.tla:976
+            pub heir: i64,
+            /// `handing = FALSE`, Raft.tla:977
+            pub handing: bool,
             /// Pending batches of reads, each with the round that confirms it, its read index (`from`) and its `origin`.
             ///
             /// `reads = <<>>`, Raft.tla:979
@@ -4312,7 +4310,7 @@ mod model {
                         role: Role::Follower,
                         ballot: 0,
                         votes: constants.none_reached()?,
-                        unstable: rt::Seq::<Entry>::new(),
+                        fresh: rt::Seq::<Entry>::new(),
                         next: constants.none_reached()?,
                         r#match: constants.none_reached()?,
                         first: 0,
@@ -4321,8 +4319,8 @@ mod model {
                         resent: constants.none_reached()?,
                         active: rt::Set::<i64>::new(),
                         silent: rt::Set::<i64>::new(),
-                        transferee: NOBODY,
-                        sent_timeout_now: false,
+                        heir: NOBODY,
+                        handing: false,
                         reads: rt::Seq::<Read>::new(),
                         strangers: rt::Set::<i64>::new(),
                         commit: 0,
@@ -4362,7 +4360,7 @@ mod model {
 
             /// `start`, Raft.tla:986
             //   role := Follower || leader := Nobody || ballot := 0 || votes := NoneReached || strangers := {};
-            //   unstable := <<>> || reads := <<>> || sentTimeoutNow := FALSE || transferee := Nobody
+            //   fresh := <<>> || reads := <<>> || handing := FALSE || heir := Nobody
             //   || active := {} || silent := {};
             //   next := NoneReached || match := NoneReached || heard := NoneReached || resent := NoneReached;
             //   if (identity = NoIdentity) {
@@ -4386,10 +4384,10 @@ mod model {
                 self.state.ballot = 0;
                 self.state.votes = self.constants.none_reached()?;
                 self.state.strangers = rt::Set::<i64>::new();
-                self.state.unstable = rt::Seq::<Entry>::new();
+                self.state.fresh = rt::Seq::<Entry>::new();
                 self.state.reads = rt::Seq::<Read>::new();
-                self.state.sent_timeout_now = false;
-                self.state.transferee = NOBODY;
+                self.state.handing = false;
+                self.state.heir = NOBODY;
                 self.state.active = rt::Set::<i64>::new();
                 self.state.silent = rt::Set::<i64>::new();
                 self.state.next = self.constants.none_reached()?;
@@ -4461,7 +4459,7 @@ mod model {
                                 self.state.role == Role::Leader,
                                 true,
                                 true,
-                                !self.state.unstable.is_empty(),
+                                !self.state.fresh.is_empty(),
                                 self.state.applied < self.state.commit,
                                 !self.state.reads.is_empty(),
                                 true,
@@ -4581,7 +4579,7 @@ mod model {
                     );
                     self.state.silent = value_2;
                     self.state.active = rt::Set::<i64>::new();
-                    self.state.transferee = NOBODY;
+                    self.state.heir = NOBODY;
                     self.quorum.write(section, &(), true)?;
                 } else {
                     self.step_down(section)?;
@@ -4661,8 +4659,8 @@ mod model {
             ) -> rt::Step<Label> {
                 section
                     .guard(
-                        self.state.transferee == NOBODY,
-                        "transferee = Nobody",
+                        self.state.heir == NOBODY,
+                        "heir = Nobody",
                         "Raft.tla:1067:17",
                     )?;
                 let batch = rt::read_for_later(|| {
@@ -4686,8 +4684,8 @@ mod model {
             ) -> rt::Step<Label> {
                 section
                     .guard(
-                        !self.state.unstable.is_empty(),
-                        "unstable # <<>>",
+                        !self.state.fresh.is_empty(),
+                        "fresh # <<>>",
                         "Raft.tla:1078:17",
                     )?;
                 let snapshot = self.snapshot.read(section, &())?;
@@ -4698,22 +4696,22 @@ mod model {
                     .is_held_back(
                         &snapshot,
                         &log,
-                        &self.state.unstable,
+                        &self.state.fresh,
                         self.state.applied,
                         self.constants.max(self.state.first, configuration.index),
                     )?;
                 section
                     .guard(
                         condition,
-                        "~IsHeldBack(snapshot, log, unstable, applied, Max(first, configuration.index))",
+                        "~IsHeldBack(snapshot, log, fresh, applied, Max(first, configuration.index))",
                         "Raft.tla:1079:17",
                     )?;
                 self.heartbeat.write(section, &(), false)?;
                 let log = self.log.read(section, &())?;
-                let all = rt::concat(&log, &self.state.unstable);
+                let all = rt::concat(&log, &self.state.fresh);
                 let snapshot = self.snapshot.read(section, &())?;
                 let due = rt::filter(
-                    &if self.constants.is_few(&self.state.unstable)? {
+                    &if self.constants.is_few(&self.state.fresh)? {
                         rt::domain(&self.state.next)
                     } else {
                         rt::Set::<i64>::new()
@@ -4751,7 +4749,7 @@ mod model {
                     self.replicate(section, &due)?;
                 } else {
                     self.log.write(section, &(), all.clone())?;
-                    self.state.unstable = rt::Seq::<Entry>::new();
+                    self.state.fresh = rt::Seq::<Entry>::new();
                     self.commit(section)?;
                 }
                 Ok(Label::Serve)
@@ -4776,7 +4774,7 @@ mod model {
                     if self.state.commit <= self.constants.last(&snapshot, &log)? {
                         log.clone()
                     } else {
-                        rt::concat(&log, &self.state.unstable)
+                        rt::concat(&log, &self.state.fresh)
                     },
                 ));
                 let done = self
@@ -5090,12 +5088,12 @@ mod model {
             ) -> rt::Step<Label> {
                 let configuration = self.configuration.read(section, &())?;
                 let condition = self.state.role == Role::Leader
-                    && self.state.transferee == NOBODY
+                    && self.state.heir == NOBODY
                     && configuration.voters != rt::Set::<i64>::from([self.id]);
                 section
                     .guard(
                         condition,
-                        "role = Leader /\\ transferee = Nobody /\\ configuration.voters # {self}",
+                        "role = Leader /\\ heir = Nobody /\\ configuration.voters # {self}",
                         "Raft.tla:1156:17",
                     )?;
                 let transfer = self.transfer.read(section, &())?;
@@ -5151,7 +5149,7 @@ mod model {
                         snapshot.index,
                     )?;
                 self.log.write(section, &(), value)?;
-                self.state.unstable = rt::Seq::<Entry>::new();
+                self.state.fresh = rt::Seq::<Entry>::new();
                 self.state.role = Role::Follower;
                 let snapshot = self.snapshot.read(section, &())?;
                 self.state.commit = snapshot.index;
@@ -5220,7 +5218,7 @@ mod model {
                 to: &rt::Set<i64>,
             ) -> rt::Step<()> {
                 let log = self.log.read(section, &())?;
-                let all = rt::concat(&log, &self.state.unstable);
+                let all = rt::concat(&log, &self.state.fresh);
                 let snapshot = self.snapshot.read(section, &())?;
                 let up_to: rt::Eval<rt::Function<i64, i64>> = rt::deferred(|| rt::function(
                     to,
@@ -5325,7 +5323,7 @@ mod model {
             /// Macro `Replicate(to)`, Raft.tla:468
             fn replicate_2(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let log = self.log.read(section, &())?;
-                let all = rt::concat(&log, &self.state.unstable);
+                let all = rt::concat(&log, &self.state.fresh);
                 let snapshot = self.snapshot.read(section, &())?;
                 let up_to: rt::Eval<rt::Function<i64, i64>> = rt::deferred(|| rt::function(
                     &rt::domain(&self.state.next),
@@ -5506,7 +5504,7 @@ mod model {
                 change: &rt::Seq<Configuration>,
             ) -> rt::Step<()> {
                 let log = self.log.read(section, &())?;
-                let all = rt::concat(&log, &self.state.unstable);
+                let all = rt::concat(&log, &self.state.fresh);
                 let snapshot = self.snapshot.read(section, &())?;
                 let index: rt::Eval<i64> = rt::deferred(|| rt::add(
                     self.constants.last(&snapshot, &all)?,
@@ -5533,7 +5531,7 @@ mod model {
                         ])
                     },
                 };
-                self.state.unstable.push(entry.clone());
+                self.state.fresh.push(entry.clone());
                 let configuration = self.configuration.read(section, &())?;
                 let value = self
                     .constants
@@ -5589,7 +5587,7 @@ mod model {
                 disk: i64,
             ) -> rt::Step<()> {
                 let log = self.log.read(section, &())?;
-                let all = rt::concat(&log, &self.state.unstable);
+                let all = rt::concat(&log, &self.state.fresh);
                 let snapshot = self.snapshot.read(section, &())?;
                 let index: rt::Eval<i64> = rt::deferred(|| rt::add(
                     self.constants.last(&snapshot, &all)?,
@@ -5629,7 +5627,7 @@ mod model {
                         ])
                     },
                 };
-                self.state.unstable.push(entry.clone());
+                self.state.fresh.push(entry.clone());
                 let configuration_2 = self.configuration.read(section, &())?;
                 let value = self
                     .constants
@@ -5683,7 +5681,7 @@ mod model {
                 m_from: i64,
             ) -> rt::Step<()> {
                 let log = self.log.read(section, &())?;
-                let all = rt::concat(&log, &self.state.unstable);
+                let all = rt::concat(&log, &self.state.fresh);
                 let snapshot = self.snapshot.read(section, &())?;
                 let index: rt::Eval<i64> = rt::deferred(|| rt::add(
                     self.constants.last(&snapshot, &all)?,
@@ -5730,7 +5728,7 @@ mod model {
                         ])
                     },
                 };
-                self.state.unstable.push(entry.clone());
+                self.state.fresh.push(entry.clone());
                 let configuration = self.configuration.read(section, &())?;
                 let value = self
                     .constants
@@ -5784,7 +5782,7 @@ mod model {
                 order: &Order,
             ) -> rt::Step<()> {
                 let log = self.log.read(section, &())?;
-                let all = rt::concat(&log, &self.state.unstable);
+                let all = rt::concat(&log, &self.state.fresh);
                 let snapshot = self.snapshot.read(section, &())?;
                 let index: rt::Eval<i64> = rt::deferred(|| rt::add(
                     self.constants.last(&snapshot, &all)?,
@@ -5819,7 +5817,7 @@ mod model {
                         ])
                     },
                 };
-                self.state.unstable.push(entry.clone());
+                self.state.fresh.push(entry.clone());
                 let configuration = self.configuration.read(section, &())?;
                 let value = self
                     .constants
@@ -5911,11 +5909,10 @@ mod model {
                 if self.state.role == Role::Leader {
                     self.election.write(section, &(), true)?;
                     let log = self.log.read(section, &())?;
-                    self.log
-                        .write(section, &(), rt::concat(&log, &self.state.unstable))?;
-                    self.state.unstable = rt::Seq::<Entry>::new();
-                    self.state.sent_timeout_now = false;
-                    self.state.transferee = NOBODY;
+                    self.log.write(section, &(), rt::concat(&log, &self.state.fresh))?;
+                    self.state.fresh = rt::Seq::<Entry>::new();
+                    self.state.handing = false;
+                    self.state.heir = NOBODY;
                     self.state.active = rt::Set::<i64>::new();
                     self.state.silent = rt::Set::<i64>::new();
                     self.state.next = self.constants.none_reached()?;
@@ -5963,7 +5960,7 @@ mod model {
             /// Macro `Commit()`, Raft.tla:573
             fn commit(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let log = self.log.read(section, &())?;
-                let all = rt::concat(&log, &self.state.unstable);
+                let all = rt::concat(&log, &self.state.fresh);
                 let snapshot = self.snapshot.read(section, &())?;
                 let configuration = self.configuration.read(section, &())?;
                 let index = self
@@ -6298,15 +6295,15 @@ mod model {
             fn send_timeout_now(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
-                if *self.state.r#match.at(&self.state.transferee)?
+                if *self.state.r#match.at(&self.state.heir)?
                     == self
                         .constants
-                        .last(&snapshot, &rt::concat(&log, &self.state.unstable))?
+                        .last(&snapshot, &rt::concat(&log, &self.state.fresh))?
                 {
-                    self.state.sent_timeout_now = true;
+                    self.state.handing = true;
                     let term = self.term.read(section, &())?;
                     let messages = rt::single(
-                        &self.state.transferee,
+                        &self.state.heir,
                         &Message::TimeoutNow {
                             from: self.id,
                             term,
@@ -6325,7 +6322,7 @@ mod model {
                 section: &mut rt::Section,
                 to: i64,
             ) -> rt::Step<()> {
-                self.state.transferee = to;
+                self.state.heir = to;
                 self.quorum.write(section, &(), true)?;
                 self.send_timeout_now(section)?;
                 Ok(())
@@ -6351,7 +6348,7 @@ mod model {
                 );
                 if self.state.role == Role::Leader
                     && configuration.voters.contains(&self.id)
-                    && self.state.transferee == NOBODY
+                    && self.state.heir == NOBODY
                     && (self.constants.new_order(&PROMOTE, m_from).base == 0
                         || self.constants.new_order(&PROMOTE, m_from).base
                             == configuration.index)
@@ -6425,7 +6422,7 @@ mod model {
                 );
                 if self.state.role == Role::Leader
                     && configuration.voters.contains(&self.id)
-                    && self.state.transferee == NOBODY
+                    && self.state.heir == NOBODY
                     && (order.base == 0 || order.base == configuration.index)
                 {
                     if order.operation == MOVE_LEADER {
@@ -6520,7 +6517,7 @@ mod model {
                     *self.state.resent.at_mut(&m_from)? = value;
                 }
                 let log = self.log.read(section, &())?;
-                let all = rt::concat(&log, &self.state.unstable);
+                let all = rt::concat(&log, &self.state.fresh);
                 let snapshot = self.snapshot.read(section, &())?;
                 if *self.state.next.at(&m_from)? <= snapshot.from
                     || (m_fits && *self.state.r#match.at(&m_from)? < snapshot.from)
@@ -6550,13 +6547,13 @@ mod model {
                                     )?
                             }
                         })
-                        && (!m_fits || !self.constants.is_few(&self.state.unstable)?
+                        && (!m_fits || !self.constants.is_few(&self.state.fresh)?
                             || *self.state.next.at(&m_from)?
                                 <= self.constants.last(&snapshot, &log)?))
                 {
                     self.replicate(section, &rt::Set::<i64>::from([m_from]))?;
                 }
-                if self.state.transferee == m_from {
+                if self.state.heir == m_from {
                     self.send_timeout_now(section)?;
                 } else {
                     let configuration = self.configuration.read(section, &())?;
@@ -6590,7 +6587,7 @@ mod model {
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
                 let end: rt::Eval<i64> = rt::deferred(|| Ok(
-                    if self.state.unstable.is_empty() {
+                    if self.state.fresh.is_empty() {
                         self.constants
                             .end_at(
                                 &snapshot,
@@ -6598,13 +6595,13 @@ mod model {
                                 self.constants.last(&snapshot, &log)?,
                             )?
                     } else {
-                        self.state.unstable.at(rt::len(&self.state.unstable))?.end
+                        self.state.fresh.at(rt::len(&self.state.fresh))?.end
                     },
                 ));
                 let promised = self.promised.read(section, &())?;
                 let configuration = self.configuration.read(section, &())?;
                 let leads: rt::Eval<bool> = rt::deferred(|| Ok(
-                    !self.state.sent_timeout_now
+                    !self.state.handing
                         && self
                             .constants
                             .is_quorum(
@@ -6613,8 +6610,8 @@ mod model {
                             )?,
                 ));
                 let term = self.term.read(section, &())?;
-                self.state.unstable = rt::concat(
-                    &self.state.unstable,
+                self.state.fresh = rt::concat(
+                    &self.state.fresh,
                     &rt::seq_function(
                         &rt::range(1, rt::len(rt::needed(&writes)?))?,
                         |i| -> rt::Eval<Entry> {
@@ -6653,7 +6650,7 @@ mod model {
                 }
                 if !rt::needed(&writes)?.is_empty()
                     && (rt::needed(&gets)?.is_empty() || leads.clone()?)
-                    && self.constants.is_few(&self.state.unstable)?
+                    && self.constants.is_few(&self.state.fresh)?
                 {
                     // A later step sends the entries. If they are held back for long, an early heartbeat does.
                     let snapshot = self.snapshot.read(section, &())?;
@@ -6664,7 +6661,7 @@ mod model {
                         .is_held_back(
                             &snapshot,
                             &log,
-                            &self.state.unstable,
+                            &self.state.fresh,
                             self.state.applied,
                             self.constants.max(self.state.first, configuration.index),
                         )?
@@ -6700,7 +6697,7 @@ mod model {
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
                 let end: rt::Eval<i64> = rt::deferred(|| Ok(
-                    if self.state.unstable.is_empty() {
+                    if self.state.fresh.is_empty() {
                         self.constants
                             .end_at(
                                 &snapshot,
@@ -6708,13 +6705,13 @@ mod model {
                                 self.constants.last(&snapshot, &log)?,
                             )?
                     } else {
-                        self.state.unstable.at(rt::len(&self.state.unstable))?.end
+                        self.state.fresh.at(rt::len(&self.state.fresh))?.end
                     },
                 ));
                 let promised = self.promised.read(section, &())?;
                 let configuration = self.configuration.read(section, &())?;
                 let leads: rt::Eval<bool> = rt::deferred(|| Ok(
-                    !self.state.sent_timeout_now
+                    !self.state.handing
                         && self
                             .constants
                             .is_quorum(
@@ -6723,8 +6720,8 @@ mod model {
                             )?,
                 ));
                 let term = self.term.read(section, &())?;
-                self.state.unstable = rt::concat(
-                    &self.state.unstable,
+                self.state.fresh = rt::concat(
+                    &self.state.fresh,
                     &rt::seq_function(
                         &rt::range(1, rt::len(rt::needed(&writes)?))?,
                         |i| -> rt::Eval<Entry> {
@@ -6763,7 +6760,7 @@ mod model {
                 }
                 if !rt::needed(&writes)?.is_empty()
                     && (rt::needed(&gets)?.is_empty() || leads.clone()?)
-                    && self.constants.is_few(&self.state.unstable)?
+                    && self.constants.is_few(&self.state.fresh)?
                 {
                     // A later step sends the entries. If they are held back for long, an early heartbeat does.
                     let snapshot = self.snapshot.read(section, &())?;
@@ -6774,7 +6771,7 @@ mod model {
                         .is_held_back(
                             &snapshot,
                             &log,
-                            &self.state.unstable,
+                            &self.state.fresh,
                             self.state.applied,
                             self.constants.max(self.state.first, configuration.index),
                         )?
@@ -6940,7 +6937,7 @@ mod model {
                 Ok(())
             }
 
-            /// Starts an election for a leadership transfer. The transferee of a removed leader may be the only voter.
+            /// Starts an election for a leadership transfer. The successor of a removed leader may be the only voter.
             ///
             /// Macro `HandleTimeoutNow(m)`, Raft.tla:839
             fn handle_timeout_now(
@@ -7069,7 +7066,7 @@ mod model {
                     }
                     Message::Forward { batch: m_batch, from: m_from, .. } => {
                         if self.state.next.get(m_from).is_some()
-                            && self.state.transferee == NOBODY
+                            && self.state.heir == NOBODY
                         {
                             self.handle_requests(section, m_batch, *m_from)?;
                         }
@@ -7232,7 +7229,7 @@ mod model {
                 role,
                 ballot,
                 votes,
-                unstable,
+                fresh,
                 next,
                 r#match = "match",
                 first,
@@ -7241,8 +7238,8 @@ mod model {
                 resent,
                 active,
                 silent,
-                transferee,
-                sent_timeout_now = "sentTimeoutNow",
+                heir,
+                handing,
                 reads,
                 strangers,
                 commit,

@@ -1,6 +1,6 @@
 //! Changes of a group's members and of its leader.
 //!
-//! The model drops a request that it cannot carry out, so each is repeated until its effect shows. A request names the
+//! The model drops a request that it cannot perform, so each is repeated until its effect shows. A request names the
 //! configuration that it was checked against, and applies to no other.
 
 use mpcal_runtime::host;
@@ -64,8 +64,8 @@ impl<S> Replica<S> {
             .await
     }
 
-    /// Removes the member `id`, which may be the leader or this node. Its replica stops with [`Error::Removed`]. Does
-    /// nothing if the member has already been removed.
+    /// Removes the member `id`, which may be the leader or this node. Its replica stops with [`Error::Removed`], unless
+    /// no leader ever reached it. Does nothing if the member has already been removed.
     ///
     /// # Errors
     /// Fails if the node was never a member or is the only voter. Times out unless a majority of the remaining voters

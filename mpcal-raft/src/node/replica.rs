@@ -10,6 +10,7 @@ use parking_lot::RwLock;
 use super::Node;
 use crate::codec;
 use crate::config::Config;
+use crate::digest::Digest;
 use crate::error::{Error, Result};
 use crate::group::Group;
 use crate::ledger::Member;
@@ -83,7 +84,8 @@ impl<S: StateMachine> Replica<S> {
     /// Replicates `command` like [`propose`](Self::propose), unless a command with the idempotency key `key` has been
     /// applied. In that case, returns the earlier output. It is therefore safe to retry, also on another member.
     ///
-    /// Use a unique key for each operation, such as a UUID. The group remembers its last 100,000 keys and their outputs.
+    /// Use a unique key for each operation, such as a UUID. The group remembers its last 100,000 keys, or fewer if
+    /// their outputs exceed 64 MiB. A later retry takes effect again.
     ///
     /// # Errors
     /// Fails like `propose`.
@@ -92,6 +94,7 @@ impl<S: StateMachine> Replica<S> {
     }
 
     async fn propose_keyed(&self, key: Option<u128>, command: S::Command) -> Result<S::Output> {
+        Digest::of(&command).map_err(|error| Error::Invalid(error.to_string()))?;
         let command = codec::encode(&command).map_err(|error| Error::Invalid(error.to_string()))?;
         if command.len() > MAX_COMMAND_BYTES {
             return Err(Error::Invalid(format!(

@@ -5,17 +5,17 @@ use std::sync::Arc;
 
 use mpcal_runtime::resource::{input, output, Dummy, InputSender, OutputReceiver};
 use mpcal_runtime::value::{Set, Str};
-use mpcal_runtime::Driver;
+use mpcal_runtime::{host, Driver};
 use tokio::sync::mpsc;
 
 use super::RunningNode;
 use crate::applier::Update;
 use crate::config::server_id;
 use crate::error::{Error, Result};
-use crate::group::Group;
+use crate::group::{Group, Progress};
 use crate::model::{
-    Beginning, Configuration, Envelope, Order, Server, ServerParameters, DISMISSED, NOBODY,
-    OLD_COPY, OTHER_DISK,
+    Beginning, Configuration, Envelope, Order, Server, ServerParameters, DESCRIBE, DISMISSED,
+    NOBODY, OLD_COPY, OTHER_DISK,
 };
 use crate::parts::heartbeat;
 use crate::parts::timer::ElectionTimer;
@@ -50,6 +50,13 @@ impl RunningNode {
                 "the group `{}` has other members, so this node needs an address: use `Config::member`",
                 group.name
             )));
+        }
+
+        if configuration.members.is_empty() {
+            tracing::info!(
+                group = group.name,
+                "node {id} is no founder, and waits to be added"
+            );
         }
 
         // An empty directory may have been wiped, so former peers get an election timeout in which to object.
@@ -108,7 +115,7 @@ impl RunningNode {
             Driver::new(Server::new(id, &group.constants, parameters).map_err(Error::bug)?);
         let (requests, batching) = Requests::start(group, submit, answers);
 
-        self.connect(group, inbox);
+        self.connect(group, inbox, orders.clone());
         self.spawn(
             group,
             async move { driver.run().await.map_err(Error::failed) },
@@ -128,7 +135,12 @@ impl RunningNode {
     }
 
     /// Routes the group's messages to `inbox`.
-    fn connect(&mut self, group: &Arc<Group>, inbox: InputSender<Envelope>) {
+    fn connect(
+        &mut self,
+        group: &Arc<Group>,
+        inbox: InputSender<Envelope>,
+        orders: InputSender<Order>,
+    ) {
         let Some(transport) = self.transport.clone() else {
             return;
         };
@@ -143,6 +155,10 @@ impl RunningNode {
             .lock()
             .insert(group.name.clone(), route.clone());
 
+        self.spawn(
+            group,
+            announce_address(group.clone(), transport.address.clone(), orders),
+        );
         self.spawn(group, transport.clone().follow(group.clone()));
         self.spawn(group, transfer::receive(transport, route, offers));
     }
@@ -204,5 +220,29 @@ async fn report_leaders(group: Arc<Group>) -> Result<()> {
         }
 
         group.leader_changed(leader).await;
+    }
+}
+
+/// Enters this node's `address` in the membership whenever that has another. Never returns.
+async fn announce_address(
+    group: Arc<Group>,
+    address: Str,
+    orders: InputSender<Order>,
+) -> Result<()> {
+    let server = group.settings.id;
+    let is_outdated = |now: &Progress| {
+        let own = now.membership.members.get(&server.cast_unsigned());
+        own.is_some_and(|own| own.address != address.as_str())
+    };
+
+    loop {
+        let base = group.progressed(is_outdated).await.membership.index;
+        let _ = orders.try_send(Order {
+            operation: DESCRIBE,
+            server,
+            details: address.clone(),
+            base,
+        });
+        host::sleep(group.settings.election_timeout).await;
     }
 }

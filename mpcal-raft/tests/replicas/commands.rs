@@ -215,3 +215,13 @@ async fn invalid_settings_are_explained() {
         "cannot open",
     );
 }
+
+#[tokio::test]
+async fn a_command_that_would_change_its_meaning_is_refused() {
+    let cluster = Cluster::new(1);
+    let replica = Replica::<Last<Option<Option<u8>>>>::start(cluster.config(1))
+        .await
+        .unwrap();
+    assert_fails(replica.propose(Some(None)).await, "read back as `None`");
+    assert_eq!(replica.propose(Some(Some(1))).await, Ok(()));
+}

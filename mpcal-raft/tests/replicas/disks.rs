@@ -166,3 +166,20 @@ async fn a_survivor_recovers_from_the_loss_of_a_majority() {
     assert_eq!(length(&four).await, 40);
     assert!(four.status().members.into_keys().eq([3, 4]));
 }
+
+#[tokio::test]
+async fn a_leader_stops_if_it_has_served_a_damaged_snapshot() {
+    let cluster = Cluster::new(1);
+    let [one] = cluster.found().await;
+    one.propose("x".repeat(100_000)).await.unwrap();
+    one.propose("x".repeat(200_000)).await.unwrap();
+    append(&one, 1).await;
+    let snapshot = format!("snapshots/default/{}", one.status().snapshot_index);
+    fs::write(cluster.directory(1).join(snapshot), "damaged").unwrap();
+
+    let _two = cluster.start(2).await;
+    assert_fails(
+        one.add_voter(2, cluster.address(2)).await,
+        "checksum does not match",
+    );
+}

@@ -75,14 +75,29 @@ async fn a_member_that_was_removed_while_down_learns_of_it() {
 }
 
 #[tokio::test]
-async fn a_member_can_restart_at_another_address() {
-    let mut cluster = Cluster::new(3);
-    let [one, _two, three] = cluster.found().await;
-    stop([three]).await;
-    append(&one, 20).await;
+async fn moved_members_find_each_other_without_the_leader() {
+    let mut cluster = Cluster::new(1);
+    let [one] = cluster.found().await;
+    let mut moved = Vec::new();
+    for id in [2, 3] {
+        let replica = cluster.start(id).await;
+        one.add_voter(id, cluster.address(id)).await.unwrap();
+        stop([replica]).await;
 
-    cluster.ports.swap(3, 7);
-    assert_eq!(length(&cluster.start(3).await).await, 20);
+        cluster.ports.swap(id as usize, id as usize + 4);
+        moved.push(cluster.start(id).await);
+        let start = std::time::Instant::now();
+        while one.status().members[&id].address != cluster.address(id).to_string() {
+            assert!(start.elapsed() < LIMIT);
+            length(&one).await;
+        }
+    }
+    append(&moved[1], 1).await;
+    stop([one]).await;
+    stop(moved).await;
+
+    let _two = cluster.start(2).await;
+    assert_eq!(length(&cluster.start(3).await).await, 1);
 }
 
 #[cfg(target_os = "linux")]

@@ -104,7 +104,7 @@ const FAULTS: &[Fault] = &[
         description: "a leader relies on its lease after starting a leadership transfer",
         config: "lease-transfer",
         constants: &[],
-        text: "sentTimeoutNow := TRUE;",
+        text: "handing := TRUE;",
         replacement: "skip;",
         violates: "Linearizable",
     },
