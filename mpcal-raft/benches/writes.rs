@@ -66,7 +66,7 @@ async fn compare() -> Result<()> {
     println!(
         "| clients | etcd, writes/s | mpcal-raft, writes/s | ratio |\n| --- | --- | --- | --- |"
     );
-    for client_count in [1, 10, 100, 1000] {
+    for client_count in [1, 10, 100] {
         let mut rates = [Vec::new(), Vec::new()];
         for _ in 0..ROUNDS {
             rates[0].push(measure(&etcd, client_count).await?);
