@@ -113,11 +113,11 @@ fn look_up(root: &Path, crates: &str, inputs: &mut Vec<PathBuf>) -> Result<PathB
         } else {
             inputs.push(lock_file.clone());
             Metadata::resolved(root)
-                .and_then(|graph| graph.manifest_of(&manifest, name, &dependency.package))
-                .or_else(|error| downloads::find(&lock_file, &dependency.package).ok_or(error))
                 .map_err(|error| {
                     format!("{error}; if `{name}` is not downloaded, run `cargo fetch`")
-                })?
+                })
+                .and_then(|graph| graph.manifest_of(&manifest, name, &dependency.package))
+                .or_else(|error| downloads::find(&lock_file, &dependency.package).ok_or(error))?
         };
     }
 

@@ -46,11 +46,9 @@ impl Metadata {
 
         if !output.status.success() {
             let report = String::from_utf8_lossy(&output.stderr);
-            let cause = report
-                .lines()
-                .next()
-                .unwrap_or_default()
-                .trim_start_matches("error: ");
+            let causes = report.trim_start_matches("error: ").split("Caused by:");
+            let summaries: Vec<_> = causes.filter_map(|it| it.trim().lines().next()).collect();
+            let cause = summaries.join(": ");
             return Err(format!("`cargo metadata` failed: {cause}"));
         }
 
