@@ -513,7 +513,9 @@ impl Compilation {
             Some(&asked),
             out,
         );
-        model.open_sets = crate::middle::annotations::open::find(&self.sources, &model);
+        let libraries = &self.parsed.ok()?.libraries;
+        libraries.hints.annotate(&self.sources, out);
+        model.open_sets = crate::middle::annotations::open::find(&self.sources, &model, block);
         crate::front::check::warn_impossible_labels(&model, &names, out);
         crate::front::check::warn_renamed_labels(&self.sources, &model, &names.labels, out);
         // Normalizing the block has already reported its diagnostics once.
@@ -636,7 +638,9 @@ impl Compilation {
                 None,
                 out,
             );
-            model.open_sets = crate::middle::annotations::open::find(&self.sources, &model);
+            parsed.libraries.hints.annotate(&self.sources, out);
+            model.open_sets =
+                crate::middle::annotations::open::find(&self.sources, &model, &file.block);
             let mut rules = self.options.rules;
             rules.no_multiple_writes |= crate::syntax::has_plain_algorithm(self.sources.model());
             // Afterwards, every critical section is well formed, unless an error was reported.
@@ -644,7 +648,7 @@ impl Compilation {
             crate::middle::annotations::ignored::warn(
                 &self.sources,
                 &model,
-                file.block.span,
+                &file.block,
                 &durable_markers,
                 &parsed.libraries,
                 out,
@@ -660,10 +664,21 @@ impl Compilation {
     }
 
     /// Returns the constants of the imported libraries, each with the name of its argument.
-    #[cfg(feature = "interpret")]
     pub(crate) fn library_parameters(&self) -> &[(Span, Symbol)] {
         self.files()
             .map_or(&[], |(file, _)| &file.block.linkage.parameters)
+    }
+
+    /// Returns the condition of each assumption of a library, with the file and line of its `import`.
+    #[cfg(feature = "interpret")]
+    pub(crate) fn imported_assumptions(&self) -> Vec<(Span, String)> {
+        let model = self.sources.model();
+        let place = |import| format!("{}:{}", model.file_name(), model.line(import));
+        self.files()
+            .into_iter()
+            .flat_map(|(file, _)| &file.block.linkage.assumptions)
+            .map(|(import, condition)| (*condition, place(*import)))
+            .collect()
     }
 
     /// Runs type inference and the checks that need types.
@@ -694,6 +709,7 @@ impl Compilation {
         crate::middle::infer::warn_untyped(&model, &normal, &types, out);
         crate::middle::infer::warn_choose_order(&model, &normal, &types, out);
         crate::middle::infer::check_annotations(&model, &normal, &types, out);
+        imports::restore_parameter_names(self.library_parameters(), &self.sources, out);
         // After a type error, these warnings would only report its consequences.
         if !out.has_errors() {
             crate::middle::infer::warn_failures(&model, &normal, &types, out);

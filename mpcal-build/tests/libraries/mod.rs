@@ -41,11 +41,11 @@ fn moving_code_into_a_library_keeps_the_hash() {
 #[test]
 fn annotations_and_assumptions_follow_the_arguments() {
     let typed = ["\\* @type: Str;\nCONSTANT N", COPY];
-    for import in [
-        "import A from L with N <- 1;",
-        "import A from L with N <- One;",
+    for (import, message) in [
+        ("import A from L with N <- 1;", "`N` cannot hold"),
+        ("import A from L with N <- One;", "`One` cannot hold"),
     ] {
-        project(typed, ["One == 1", import]).expect("check M.tla", 1, "annotation-mismatch");
+        project(typed, ["One == 1", import]).expect("check M.tla", 1, message);
     }
 
     let opaque = [
@@ -67,7 +67,7 @@ fn annotations_and_assumptions_follow_the_arguments() {
         ["CONSTANT N ASSUME N > 1", COPY],
         ["", "import A from L with N <- 1;"],
     );
-    assuming.expect("verify M.tla", 1, "L.tla:3");
+    assuming.expect("verify M.tla", 1, "L.tla:3: for the import at M.tla:5");
 }
 
 #[test]
@@ -230,4 +230,147 @@ fn a_chain_of_assumptions_needs_all_its_constants() {
         1,
         "needs a value for `J`",
     );
+}
+
+/// Writes a module without a block.
+fn write_module(project: &Project, path: &str, name: &str, body: &str) {
+    let text = format!("---- MODULE {name} ----\n{body}\n====\n");
+    std::fs::write(project.path(path), text).unwrap();
+}
+
+#[test]
+fn an_assumption_below_the_block_is_reported() {
+    for (below, is_reported) in [
+        ("ASSUME N > 0", true),
+        ("Ok == N > Own ASSUME Ok", true),
+        ("ASSUME FALSE", true),
+        ("ASSUME Own > 0", false),
+    ] {
+        let project = project(["", ""], ["", "import A from L with N <- 0;"]);
+        let library =
+            module("L", "CONSTANTS N, Own", COPY).replace("====", &format!("{below}\n===="));
+        std::fs::write(project.path("L.tla"), library).unwrap();
+
+        let report = project.expect("check M.tla", 0, "");
+        assert_eq!(report.contains("is not checked"), is_reported, "{below}");
+    }
+}
+
+#[test]
+fn two_modules_of_one_name_are_reported_if_they_differ() {
+    let project = project([", C", COPY], [", C", "import A from dep::L;"]);
+    let manifest = |name| format!("[package]\nname = '{name}'\n[lib]\npath = 'lib.rs'\n");
+    let root = manifest("root") + "[workspace]\n[dependencies]\ndep.path = 'dep'\n";
+    std::fs::create_dir(project.path("dep")).unwrap();
+    std::fs::write(project.path("Cargo.toml"), root).unwrap();
+    std::fs::write(project.path("dep/Cargo.toml"), manifest("dep")).unwrap();
+    std::fs::rename(project.path("L.tla"), project.path("dep/L.tla")).unwrap();
+    write_module(&project, "C.tla", "C", "N == 1");
+
+    for (body, differs) in [("N == 1\r", false), ("N == 2", true)] {
+        write_module(&project, "dep/C.tla", "C", body);
+        let report = project.expect("check M.tla", 0, "");
+        assert_eq!(report.contains("two different modules"), differs, "{body}");
+    }
+}
+
+#[test]
+fn a_failure_of_cargo_includes_its_cause() {
+    let project = project(["", ""], ["", "import A from dep::L;"]);
+    std::fs::write(project.path("Cargo.toml"), "[package]\nname = 'root'\n").unwrap();
+    project.expect("check M.tla", 1, "no targets specified");
+}
+
+#[test]
+fn the_argument_for_an_open_set_is_open() {
+    let library = ["\\* @open\nCONSTANT N", COPY];
+    let open = project(library, ["CONSTANT Ids", "import A from L with N <- Ids;"]);
+    let report = open.expect("check M.tla", 1, "open-set");
+    assert!(!report.contains("ignored-annotation"), "{report}");
+
+    let closed = project(library, ["", "import A from L with N <- {1};"]);
+    closed.expect("check M.tla", 0, "the set is closed");
+}
+
+#[test]
+fn an_annotation_of_a_whole_library_must_be_repeated() {
+    for (word, message) in [
+        ("@specialize", "does not inherit"),
+        ("@crashes: 1;", "does not apply to its importer"),
+    ] {
+        let head = format!("\\* {word}\nN == 1");
+        let prose = format!("\\* `{word}`");
+        project([&head, COPY], [&prose, "import A from L;"]).expect("check M.tla", 0, message);
+
+        let repeated = project([&head, COPY], [&head, "import A from L;"]);
+        assert_eq!(repeated.run("check M.tla"), (Some(0), String::new()));
+    }
+}
+
+#[test]
+fn an_extending_module_cannot_declare_an_imported_name() {
+    for (head, body, code, message) in [
+        ("", "N == 2", 1, "imports this name"),
+        ("", "F(N) == N", 1, "imports this name"),
+        ("", "K == N", 0, ""),
+        ("F(N) == N", "N == 2", 0, ""),
+    ] {
+        let project = project(["N == 1", COPY], [head, "import A from L;"]);
+        write_module(&project, "MC.tla", "MC", &format!("EXTENDS M\n{body}"));
+        project.expect("verify MC.tla --config M.cfg", code, message);
+    }
+}
+
+#[test]
+fn a_clash_with_a_built_in_module_points_at_the_importer() {
+    for (extended, own) in [
+        (", SequencesExt N == 1", "Last(s) == 7"),
+        (", FiniteSets N == 1", "Cardinality(s) == 7"),
+    ] {
+        let project = project([extended, COPY], [own, "import A from L;"]);
+        let report = project.expect("check M.tla", 1, "also defines");
+        assert!(report.contains("--> M.tla:3"), "{report}");
+    }
+}
+
+#[test]
+fn a_binding_hides_a_name_of_the_importer_only_in_its_scope() {
+    let macros = "macro Outer(x) { Put(x); } macro Put(x) { x := K; }";
+    let captured = "would mean the importer's";
+    for (body, code, message) in [
+        ("with (K = 1) { skip; }; Outer(x);", 1, captured),
+        ("with (K = 1) { skip; }; x := K;", 1, captured),
+        ("x := (CHOOSE K \\in {1} : TRUE) + K;", 1, captured),
+        ("x := CHOOSE K \\in {K} : TRUE;", 1, captured),
+        ("with (y = LET F(K) == K IN F(K)) { x := y; };", 1, captured),
+        (
+            "x := LET K == 1 F(a) == K IN F(K); await x = 1;",
+            0,
+            "no error",
+        ),
+        ("with (K = 1) { Outer(x); }; await x = 1;", 0, "no error"),
+    ] {
+        let block = format!("{macros} archetype A(ref x) {{ a: {body} }}");
+        project(["", &block], ["K == 4", "import A from L;"]).expect("verify M.tla", code, message);
+    }
+
+    let caller = "import Outer from L; archetype A(ref x) { a: Outer(x); }";
+    project(["", macros], ["K == 4", caller]).expect("check M.tla", 1, captured);
+}
+
+#[test]
+fn a_missing_definition_of_a_library_is_explained() {
+    let block = format!("define {{ Safe == g = 0 }} {COPY} variables g = 0;");
+    let library = ["CONSTANT K N == 1 Big == K > 1 Ok == TRUE", &block];
+    let project = project(library, ["F(Ok) == Ok", "import A from L;"]);
+
+    for (invariant, message) in [
+        ("Safe", "`g` belongs to the library's own model"),
+        ("Big", "`K` has no argument"),
+        ("Ok", "imported as `L_Ok`"),
+    ] {
+        let configuration = format!("SPECIFICATION Spec INVARIANT {invariant}");
+        std::fs::write(project.path("M.cfg"), configuration).unwrap();
+        project.expect("verify M.tla", 1, message);
+    }
 }

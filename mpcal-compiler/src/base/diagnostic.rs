@@ -213,6 +213,10 @@ impl Diagnostics {
             .retain(|d| !general.contains(&d.code) || !starts.contains(&d.primary.span.start));
     }
 
+    pub(crate) fn iter_mut(&mut self) -> impl Iterator<Item = &mut Diagnostic> {
+        self.list.iter_mut()
+    }
+
     /// Adds the diagnostics of `other`.
     pub(crate) fn append(&mut self, other: &Self) {
         for diagnostic in other.iter() {

@@ -45,9 +45,33 @@ impl Compilation {
     pub(super) fn check_crashes(&self, model: &Model, normal: &Normal, out: &mut Diagnostics) {
         let annotated = self.annotated_crashes(out);
         match self.scenario.crashes.or(annotated) {
-            None => warn_unchecked_crashes(model, normal, out),
+            None => {
+                self.warn_library_crashes(out);
+                warn_unchecked_crashes(model, normal, out);
+            }
             Some(0) => {}
             Some(_) => warn_repeated_messages(model, normal, out),
+        }
+    }
+
+    /// Warns of each library that is checked with crashes, for a model that states no number of its own.
+    fn warn_library_crashes(&self, out: &mut Diagnostics) {
+        let Some((file, _)) = self.files() else {
+            return;
+        };
+
+        for header in &file.block.linkage.modules {
+            let library = self.sources.file(*header);
+            if let Some(count @ 1..) = annotated_count(library, &mut Diagnostics::default()) {
+                let message = "the `@crashes` of a library does not apply to its importer";
+                let help =
+                    format!("add `\\* @crashes: {count};` to the model, or `\\* @crashes: 0;`");
+                out.push(
+                    Diagnostic::warning("unchecked-crash", file.block.name.span, message)
+                        .and(*header, "this library is checked with crashes")
+                        .help(help),
+                );
+            }
         }
     }
 

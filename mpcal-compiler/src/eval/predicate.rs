@@ -121,7 +121,7 @@ impl Program {
         ) {
             match run.truth(assume) {
                 Ok(true) => {}
-                Ok(false) => return Err(Fault::at("this assumption is false", assume.span)),
+                Ok(false) => return Err(self.false_assumption(assume.span)),
                 Err(fault)
                     if is_own && !assume.any(&mut |e| matches!(e.kind, ExprKind::Opaque(..))) =>
                 {
@@ -131,6 +131,15 @@ impl Program {
             }
         }
         Ok(skipped)
+    }
+
+    fn false_assumption(&self, at: Span) -> Fault {
+        let mut imports = self.imported_assumptions.iter();
+        let context = imports
+            .find(|(condition, _)| (condition.start..condition.end).contains(&at.start))
+            .map(|(_, import)| format!("for the import at {import}, "))
+            .unwrap_or_default();
+        Fault::at(&format!("{context}this assumption is false"), at)
     }
 
     /// Evaluates a state predicate on `state`.

@@ -11,6 +11,7 @@ use super::section_code::SectionCode;
 use super::untaken::ArmTable;
 use super::warnings::Watch;
 use crate::base::diagnostic::Diagnostics;
+use crate::base::source::Span;
 use crate::base::stack::with_stack;
 use crate::base::symbol::Symbol;
 use crate::compilation::Compilation;
@@ -49,6 +50,8 @@ pub struct Program {
     pub(super) model: Model,
     pub(super) normal: Normal,
     pub(super) constants: Vec<Value>,
+    /// The condition of each assumption of a library, with the file and line of its `import`.
+    pub(super) imported_assumptions: Vec<(Span, String)>,
     /// The constants that a `@rust` annotation binds to a Rust type.
     pub(super) opaque_sets: Vec<ConstantId>,
     /// The opaque sets whose elements a predicate takes from the state.
@@ -244,6 +247,7 @@ impl Program {
             model,
             normal,
             constants,
+            imported_assumptions: Vec::new(),
             opaque_sets: Vec::new(),
             observed_sets: Vec::new(),
             has_real_values: false,
@@ -307,6 +311,7 @@ impl Program {
         );
         Ok(Self {
             names: names.clone(),
+            imported_assumptions: compilation.imported_assumptions(),
             opaque_sets: opaque.iter().map(|own| own.constant).collect(),
             ..program
         })
@@ -319,6 +324,7 @@ impl Program {
             model: self.model.clone(),
             normal: self.normal.clone(),
             constants: self.constants.clone(),
+            imported_assumptions: self.imported_assumptions.clone(),
             opaque_sets: self.opaque_sets.clone(),
             observed_sets: Vec::new(),
             has_real_values: false,

@@ -33,7 +33,6 @@ pub(crate) fn names() -> impl Iterator<Item = &'static str> {
 }
 
 /// Returns the module name of `file` if it is a built-in module, or `None` if it is a user's file.
-#[cfg(feature = "interpret")]
 pub(crate) fn built_in_name(file: &crate::base::source::Source) -> Option<&'static str> {
     let name = file
         .path

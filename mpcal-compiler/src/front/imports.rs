@@ -9,7 +9,10 @@
 //! copied definitions for the translations. Items of the standard library stay in the block as names, because the
 //! compiler has their bodies and further rules for them.
 
+mod clashes;
 mod duplicates;
+mod free_names;
+mod hints;
 mod importer;
 mod library;
 mod occurrences;
@@ -17,8 +20,10 @@ mod selection;
 mod substitution;
 mod text;
 
+pub(crate) use self::hints::restore_parameter_names;
+use self::hints::Hints;
 use self::importer::Importer;
-use self::occurrences::NameSet;
+use self::occurrences::{NameSet, Occurrences};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Sources, Span};
 use crate::front::load::{self, ModuleReader};
@@ -37,6 +42,7 @@ pub(crate) struct Libraries {
     pub(crate) references: Vec<(Span, Span)>,
     /// The `@durable` markers that took effect.
     pub(crate) durable_markers: Vec<Span>,
+    pub(crate) hints: Hints,
 }
 
 /// The state of linking one model.
@@ -71,7 +77,11 @@ pub(crate) fn link(
         out,
     };
     linker.link(&mut importer, "");
-    let libraries = linker.libraries;
+    let globals = importer.scope(Span::default()).names.globals;
+    linker.check_extensions(&mut importer);
+
+    let mut libraries = linker.libraries;
+    libraries.hints = Hints::new(&importer, &globals);
     let headers = libraries.files.iter().flat_map(|(module, _)| &module.name);
     importer.block.linkage.modules = headers.map(|name| name.span).collect();
 
@@ -80,6 +90,8 @@ pub(crate) fn link(
     for (import, mut unit) in importer.copies {
         if let Unit::Instance(instance) = &unit {
             built_in.instantiates.push(instance.module.clone());
+        } else if let Unit::Assume(condition) = &unit {
+            block.linkage.assumptions.push((import, condition.span));
         }
         let text = printer.unit(&mut unit);
         block.linkage.definitions.push((import, text));
@@ -92,12 +104,17 @@ pub(crate) fn link(
             modules.push(module);
         }
     }
+
+    for module in &built_in.instantiates {
+        clashes::check_built_in(module, &globals, modules, sources, out);
+    }
     libraries
 }
 
 impl Linker<'_> {
     /// Links each `import` of `importer`. `package` is the path of the importer's crate, such as `a::b::`.
     fn link(&mut self, importer: &mut Importer<'_>, package: &str) {
+        let first_file = self.libraries.files.len();
         let own_uses = importer.scope(Span::default()).names.uses;
         for import in importer.block.imports.clone() {
             match library_of(&import) {
@@ -105,6 +122,8 @@ impl Linker<'_> {
                 None => self.check_standard(&import),
             }
         }
+
+        self.warn_unshared_modules(importer, first_file);
 
         let imports = &mut importer.block.imports;
         imports.retain(|import| library_of(import).is_none());
@@ -124,11 +143,19 @@ impl Linker<'_> {
 
         let scope = importer.scope(import.whole);
         let arguments = self.arguments(&library, from, &scope)?;
-        self.select_definitions(&mut library, from, &arguments, &scope);
+        self.warn_unchecked_assumptions(&mut library, from, &arguments);
+        let omitted = self.select_definitions(&mut library, import, from, &arguments, &scope);
+        importer.omitted.extend(omitted);
         let renaming = substitution::apply(&mut library, import, arguments, &scope);
 
         self.reuse_definitions(&mut library, importer);
         self.withdraw_ambiguous(&mut library, &renaming, importer, &scope, own_uses);
+
+        let copies = Occurrences::of(&mut library.units).globals;
+        for (name, text) in renaming {
+            let copy = copies.get(&text).map(|&span| Name { text, span });
+            importer.prefixed.entry(name).or_default().extend(copy);
+        }
         importer.absorb(library, import.whole, &scope, self.out);
         Some(())
     }

@@ -156,7 +156,7 @@ fn reject_captured_aliases(
 
     let mut first = HashMap::new();
     for file in sources.files() {
-        for (name, text, span) in
+        for Alias { name, text, span } in
             collect_aliases(file, &mut all.clone(), &mut Diagnostics::default())
         {
             let (known, earlier) = first.entry(name.clone()).or_insert((text.clone(), span));
@@ -245,13 +245,18 @@ fn malformed(span: Span, problem: &str) -> Diagnostic {
     )
 }
 
+/// The declaration of a type alias.
+struct Alias {
+    name: String,
+    /// The type, without spaces.
+    text: String,
+    /// The marker.
+    span: Span,
+}
+
 /// Adds every `@typeAlias: name = type;` in `file` to `found`, and reports the malformed ones.
-/// Returns the name, the type without spaces, and the marker of each added alias.
-fn collect_aliases(
-    file: &Source,
-    found: &mut Annotations,
-    out: &mut Diagnostics,
-) -> Vec<(String, String, Span)> {
+/// Returns the added aliases.
+fn collect_aliases(file: &Source, found: &mut Annotations, out: &mut Diagnostics) -> Vec<Alias> {
     const WORD: &str = "@typeAlias:";
     let offsets: Vec<usize> = file.text.match_indices(WORD).map(|(at, _)| at).collect();
     let mut added = Vec::new();
@@ -270,7 +275,11 @@ fn collect_aliases(
                 match check_annotation(value, &found.aliases) {
                     Ok(()) => {
                         found.aliases.insert(name.into(), value.into());
-                        added.push((name.to_owned(), value.replace(' ', ""), span));
+                        added.push(Alias {
+                            name: name.to_owned(),
+                            text: value.replace(' ', ""),
+                            span,
+                        });
                     }
                     Err(problem) => out.push(malformed(span, &problem)),
                 }

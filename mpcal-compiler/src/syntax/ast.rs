@@ -379,6 +379,8 @@ pub(crate) struct Linkage {
     pub modules: Vec<Span>,
     /// The text of each copied definition, with the position of its `import`.
     pub definitions: Vec<(u32, String)>,
+    /// The condition of each copied assumption, with the position of its `import`.
+    pub assumptions: Vec<(u32, Span)>,
     /// The declaration of each constant of a library, with the name that replaces it and inherits its annotations.
     pub parameters: Vec<(Span, Symbol)>,
 }

@@ -1,15 +1,15 @@
 //! The model or library that contains an `import`: its names, and the copies that it has received so far.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use super::library::Library;
 use super::occurrences::{NameSet, Occurrences, Renaming, Tree};
-use crate::base::diagnostic::{Diagnostic, Diagnostics};
+use crate::base::diagnostic::{Annotation, Diagnostic, Diagnostics};
 use crate::base::fresh_name::fresh_name;
 use crate::base::operators::extended_by;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::syntax::ast::{Block, Import, ImportedItem, Module, Unit};
+use crate::syntax::ast::{Block, Import, ImportedItem, Module, Name, Unit};
 
 /// A block that is being linked, with the module around it.
 pub(super) struct Importer<'b> {
@@ -26,6 +26,10 @@ pub(super) struct Importer<'b> {
     below: Vec<Unit>,
     /// The names that two imports define differently, and that no later import may take.
     pub(super) ambiguous: NameSet,
+    /// The copies that got a prefix, by their names in the libraries.
+    pub(super) prefixed: BTreeMap<Symbol, Vec<Name>>,
+    /// The definitions of libraries that were left out, each with the reason.
+    pub(super) omitted: BTreeMap<Symbol, Annotation>,
 }
 
 /// The importer's names, as one `import` sees them.
@@ -52,6 +56,8 @@ impl<'b> Importer<'b> {
             above,
             below: Vec::new(),
             ambiguous: NameSet::new(),
+            prefixed: BTreeMap::new(),
+            omitted: BTreeMap::new(),
         }
     }
 
@@ -120,6 +126,13 @@ impl<'b> Importer<'b> {
             .iter_mut()
             .chain(&mut self.above)
             .chain(copies)
+    }
+
+    /// Removes and returns the units below the block that follow the position `end`.
+    pub(super) fn take_units_after(&mut self, end: u32) -> Vec<Unit> {
+        self.below
+            .extract_if(.., |unit| position(unit) > end)
+            .collect()
     }
 
     /// Returns the names around the `import` at `import`.

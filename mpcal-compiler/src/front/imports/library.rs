@@ -29,6 +29,8 @@ pub(super) struct Library {
     pub(super) shared: NameSet,
     /// The names that belong to the library's own model, and cannot be imported.
     pub(super) private: NameSet,
+    /// The units of that model.
+    pub(super) private_units: Vec<Unit>,
 }
 
 /// The units of a library and of the modules that it extends, while they are collected.
@@ -53,7 +55,8 @@ impl Linker<'_> {
             Some(dependency) => format!("{package}{}::", dependency.text),
             None => package.to_owned(),
         };
-        let source = self.read(&from.module, &package)?;
+        let source = self.read(&from.module, &package);
+        let source = source.map_err(|error| self.out.push(*error)).ok()?;
         let (mut module, block) = self.parse(&from.module, source, &package)?;
         let Some(mut block) = block else {
             let message = format!("module `{}` has no MPCal block", from.module.text);
@@ -78,6 +81,7 @@ impl Linker<'_> {
         };
         let locals = self.flatten(module, &mut flattening)?;
         block.rename(&locals);
+        below.rename(&locals);
 
         let above = [&flattening.shared[..], &flattening.units].concat();
         let mut importer = Importer::of_library(above, &mut block);
@@ -106,6 +110,7 @@ impl Linker<'_> {
             block,
             shared: Occurrences::of(&mut flattening.shared).globals,
             private,
+            private_units: below,
         })
     }
 
@@ -128,9 +133,8 @@ impl Linker<'_> {
         }
         module.units.rename(&locals);
 
-        let text = |span| self.sources.file(span).text.split_whitespace();
         let other = into.extended.get(&header.text);
-        let is_shared = other.is_some_and(|other| text(*other).eq(text(header.span)));
+        let is_shared = other.is_some_and(|other| self.is_same_module(*other, header.span));
 
         for unit in module.units {
             match &unit {
@@ -157,9 +161,10 @@ impl Linker<'_> {
         }
 
         let source = match STANDARD_MODULES.contains(&&*name.text) {
-            true => None,
-            false => self.read(name, into.package)?,
+            true => Ok(None),
+            false => self.read(name, into.package),
         };
+        let source = source.map_err(|error| self.out.push(*error)).ok()?;
         if source.is_none() && is_built_in(&name.text) {
             into.units.push(Unit::Instance(ModuleInstance {
                 name: None,
@@ -186,15 +191,13 @@ impl Linker<'_> {
         }
     }
 
-    /// Returns the file of a module if there is one, or `None` if an error was reported.
-    fn read(&mut self, name: &Name, package: &str) -> Option<Option<Source>> {
+    /// Returns the file of a module, or `None` if there is no such file.
+    fn read(&self, name: &Name, package: &str) -> Result<Option<Source>, Box<Diagnostic>> {
         let path = format!("{package}{}", name.text);
-        let report = |cause| {
+        (self.reader)(&path).map_err(|cause| {
             let message = format!("cannot read module `{path}`: {cause}");
-            self.out
-                .push(Diagnostic::error("module-not-found", name.span, message));
-        };
-        (self.reader)(&path).map_err(report).ok()
+            Box::new(Diagnostic::error("module-not-found", name.span, message))
+        })
     }
 
     /// Adds the file of the module `name` to the sources and parses it. Returns `None` if an error was reported.

@@ -170,41 +170,43 @@ impl Tree for Unit {
 
 impl Tree for Expr {
     fn visit(&mut self, visitor: &mut Visitor<'_>) {
-        use ExprKind as E;
-
-        match &mut self.kind {
-            E::Name(name) => visitor(Role::Use, name, self.span),
-            E::Apply(name, _) => names(Role::Use, [name], visitor),
-            E::Infix(symbol, ..) | E::Postfix(symbol, _) => {
-                visitor(Role::Use, &mut Symbol::from(*symbol), self.span);
-            }
-            E::Qualified(parts) | E::Subexpression(parts) => {
-                names(Role::Use, parts.first_mut().map(|(name, _)| name), visitor);
-            }
-            E::Filter(one, _) | E::Choose(one, _) => names(Role::Local, &mut one.names, visitor),
-            E::Map(_, all) | E::Function(all, _) | E::Quantified(_, all, _) => {
-                binders(all, visitor)
-            }
-            E::Lambda(bound, _) => names(Role::Local, bound, visitor),
-            E::Temporal(bound, body) => {
-                names(Role::Local, bound, visitor);
-                body.visit(visitor);
-            }
-            E::Let(units, _) => {
-                for unit in units {
-                    head(Role::Local, unit, visitor);
-                }
-            }
-            E::Number(_) | E::String(_) | E::At | E::TooLarge | E::Decimal => {}
-            E::Prefix(..) | E::Product(_) | E::Junction(..) | E::Index(..) | E::Field(..) => {}
-            E::Tuple(_) | E::Set(_) | E::Record(_) | E::RecordSet(_) | E::FunctionSet(..) => {}
-            E::Except(..) | E::If(..) | E::Case(..) | E::Labelled(..) => {}
-            E::Action(..) | E::Fair(..) => {}
-        }
-
+        visit_node(self, visitor);
         for child in children(&mut self.kind) {
             child.visit(visitor);
         }
+    }
+}
+
+/// Visits the names that `e` itself uses or binds, without those of its [`children`].
+pub(super) fn visit_node(e: &mut Expr, visitor: &mut Visitor<'_>) {
+    use ExprKind as E;
+
+    match &mut e.kind {
+        E::Name(name) => visitor(Role::Use, name, e.span),
+        E::Apply(name, _) => names(Role::Use, [name], visitor),
+        E::Infix(symbol, ..) | E::Postfix(symbol, _) => {
+            visitor(Role::Use, &mut Symbol::from(*symbol), e.span);
+        }
+        E::Qualified(parts) | E::Subexpression(parts) => {
+            names(Role::Use, parts.first_mut().map(|(name, _)| name), visitor);
+        }
+        E::Filter(one, _) | E::Choose(one, _) => names(Role::Local, &mut one.names, visitor),
+        E::Map(_, all) | E::Function(all, _) | E::Quantified(_, all, _) => binders(all, visitor),
+        E::Lambda(bound, _) => names(Role::Local, bound, visitor),
+        E::Temporal(bound, body) => {
+            names(Role::Local, bound, visitor);
+            body.visit(visitor);
+        }
+        E::Let(units, _) => {
+            for unit in units {
+                head(Role::Local, unit, visitor);
+            }
+        }
+        E::Number(_) | E::String(_) | E::At | E::TooLarge | E::Decimal => {}
+        E::Prefix(..) | E::Product(_) | E::Junction(..) | E::Index(..) | E::Field(..) => {}
+        E::Tuple(_) | E::Set(_) | E::Record(_) | E::RecordSet(_) | E::FunctionSet(..) => {}
+        E::Except(..) | E::If(..) | E::Case(..) | E::Labelled(..) => {}
+        E::Action(..) | E::Fair(..) => {}
     }
 }
 

@@ -5,21 +5,33 @@
 
 use std::collections::{BTreeMap, HashSet};
 
+use super::free_names::FreeNames;
 use super::importer::Scope;
 use super::library::Library;
 use super::occurrences::{items, NameSet, Occurrences};
 use super::substitution::{constants, Argument};
 use super::{unknown_item, Linker};
-use crate::base::diagnostic::Diagnostic;
+use crate::base::diagnostic::{Annotation, Diagnostic};
 use crate::base::operators;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
+use crate::front::community;
 use crate::syntax::ast::{is_standard_statement, Import, ImportSource, Name, Unit};
 
 /// The names that each definition or item uses.
 struct Dependencies(BTreeMap<Symbol, NameSet>);
 
 impl Dependencies {
+    fn of<'u>(units: impl IntoIterator<Item = &'u mut Unit>) -> Self {
+        let mut uses = BTreeMap::new();
+        for unit in units {
+            if let Unit::Definition(definition) = unit {
+                uses.insert(definition.name.text, Occurrences::of(unit).free());
+            }
+        }
+        Self(uses)
+    }
+
     /// Returns `names` and everything that they use, directly or indirectly.
     fn closure(&self, mut names: NameSet) -> NameSet {
         let mut pending: Vec<_> = names.keys().copied().collect();
@@ -103,38 +115,67 @@ impl Linker<'_> {
         Some(())
     }
 
-    /// Removes the definitions that depend on a constant without an argument, or on the library's own model. Reports
-    /// those that the importer needs.
-    pub(super) fn select_definitions(
+    /// Warns of each assumption below the block, unless it concerns only constants that have no argument.
+    pub(super) fn warn_unchecked_assumptions(
         &mut self,
         library: &mut Library,
         from: &ImportSource,
         arguments: &[Argument],
-        scope: &Scope,
     ) {
-        let mut uses = Dependencies(BTreeMap::new());
-        for unit in &mut library.units {
-            if let Unit::Definition(definition) = unit {
-                uses.0
-                    .insert(definition.name.text, Occurrences::of(unit).free());
+        let uses = Dependencies::of(library.units.iter_mut().chain(&mut library.private_units));
+        let mut parameters: HashSet<_> = constants(library).map(|(name, _)| name.text).collect();
+        for unit in &library.private_units {
+            if let Unit::Constants(list) = unit {
+                parameters.extend(list.iter().map(|(name, _)| name.text));
             }
         }
+        let is_supplied = |name: &Symbol| {
+            library.shared.contains_key(name)
+                || arguments.iter().any(|it| it.constant.text == *name)
+        };
+
+        for unit in &mut library.private_units {
+            let Unit::Assume(condition) = unit else {
+                continue;
+            };
+
+            let names = uses.closure(Occurrences::of(condition).free());
+            if names.keys().any(is_supplied) || !names.keys().any(|it| parameters.contains(it)) {
+                let message = "this assumption is not checked for the import";
+                self.out.push(Diagnostic::warning("import-parameter", condition.span, message)
+.because("it is below the library's block")
+.and(from.module.span, "the library is imported here")
+.help("move it above the block, or into a test module that extends the library"));
+            }
+        }
+    }
+
+    /// Removes the definitions that depend on a constant without an argument, or on the library's own model. Reports
+    /// those that the importer needs. Returns the reason for each name that is left out.
+    pub(super) fn select_definitions(
+        &mut self,
+        library: &mut Library,
+        import: &Import,
+        from: &ImportSource,
+        arguments: &[Argument],
+        scope: &Scope,
+    ) -> BTreeMap<Symbol, Annotation> {
+        let uses = Dependencies::of(&mut library.units);
         self.check_order(from, &uses, scope);
 
         let constants: NameSet = constants(library)
             .map(|(name, _)| (name.text, name.span))
             .collect();
-        let needed = needed_names(library, &uses, &constants, scope);
+        let needed = needed_names(library, import, &uses, &constants, scope);
 
         let supplied: HashSet<_> = arguments.iter().map(|it| it.constant.text).collect();
         let is_missing = |name: &Symbol| {
             let is_defined = uses.0.contains_key(name)
                 || supplied.contains(name)
                 || library.shared.contains_key(name);
-            let is_foreign = scope.names.globals.get(name).is_some_and(|span| {
-                let path = &self.sources.file(*span).path;
-                !path.starts_with("CommunityModules/")
-            });
+            let own = scope.names.globals.get(name);
+            let is_foreign = own
+                .is_some_and(|span| community::built_in_name(self.sources.file(*span)).is_none());
             !is_defined
                 && (is_foreign
                     || constants.contains_key(name)
@@ -144,17 +185,31 @@ impl Linker<'_> {
         for (name, span) in needed.iter().filter(|(name, _)| is_missing(name)) {
             self.out.push(match constants.get(name) {
                 Some(declaration) => missing_argument(*name, *declaration, from, scope),
-                None => unavailable(*name, *span, library),
+                None => unavailable(*name, *span, library, scope),
             });
         }
 
-        let is_usable = |names: NameSet| {
+        let first_missing = |names: NameSet| {
             let is_state = |name: &Symbol| matches!(&**name, "pc" | "stack");
-            !uses
-                .closure(names)
-                .keys()
-                .any(|name| is_missing(name) || is_state(name))
+            uses.closure(names)
+                .into_keys()
+                .find(|name| is_missing(name) || is_state(name))
         };
+
+        let mut omitted = BTreeMap::new();
+        let declared = Occurrences::of(&mut library.units).globals;
+        for (&name, &span) in declared.iter().chain(&library.private) {
+            if let Some(cause) = first_missing(NameSet::from([(name, span)])) {
+                let reason = match constants.contains_key(&cause) {
+                    true => "has no argument",
+                    false => "belongs to the library's own model",
+                };
+                let text = format!("this is not imported, because `{cause}` {reason}");
+                omitted.insert(name, Annotation { span, text });
+            }
+        }
+
+        let is_usable = |names| first_missing(names).is_none();
         library.units.retain_mut(|unit| {
             if let Unit::Recursive(list) = unit {
                 list.retain(|(name, _)| is_usable(NameSet::from([(name.text, name.span)])));
@@ -162,6 +217,7 @@ impl Linker<'_> {
             }
             !matches!(unit, Unit::Constants(_)) && is_usable(Occurrences::of(unit).free())
         });
+        omitted
     }
 
     /// Reports the uses of the library's definitions that precede their copies in the translation.
@@ -189,6 +245,7 @@ impl Linker<'_> {
 /// Returns the names on which the library's items, the importer, and the assumptions about their constants depend.
 fn needed_names(
     library: &mut Library,
+    import: &Import,
     uses: &Dependencies,
     constants: &NameSet,
     scope: &Scope,
@@ -197,18 +254,20 @@ fn needed_names(
     let mut roots = scope.names.free();
     roots.retain(|name, _| uses.0.contains_key(name));
 
-    let locals = Occurrences::of(&mut library.block).locals;
+    let free_names = FreeNames::new(&mut library.block);
+    roots.extend(free_names.of_bodies(&mut library.block));
+
     let macros: HashSet<_> = library.block.macros.iter().map(|it| it.name.span).collect();
     for (name, item) in items(&mut library.block) {
         let mut free = Occurrences::of(item).free();
-        if macros.contains(&name.span) {
-            // A macro may use the variables of its caller, but not the importer's definitions.
-            free.retain(|name, _| {
-                let is_captured =
-                    scope.earlier.contains_key(name) || scope.later.contains_key(name);
-                is_declared(name) || (is_captured && !locals.contains_key(name))
-            });
-        }
+        free.retain(|used, _| is_declared(used) || !macros.contains(&name.span));
+        roots.extend(free);
+    }
+
+    // A macro that the importer calls may use the variables of its caller, but not the importer's definitions.
+    for item in &import.items {
+        let mut free = free_names.of_macro(item.name.text);
+        free.retain(|name, _| scope.earlier.contains_key(name) || scope.later.contains_key(name));
         roots.extend(free);
     }
 
@@ -270,7 +329,7 @@ fn missing_argument(
     }
 }
 
-fn unavailable(name: Symbol, span: Span, library: &Library) -> Diagnostic {
+fn unavailable(name: Symbol, span: Span, library: &Library, scope: &Scope) -> Diagnostic {
     let error = |message| Diagnostic::error("unknown-name", span, message);
     match library.private.get(&name) {
         Some(declaration) => error(format!("imported code cannot use `{name}`"))
@@ -281,6 +340,7 @@ fn unavailable(name: Symbol, span: Span, library: &Library) -> Diagnostic {
             .help("pass it as a parameter"),
         None => error(format!("`{name}` in module `{}` would mean the importer's", library.name))
             .because("a library does not see the names of its importer")
+            .and(scope.names.globals[&name], "the importer declares it here")
             .help("declare it as a constant of the library; if it is a built-in operator, rename the importer's definition"),
     }
 }

@@ -165,6 +165,11 @@ impl Argument {
     }
 }
 
+/// Returns `true` if `definition` comes from [`Argument::into_definition`].
+pub(super) fn is_argument(definition: &Definition) -> bool {
+    definition.span == definition.name.span
+}
+
 /// Replaces the constants of `library`, and renames everything in it that would clash with `scope`.
 /// Returns the new names of its definitions.
 pub(super) fn apply(
@@ -262,7 +267,7 @@ fn rename_items(library: &mut Library, import: &Import, own: &NameSet, scope: &S
     library.block.rename_items(&renaming);
 }
 
-fn is_reserved(name: &str) -> bool {
+pub(super) fn is_reserved(name: &str) -> bool {
     let mut words = TRANSLATION_NAMES.split(' ').chain(KEYWORDS.split(' '));
     words.any(|word| word == name) || operators::call(name).is_some()
 }

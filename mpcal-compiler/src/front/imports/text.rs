@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use super::occurrences::{is_identifier, Tree};
+use super::substitution::is_argument;
 use crate::base::source::{Sources, Span};
 use crate::syntax::ast::{Definition, Expr, Name, Unit};
 use crate::syntax::lex::{Token, TokenKind};
@@ -25,7 +26,7 @@ impl<'s> Printer<'s> {
     pub(super) fn unit(&mut self, unit: &mut Unit) -> String {
         match unit {
             // An argument of the import has no head in the source.
-            Unit::Definition(argument) if argument.span == argument.name.span => {
+            Unit::Definition(argument) if is_argument(argument) => {
                 let parameters = argument.parameters.iter().map(|(name, _)| &*name.text);
                 let head = application(&argument.name, parameters.collect());
                 self.after(&format!("{head} == "), &mut argument.body)

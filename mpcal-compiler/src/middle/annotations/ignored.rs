@@ -8,6 +8,7 @@ use crate::base::diagnostic::{nearest, Diagnostic, Diagnostics};
 use crate::base::source::{Source, Sources, Span};
 use crate::front::imports::Libraries;
 use crate::ir::resolved::Model;
+use crate::syntax::ast::{Block, Unit};
 use crate::syntax::region::{find_region, PLUSCAL, TLA};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -105,16 +106,16 @@ struct Mention<'s> {
 struct Context<'m> {
     sources: &'m Sources,
     model: &'m Model,
-    block: Span,
+    block: &'m Block,
     durable_markers: &'m [Span],
     libraries: &'m Libraries,
 }
 
-/// Warns of each ignored annotation. `block` is the span of the MPCal block.
+/// Warns of each ignored annotation.
 pub(crate) fn warn(
     sources: &Sources,
     model: &Model,
-    block: Span,
+    block: &Block,
     durable_markers: &[Span],
     libraries: &Libraries,
     out: &mut Diagnostics,
@@ -142,7 +143,7 @@ pub(crate) fn warn(
                     && (*other_target == target || !context.in_block(&mention))
             });
             if !mention.is_prose(describes_another) {
-                out.push(mention.warning());
+                out.push(context.warning(&mention));
             }
         }
     }
@@ -335,8 +336,35 @@ impl Context<'_> {
         headers.any(|name| std::ptr::eq(file, self.sources.file(name.span)))
     }
 
+    /// Returns the constant of a library whose `@open` is `mention`.
+    fn open_parameter(&self, mention: &Mention<'_>) -> Option<Span> {
+        let files = self.libraries.files.iter();
+        files
+            .flat_map(|(module, _)| &module.units)
+            .find_map(|unit| {
+                let Unit::Constants(list) = unit else {
+                    return None;
+                };
+                let mut names = list.iter().map(|(name, _)| name.span);
+                names.find(|name| open::marker_above(self.sources, *name) == Some(mention.span))
+            })
+    }
+
+    fn warning(&self, mention: &Mention<'_>) -> Diagnostic {
+        let warning = mention.warning();
+        if self.open_parameter(mention).is_some() {
+            warning
+                .because("the argument of the import is not a constant, so the set is closed")
+                .help("declare a constant in the importing module, and pass its name")
+        } else if mention.form.keyword == Keyword::Specialize && self.is_library(mention.file) {
+            warning.because("an importer does not inherit it")
+        } else {
+            warning
+        }
+    }
+
     fn in_block(&self, mention: &Mention<'_>) -> bool {
-        (self.block.start..self.block.end).contains(&mention.span.start)
+        (self.block.span.start..self.block.span.end).contains(&mention.span.start)
     }
 
     /// Returns `true` if a pass reads `mention`, and either applies it or reports its value. `target` is the first name
@@ -361,10 +389,18 @@ impl Context<'_> {
         });
 
         match mention.form.keyword {
-            // This describes the library's own model.
+            // The warning `unchecked-crash` covers this.
             Keyword::Crashes if self.is_library(file) => true,
             Keyword::Specialize if self.is_library(file) => {
-                self.sources.model().text.contains("@specialize")
+                mentions(self.sources.model()).iter().any(|(own, target)| {
+                    own.form.keyword == Keyword::Specialize && self.is_in_effect(own, *target)
+                })
+            }
+            Keyword::Open if let Some(parameter) = self.open_parameter(mention) => {
+                let arguments = self.block.linkage.parameters.iter();
+                arguments
+                    .filter(|(declaration, _)| *declaration == parameter)
+                    .all(|(_, name)| self.model.constants.iter().any(|it| it.name == *name))
             }
             Keyword::Durable if self.is_library(file) => {
                 self.libraries.durable_markers.contains(&mention.span)

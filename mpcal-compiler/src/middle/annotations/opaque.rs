@@ -39,7 +39,8 @@ pub(crate) fn find(
     for (id, constant) in (0..).map(ConstantId).zip(&model.constants) {
         let mut declarations =
             std::iter::once(constant.span).chain(super::replaced_by(parameters, constant.name));
-        let Some((marker, before, at)) = declarations.find_map(|name| marker_above(sources, name))
+        let Some(RustAnnotation { marker, before, at }) =
+            declarations.find_map(|name| marker_above(sources, name))
         else {
             continue;
         };
@@ -68,7 +69,9 @@ pub(crate) fn find(
 
     for (parameter, argument) in parameters {
         let is_constant = model.constants.iter().any(|it| it.name == *argument);
-        if let Some((marker, ..)) = marker_above(sources, *parameter).filter(|_| !is_constant) {
+        if let Some(RustAnnotation { marker, .. }) =
+            marker_above(sources, *parameter).filter(|_| !is_constant)
+        {
             let message = format!(
                 "the argument for `{}` must be a constant",
                 sources.slice(*parameter)
@@ -101,12 +104,25 @@ pub(crate) fn find(
     found
 }
 
-/// Returns the marker that annotates the declared `name`, the file's text before `name`, and the marker's offset.
-fn marker_above(sources: &Sources, name: Span) -> Option<(Span, &str, usize)> {
+/// The position of a `@rust` annotation.
+struct RustAnnotation<'s> {
+    marker: Span,
+    /// The file's text before the declared name.
+    before: &'s str,
+    /// The offset of the marker in `before`.
+    at: usize,
+}
+
+/// Returns the annotation of the declared `name`.
+fn marker_above(sources: &Sources, name: Span) -> Option<RustAnnotation<'_>> {
     let file = sources.file(name);
     let before = &file.text[..file.range(name).start];
     let (_, at) = annotation_above(before, WORD)?;
-    is_annotation(&file.text, at).then(|| (file.span(at..at + WORD.len()), before, at))
+    is_annotation(&file.text, at).then(|| RustAnnotation {
+        marker: file.span(at..at + WORD.len()),
+        before,
+        at,
+    })
 }
 
 fn error(span: Span, message: String) -> Diagnostic {

@@ -1,16 +1,22 @@
 //! Extraction of `@open` annotations, which declare that a constant set of process ids is open.
 
-use super::annotation_above;
+use super::{annotation_above, replaced_by};
 use crate::base::source::{Sources, Span};
 use crate::ir::resolved::{ConstantId, Model};
+use crate::syntax::ast::Block;
 
 const WORD: &str = "@open";
 
-/// Returns the constants that have the annotation.
-pub(crate) fn find(sources: &Sources, model: &Model) -> Vec<ConstantId> {
+/// Returns the constants that have the annotation, or that replace a library's constant with it.
+pub(crate) fn find(sources: &Sources, model: &Model, block: &Block) -> Vec<ConstantId> {
     let constants = (0..).map(ConstantId).zip(&model.constants);
     constants
-        .filter(|(_, constant)| marker_above(sources, constant.span).is_some())
+        .filter(|(_, constant)| {
+            let replaced = replaced_by(&block.linkage.parameters, constant.name);
+            replaced
+                .chain([constant.span])
+                .any(|name| marker_above(sources, name).is_some())
+        })
         .map(|(id, _)| id)
         .collect()
 }
