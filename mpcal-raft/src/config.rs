@@ -98,7 +98,7 @@ impl Config {
     }
 
     /// Shares `port` with other services, on channels whose names begin with `name`. All nodes must use the same name.
-    pub fn channel(mut self, port: &Channels, name: &str) -> Self {
+    pub(crate) fn channel(mut self, port: &Channels, name: &str) -> Self {
         self.port = Port::Channel(port.clone(), name.to_owned());
         self
     }

@@ -194,10 +194,10 @@ impl Requests {
                 let _ = self.server.try_send(request.clone());
             }
             tokio::select! {
-                            biased;
-                            outcome = &mut outcome => return Ok(outcome),
-            result = self.retry_is_due(leader, request.command.reads) => result?,
-                        }
+                biased;
+                outcome = &mut outcome => return Ok(outcome),
+                result = self.retry_is_due(leader, request.command.reads) => result?,
+            }
         }
     }
 }

@@ -66,6 +66,17 @@ impl Backlog {
             .unwrap_or(0)
     }
 
+    /// Returns the slowest replica that can still catch up, if the entries that it lacks fill half of the backlog.
+    pub(super) fn straggler(&self, capacity: usize) -> Option<&str> {
+        if self.entries.len() < capacity.div_ceil(2) && self.byte_count < MAX_BYTES / 2 {
+            return None;
+        }
+
+        let slowest = self.read_by_all();
+        let mut cursors = self.cursors.iter();
+        cursors.find_map(|(id, cursor)| (cursor.read == slowest).then_some(id.as_str()))
+    }
+
     fn read_by_majority(&self) -> i64 {
         let mut positions: Vec<_> = self.cursors.values().map(|cursor| cursor.read).collect();
         positions.sort_unstable();
@@ -157,9 +168,11 @@ mod tests {
         assert_eq!(backlog.apply(report("a", 0, 1, &[1, 2])), 2);
         backlog.apply(report("b", 0, 2, &[]));
         assert_eq!(retained(&backlog), [1, 2]);
+        assert_eq!(backlog.straggler(3), Some("c"));
 
         backlog.apply(report("c", 0, 2, &[]));
         assert_eq!(retained(&backlog), [2]);
+        assert_eq!(backlog.straggler(3), None);
     }
 
     #[test]

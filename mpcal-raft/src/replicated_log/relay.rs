@@ -17,6 +17,9 @@ use crate::{codec, Config, Error, Replica};
 /// The time for which a new read position waits for an append to travel with, and the pause after a refused append.
 const REPORT_DELAY: Duration = Duration::from_millis(100);
 
+/// The time between two warnings about a replica that lags.
+const WARNING_INTERVAL: Duration = Duration::from_secs(10);
+
 /// The size at which a report takes no further entries.
 const REPORT_BYTES: usize = 1 << 20;
 
@@ -73,6 +76,7 @@ impl Relay {
             failed = self.observe(&replica) => failed,
             failed = self.report(&replica, outbox, positions) => failed,
             failed = self.deliver(&replica) => failed,
+            failed = self.warn_of_stragglers(&replica) => failed,
         }
     }
 
@@ -94,11 +98,14 @@ impl Relay {
         let known = backlog.cursor(&self.id);
         if known.appended > self.recovered.appended || known.read > self.recovered.read {
             return Err(
-                "the node's write-ahead log was deleted or replaced by an older copy".into(),
+                "the node's write-ahead log was deleted or replaced by an older copy: restore the latest one".into(),
             );
         }
         if known.appended < committed || backlog.end() < self.recovered.read {
-            return Err("its directories were deleted or replaced by older copies".into());
+            return Err(
+                "its directories were deleted or replaced by older copies: restore the latest ones"
+                    .into(),
+            );
         }
         Ok(())
     }
@@ -185,6 +192,21 @@ impl Relay {
         Ok(replica.wait_for(publish).await?)
     }
 
+    /// Warns while the backlog is near its limit, which the model does not have.
+    async fn warn_of_stragglers(&self, replica: &Replica<Backlog>) -> Result {
+        loop {
+            let straggler = |backlog: &Backlog| backlog.straggler(self.capacity).map(str::to_owned);
+            let id = replica.wait_for(straggler).await?;
+            tracing::warn!(
+                log = self.name,
+                "the replica {id} is far behind: when the log is full, it drops that replica for good or, if a majority \
+                 lags, blocks appends; let the replica read, or raise `capacity`"
+            );
+
+            host::sleep(WARNING_INTERVAL).await;
+        }
+    }
+
     /// Repeats an idempotent call until it does not time out.
     async fn retry<T, F: Future<Output = crate::Result<T>>>(
         &self,
@@ -193,7 +215,7 @@ impl Relay {
         loop {
             match call().await {
                 Err(Error::TimedOut) => {
-                    tracing::warn!(log = self.name, "waiting for a majority of the replicas")
+                    tracing::warn!(log = self.name, "waiting for a majority of the replicas; one that has terminated and exited does not count")
                 }
                 outcome => return Ok(outcome?),
             }
