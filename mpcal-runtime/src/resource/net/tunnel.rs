@@ -165,7 +165,7 @@ mod tests {
         tokio::select! {
             biased;
             _ = blocked.write_all(&sent) => panic!("the window is not enforced"),
-            echoed = async { tokio::try_join!(serve, send, reader.read_to_end(&mut received)) } => _ = echoed.unwrap(),
+            echoed = async { tokio::try_join!(serve, send, reader.read_to_end(&mut received)) } => assert!(echoed.is_ok()),
         }
         assert!(received == sent);
     }
