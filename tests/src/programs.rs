@@ -111,7 +111,10 @@ pub fn executables() -> &'static BTreeMap<String, PathBuf> {
         let is_example = crate::example_directories()
             .iter()
             .any(|directory| directory.ends_with(name));
-        is_example.then(|| (name.to_owned(), PathBuf::from(path)))
+
+        // mpcal-raft has a Cargo example with the name of one of these programs.
+        let is_program = artifact["target"]["kind"][0] == "bin";
+        (is_example && is_program).then(|| (name.to_owned(), PathBuf::from(path)))
     };
     FOUND.get_or_init(|| {
         let found: BTreeMap<_, _> = artifacts().iter().filter_map(executable).collect();

@@ -690,7 +690,8 @@ mod tests {
         }
         let explain_line = |line: usize| {
             let output = format!("Failure of assertion at line {line}, column 7.");
-            explain_assertion(&output, &origins, &Source::new("m.tla", text)).unwrap_or_default()
+            let sources = Sources::new(Source::new("m.tla", text));
+            explain_assertion(&output, &origins, &sources).unwrap_or_default()
         };
         assert!(
             explain_line(5).starts_with("That is `assert x = 1` in inner of A"),

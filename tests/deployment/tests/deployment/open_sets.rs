@@ -195,11 +195,11 @@ fn a_refusal_names_its_remedy() {
     let run = simulation.faults(Faults::none()).run(|_| async move {
         sleep(SECOND).await;
         let first = join(member(&cluster, Str::from("5"))).await?;
-        let mut stranger = member(&cluster, 6);
-        stranger.settings.mailboxes.secret = None;
+        let mut unauthenticated = member(&cluster, 6);
+        unauthenticated.settings.mailboxes.secret = None;
 
         for (member, expected) in [
-            (stranger, "the same secret"),
+            (unauthenticated, "the same secret"),
             (member(&cluster, 5), "the process 5 already runs at"),
             (member(&cluster, 6), "raise `max_members`"),
             (member(&cluster, HUB), "belongs to `hub`"),
