@@ -1,6 +1,6 @@
 //! The crate's error type.
 
-use std::fmt::Display;
+use std::fmt::{self, Display};
 use std::path::Path;
 
 use mpcal_runtime::value::EvalError;
@@ -11,7 +11,9 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 /// The reason why a call has failed or a replica has stopped.
 ///
 /// After [`Invalid`](Self::Invalid), a command has had no effect. After any other error, its outcome is unknown.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+///
+/// `Debug` prints the same text as `Display`, so that a `main` that returns this error shows the remedy.
+#[derive(Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
     /// A setting, a command or a change of the membership was refused.
@@ -19,8 +21,8 @@ pub enum Error {
     Invalid(String),
     /// The call did not complete within the [request timeout](crate::Config::request_timeout).
     #[error(
-        "the request timed out, and may still take effect: check that a majority of the voters is running and \
-         reachable"
+        "the request timed out, and a change may still take effect: check that a majority of the voters is running, \
+         and that this node, and any that the call names, is a reachable member with the right id and secret"
     )]
     TimedOut,
     /// The node has been shut down.
@@ -49,6 +51,12 @@ pub enum Error {
     /// The disk, the port or a task of the node has failed.
     #[error("{0}")]
     Failed(String),
+}
+
+impl fmt::Debug for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        Display::fmt(self, f)
+    }
 }
 
 impl Error {

@@ -112,6 +112,7 @@ impl Node {
 
         let server = running.start_server(&group, founders)?;
         running.spawn(&group, applier.run(server.updates));
+        running.spawn(&group, watch_directory(self.settings.clone()));
         running.groups.insert(name.to_owned(), group.clone());
 
         Ok(Replica {
@@ -189,6 +190,21 @@ impl RunningNode {
             }
         }));
     }
+}
+
+/// Fails if the data directory is deleted. Writes to the open log would still succeed, but would not be durable.
+async fn watch_directory(settings: Arc<Settings>) -> Result<()> {
+    while host::is_os() {
+        host::sleep(2 * settings.election_timeout).await;
+
+        if let Ok(false) = host::disk().exists(&settings.directory) {
+            let directory = settings.directory.display();
+            return Err(Error::DataLoss(format!(
+                "{directory} was deleted while this node ran"
+            )));
+        }
+    }
+    Ok(())
 }
 
 struct StopOnPanic<'g>(&'g Group);

@@ -45,7 +45,7 @@ impl<S> Replica<S> {
             for (other, member) in &now.members {
                 if (*other == id) != (member.address == address) {
                     return Err(Error::Invalid(format!(
-                        "node {other} is already a member, at {}",
+                        "node {other} is already a member, at {}: remove it, or choose another id and address",
                         member.address
                     )));
                 }

@@ -183,3 +183,12 @@ async fn a_leader_stops_if_it_has_served_a_damaged_snapshot() {
         "checksum does not match",
     );
 }
+
+#[tokio::test]
+async fn a_node_stops_if_its_directory_vanishes() {
+    let cluster = Cluster::new(1);
+    let [replica] = cluster.found().await;
+
+    fs::rename(cluster.directory(1), cluster.directory(2)).unwrap();
+    assert_fails(stopped(&replica).await, "was deleted while this node ran");
+}
