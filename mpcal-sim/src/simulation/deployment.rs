@@ -127,7 +127,7 @@ impl Simulation {
     /// Adds the node `name` for a new member of an open set, which joins `simulated` through one of its nodes.
     ///
     /// The member leaves for good, without notice, at the end of its `lifetime`. The times count from the start of the
-    /// run, on the member's clock. [Invariants](Self::invariants) need a configuration whose open set has the id.
+    /// run, on the member's clock. [Invariants](Self::invariants_of) need a configuration whose open set has the id.
     pub fn join<M: Deployable>(
         &mut self,
         simulated: &SimulatedCluster,
