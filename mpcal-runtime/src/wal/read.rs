@@ -14,6 +14,7 @@ use super::record::{
     is_torn, is_zero, take_entry, FileHeader, RecordHeader, FILE_HEADER_LEN, RECORD_HEADER_LEN,
 };
 use super::WalConfig;
+use crate::base::shard_name;
 
 /// The data that was read from a log's files.
 #[derive(Debug, Default)]
@@ -256,6 +257,9 @@ impl LogContents {
         };
         for (name, content) in &mut self.resources {
             content.load()?;
+
+            // The hook knows a resource by its name in shard 0.
+            let name = shard_name::unqualify(name).unwrap_or(name);
             *content = migrate_content(name, stored, content, hook).map_err(damaged)?;
         }
         Ok(())

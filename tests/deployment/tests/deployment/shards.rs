@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::process::Command;
+use std::sync::Mutex;
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -145,4 +146,34 @@ fn each_shard_conserves_its_money_through_faults() {
                     .ok_or(format!("the shards have {totals:?}"))
             })
     });
+}
+
+#[tokio::test]
+async fn the_migration_hook_sees_the_same_names_in_every_shard() {
+    static NAMES: Mutex<Vec<String>> = Mutex::new(Vec::new());
+
+    let data = tempfile::tempdir().unwrap();
+    let mut cluster = branches::deployment()
+        .loopback(0)
+        .unwrap()
+        .data(data.path());
+    cluster.settings.shards = 2;
+    cluster.settings.log.migrate = Some(|name, _, _, bytes| {
+        NAMES.lock().unwrap().push(name.to_owned());
+        Ok(bytes.to_vec())
+    });
+
+    for schema in [0, 1] {
+        cluster.settings.log.schema = schema;
+        let running = branches::deployment().start_all(&cluster).await.unwrap();
+        let balance = pay(&running.nodes()[0], 1, 2, 1, 60 * SECOND).await;
+        assert_eq!(balance, Some(99 - i64::from(schema)));
+        running.shut_down().await.unwrap();
+    }
+
+    let names = NAMES.lock().unwrap();
+    assert!(
+        !names.is_empty() && names.iter().all(|name| !name.contains("shard")),
+        "{names:?}"
+    );
 }
