@@ -15,7 +15,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use socket2::{SockRef, TcpKeepalive};
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::io::{AsyncRead, AsyncWrite, DuplexStream, ReadBuf};
 use tokio::net::{TcpListener, TcpStream};
 
 pub(crate) use self::address::RESOLVE_INTERVAL;
@@ -128,6 +128,7 @@ pub struct Stream(StreamKind);
 
 enum StreamKind {
     Tcp(TcpStream),
+    Tunneled(DuplexStream),
     Other(Box<dyn Duplex>),
 }
 
@@ -145,6 +146,22 @@ impl Stream {
         Self(StreamKind::Other(Box::new(stream)))
     }
 
+    /// Wraps the user's end of a stream in a tunnel.
+    pub(crate) fn tunneled(stream: DuplexStream) -> Self {
+        Self(StreamKind::Tunneled(stream))
+    }
+
+    /// Returns the time limit of a handshake on this stream, given the limit for a connection of its own.
+    ///
+    /// A tunnel has authenticated its peer, and closes its streams if the peer dies. A limit would only make a busy
+    /// node abandon the handshakes of all its shards, and start them again under the same load.
+    pub(crate) fn handshake_limit(&self, configured: Duration) -> Duration {
+        match self.0 {
+            StreamKind::Tunneled(_) => Duration::MAX,
+            StreamKind::Tcp(_) | StreamKind::Other(_) => configured,
+        }
+    }
+
     /// Splits the stream into a read half and a write half that can be used independently.
     pub fn into_split(
         self,
@@ -157,6 +174,7 @@ impl Stream {
                 let (reader, writer) = stream.into_split();
                 (Box::new(reader), Box::new(writer))
             }
+            StreamKind::Tunneled(stream) => Self::new(stream).into_split(),
             StreamKind::Other(stream) => {
                 let (reader, writer) = tokio::io::split(stream);
                 (Box::new(reader), Box::new(writer))
@@ -167,6 +185,7 @@ impl Stream {
     fn inner(&mut self) -> Pin<&mut dyn Duplex> {
         match &mut self.0 {
             StreamKind::Tcp(stream) => Pin::new(stream),
+            StreamKind::Tunneled(stream) => Pin::new(stream),
             StreamKind::Other(stream) => Pin::new(stream),
         }
     }

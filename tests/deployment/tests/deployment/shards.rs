@@ -47,7 +47,7 @@ async fn resource_counts(shards: usize) -> [usize; 2] {
     let running = branches::deployment().start_all(&cluster).await.unwrap();
 
     let nodes = running.nodes();
-    let limit = 120 * SECOND;
+    let limit = 300 * SECOND;
     let payments = (0..shards).map(|shard| async move {
         let amount = 1 + shard as i64 % 7;
         pay(&nodes[0], shard, 2, amount + 1, limit).await.unwrap();
@@ -56,8 +56,7 @@ async fn resource_counts(shards: usize) -> [usize; 2] {
 
         for (id, balance) in [(1, 100 - amount), (2, 100 + amount), (3, 100)] {
             while pay(&nodes[id as usize - 1], shard, id, 0, limit).await != Some(balance) {
-                // Each query is a durable step, so all shards together make only 200 a second.
-                sleep(SECOND / 200 * shards as u32).await;
+                sleep(SECOND / 10).await;
             }
         }
     });

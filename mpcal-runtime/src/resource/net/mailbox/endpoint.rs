@@ -137,6 +137,7 @@ impl Endpoint {
             .map_err(too_slow)??;
         let connecting = peer.address.connect_resolved(sockets, first_address);
         let (stream, to) = timeout(limit.saturating_sub(host::now() - start), connecting).await??;
+        let limit = stream.handshake_limit(limit);
         let traffic = Arc::new(Traffic::default());
         let served = async {
             let connection = timeout(limit.saturating_sub(host::now() - start), async {
@@ -306,7 +307,7 @@ impl Endpoint {
         channel: Option<&str>,
         stage: &HandshakeStage,
     ) -> io::Result<()> {
-        let limit = self.config.handshake_timeout;
+        let limit = stream.handshake_limit(self.config.handshake_timeout);
         let start = host::now();
         let traffic = Arc::new(Traffic::default());
         let authenticated = timeout(limit, async {

@@ -7,7 +7,8 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use tokio::sync::mpsc::{unbounded_channel, UnboundedReceiver, UnboundedSender};
-use tokio::task::JoinSet;
+use tokio::task::coop::unconstrained;
+use tokio::task::{yield_now, JoinSet};
 
 use super::stream::{Event, Packet, StreamState};
 use super::OpenRequest;
@@ -20,6 +21,11 @@ const MAX_STREAMS: usize = 1 << 18;
 
 /// The number of unwritten bytes at which the session stops taking packets from its streams.
 const WRITE_BATCH: usize = 64 << 10;
+
+/// The number of events that a session handles before it yields, in addition to [`EVENTS_PER_STREAM`].
+const BASE_EVENTS: usize = 128;
+
+const EVENTS_PER_STREAM: usize = 4;
 
 /// The time for which the streams of a broken tunnel still deliver the bytes that had arrived.
 const LINGER: Duration = Duration::from_secs(1);
@@ -51,7 +57,9 @@ pub(super) async fn run(control: Control, role: Role) -> io::Result<()> {
         last_id: 0,
         warnings: Warnings::default(),
     };
-    let outcome = session.serve(control, packets).await;
+
+    // With tokio's budget, all streams together would get one task's share of a busy node.
+    let outcome = unconstrained(session.serve(control, packets)).await;
 
     let mut pumps = std::mem::take(&mut session.pumps);
     drop(session);
@@ -76,21 +84,33 @@ impl Session {
         mut packets: UnboundedReceiver<Packet>,
     ) -> io::Result<()> {
         loop {
-            let has_room = control.unwritten() < WRITE_BATCH;
-            tokio::select! {
-                biased;
-                Some(Ok(id)) = self.pumps.join_next() => drop(self.streams.remove(&id)),
-                Some(request) = self.role.next_request() => self.on_request(request),
-                Some((id, event, bytes)) = packets.recv(), if has_room => {
-                    control.queue(&[&encode(&(id, event)), &bytes])?;
-                }
-                frame = control.exchange() => {
-                    if let Some(frame) = frame? {
-                        self.on_frame(&frame)?;
-                    }
+            for _ in 0..BASE_EVENTS + EVENTS_PER_STREAM * self.streams.len() {
+                self.handle_event(&mut control, &mut packets).await?;
+            }
+            yield_now().await;
+        }
+    }
+
+    async fn handle_event(
+        &mut self,
+        control: &mut Control,
+        packets: &mut UnboundedReceiver<Packet>,
+    ) -> io::Result<()> {
+        let has_room = control.unwritten() < WRITE_BATCH;
+        tokio::select! {
+            biased;
+            Some(Ok(id)) = self.pumps.join_next() => drop(self.streams.remove(&id)),
+            Some(request) = self.role.next_request() => self.on_request(request),
+            Some((id, event, bytes)) = packets.recv(), if has_room => {
+                control.queue(&[&encode(&(id, event)), &bytes])?;
+            }
+            frame = control.exchange() => {
+                if let Some(frame) = frame? {
+                    self.on_frame(&frame)?;
                 }
             }
         }
+        Ok(())
     }
 
     fn open(&mut self, id: u64) -> Stream {

@@ -73,7 +73,7 @@ impl StreamState {
             join(pump.send(reader), pump.deliver(received, writer)).await;
             id
         };
-        (state, Stream::new(user), task)
+        (state, Stream::tunneled(user), task)
     }
 
     /// Handles a packet of the peer. Fails if it violates the protocol.
