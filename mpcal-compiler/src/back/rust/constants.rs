@@ -221,9 +221,13 @@ impl<'m> Emitter<'m> {
         });
         let is_production = |e: &&Expr| {
             let mentioned = production::constants_of(self.model, vec![*e]);
-            checker_only
+            let missing = checker_only
                 .iter()
-                .all(|field| !mentioned.contains(&field.id))
+                .find(|field| mentioned.contains(&field.id));
+            if let Some(field) = missing {
+                self.warn_if_ids_are_unchecked(e, field.constant);
+            }
+            missing.is_none()
         };
         let tests = self.assumptions(
             self.model
