@@ -771,7 +771,7 @@ fn parse(
             .filter(|d| d.code == "module-not-found")
             .for_each(|d| out.push(d.clone()));
 
-        // Afterwards, the block imports only from the standard library.
+        // Afterwards, the block imports only intrinsic statements.
         let mut linked = block.clone();
         let libraries = match &mut linked {
             Some(block) => imports::link(&module, block, &mut modules, loader, sources, out),

@@ -160,8 +160,7 @@ pub(super) fn show(sources: &Sources, diagnostics: &[Diagnostic], format: Messag
 /// Returns a diagnostic as the JSON object of `--message-format json`.
 pub(super) fn as_json(sources: &Sources, d: &Diagnostic) -> serde_json::Value {
     let location = |a: &Annotation| {
-        let source = sources.file(a.span);
-        let span = source.origin(a.span);
+        let (source, span) = sources.origin(a.span);
         let (line, column) = source.line_column(span.start);
         let (end_line, end_column) = source.line_column(span.end);
         json!({
@@ -172,7 +171,7 @@ pub(super) fn as_json(sources: &Sources, d: &Diagnostic) -> serde_json::Value {
         "code": d.code,
         "severity": match d.severity { Severity::Error => "error", Severity::Warning => "warning" },
         "message": d.message,
-        "path": sources.file(d.primary.span).path,
+        "path": sources.origin(d.primary.span).0.path,
         "primary": location(&d.primary),
         "further": d.further.iter().map(location).collect::<Vec<_>>(),
         "help": d.help,

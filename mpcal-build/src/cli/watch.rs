@@ -42,8 +42,13 @@ pub(super) fn on_each_save(
     format: MessageFormat,
     run: impl Fn() -> Exit,
 ) -> Exit {
-    let directories = directories(files, config);
+    let mut directories = Vec::new();
     loop {
+        // A save can add an import. Earlier directories stay, because a library may be missing only for a moment.
+        directories.extend(self::directories(files, config));
+        directories.sort();
+        directories.dedup();
+
         let before = file_stamps(&directories);
         let outcome = if run() == Exit::Success {
             "no errors"

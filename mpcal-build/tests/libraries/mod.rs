@@ -374,3 +374,24 @@ fn a_missing_definition_of_a_library_is_explained() {
         project.expect("verify M.tla", 1, message);
     }
 }
+
+#[test]
+fn an_error_in_the_translation_points_into_the_library() {
+    let head = "CONSTANT N\nSecond == <<N>>[2]";
+    for (value, place) in [("Second", "L.tla:4"), ("<<N>>[2]", "L.tla:6")] {
+        let block = COPY.replace('N', value);
+        let project = project([head, &block], ["", "import A from L with N <- 1;"]);
+
+        project.expect("verify --as-tla M.tla", 1, place);
+        project.expect("verify --crashes 1 M.tla", 1, place);
+    }
+}
+
+#[test]
+fn a_standard_macro_can_be_renamed_and_imported_through_a_library() {
+    let library = ["", "import Timer as Clock;"];
+    let with = |import| project(library, ["N == 1", &format!("{import} {COPY}")]);
+
+    with("import Clock from L;").expect("rust M.tla", 0, "standard::Timer as Clock");
+    with("import hold as keep;").expect("check M.tla", 1, "cannot be renamed");
+}

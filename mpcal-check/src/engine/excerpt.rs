@@ -26,14 +26,14 @@ pub struct Excerpt {
 
 impl Excerpt {
     pub(crate) fn new(sources: &Sources, span: Span) -> Self {
-        let file = sources.file(span);
-        let (line, column) = file.line_column(span.start);
+        let (file, origin) = sources.origin(span);
+        let (line, column) = file.line_column(origin.start);
         Self {
             span,
             file: file.path.to_string(),
             line,
             column,
-            text: shortened(one_line(file.slice(span)), MAX_TEXT_LEN),
+            text: shortened(one_line(sources.slice(span)), MAX_TEXT_LEN),
         }
     }
 

@@ -234,7 +234,7 @@ fn located(sources: &Sources, location: Option<Location>, message: &str) -> Stri
     let Some(at) = location.map(span) else {
         return message.to_owned();
     };
-    let file = sources.file(at);
+    let (file, at) = sources.origin(at);
     let (line, column) = file.line_column(at.start);
     format!("{}:{line}:{column}: {message}", file.path)
 }

@@ -152,7 +152,7 @@ pub(crate) fn translate(
     // `pcal.trans` accepts only one `define` section.
     let written = block.definition_texts(
         |span| source.model().aligned(span),
-        |text, _| text.to_owned(),
+        |copy, _| copy.text.clone(),
     );
     let definitions: Vec<_> = lowered.definitions.iter().cloned().chain(written).collect();
     if !definitions.is_empty() {

@@ -112,9 +112,11 @@ fn copy(source: &Source, span: Span) -> MappedText {
 
 /// Returns the text of the block's own and imported definitions.
 fn definitions(sources: &Sources, file: &File) -> Vec<MappedText> {
-    let copied = |text: &str, start| {
+    let copied = |text: &MappedText, start| {
         let end = start + "import".len() as u32;
-        MappedText::new(format!("{text}\n"), Span { start, end })
+        let mut text = text.clone();
+        text.push_str("\n");
+        text.within(Span { start, end })
     };
     file.block
         .definition_texts(|span| copy(sources.model(), span), copied)

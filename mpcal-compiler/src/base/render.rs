@@ -36,11 +36,8 @@ fn render_diagnostic(renderer: &Renderer, sources: &Sources, d: &Diagnostic) -> 
     };
     let mut main = snippet(sources, d.primary.span).annotation(primary);
     let place = |span: Span| {
-        let source = sources.file(span);
-        (
-            std::ptr::from_ref(source),
-            source.part(source.origin(span).start),
-        )
+        let (source, span) = sources.origin(span);
+        (std::ptr::from_ref(source), source.part(span.start))
     };
     let (here, elsewhere): (Vec<_>, Vec<_>) = d
         .further
@@ -68,8 +65,8 @@ fn render_diagnostic(renderer: &Renderer, sources: &Sources, d: &Diagnostic) -> 
 
 /// Returns the part of a file in which `span` starts, with the line numbers of the user's file.
 fn snippet(sources: &Sources, span: Span) -> Snippet<'_, Annotation<'_>> {
-    let source = sources.file(span);
-    let SourcePart { bytes, first_line } = source.part(source.origin(span).start);
+    let (source, span) = sources.origin(span);
+    let SourcePart { bytes, first_line } = source.part(span.start);
     let path = if first_line.is_some() {
         source.path.clone()
     } else {
@@ -83,8 +80,7 @@ fn snippet(sources: &Sources, span: Span) -> Snippet<'_, Annotation<'_>> {
 
 /// Returns the bytes of `span` within its [`snippet`].
 fn range(sources: &Sources, span: Span) -> Range<usize> {
-    let source = sources.file(span);
-    let span = source.origin(span);
+    let (source, span) = sources.origin(span);
     let part = source.part(span.start).bytes;
     let range = source.range(span);
     range.start - part.start..range.end.min(part.end) - part.start

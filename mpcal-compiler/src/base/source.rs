@@ -10,6 +10,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 pub use encoding::DecodeError;
+use source_map::LibraryMap;
 pub(crate) use source_map::{MappedText, Mapping};
 
 /// A range of byte positions, `start..end`, within one source file.
@@ -66,6 +67,10 @@ pub struct Source {
     generated: Option<GeneratedLines>,
     /// The source map of a translation that was made in memory. Its origins are offsets in `text`.
     mappings: Vec<Mapping>,
+    /// The libraries from which parts of that translation come.
+    libraries: Vec<LibraryMap>,
+    /// `true` for the standard library, which is no input of the compilation.
+    is_bundled: bool,
 }
 
 /// A run of generated lines that replaces some lines of a file. Lines are counted from 0.
@@ -105,6 +110,8 @@ impl Source {
             legacy: Vec::new(),
             generated: None,
             mappings: Vec::new(),
+            libraries: Vec::new(),
+            is_bundled: false,
         };
         match encoding::replace_lone_returns(&source.text) {
             Some(text) if !keeps_returns(&source) => Self {
@@ -409,14 +416,14 @@ impl Sources {
         &self.files[0]
     }
 
-    /// Returns all files, starting with the model's.
+    /// Returns all files except the standard library, starting with the model's.
     pub fn files(&self) -> impl Iterator<Item = &Source> {
-        self.files.iter()
+        self.files.iter().filter(|file| !file.is_bundled)
     }
 
     /// Returns the paths of the compilation's source files, except for the file that contains the model.
     pub fn modules(&self) -> impl Iterator<Item = &str> {
-        self.files[1..].iter().map(|f| &f.path[..])
+        self.files().skip(1).map(|f| &f.path[..])
     }
 
     /// Appends a file and returns it, or returns `None` if the total size would reach [`MAX_BYTES`].
@@ -430,6 +437,12 @@ impl Sources {
             .filter(|_| last + file.text.len() < MAX_BYTES)?;
         self.files.push(file);
         self.files.last()
+    }
+
+    /// Appends a file like [`add`](Self::add), but keeps it out of [`files`](Self::files).
+    pub(crate) fn add_bundled(&mut self, mut file: Source) -> Option<&Source> {
+        file.is_bundled = true;
+        self.add(file)
     }
 
     /// Returns the file that contains a span.

@@ -121,8 +121,14 @@ impl Compilation {
         let original = self.sources.model();
         let source =
             Source::new(original.path.clone(), self.rewritten_tla()?).generated_from(original);
+        let headers = &self.files()?.0.block.linkage.modules;
+        let libraries: Vec<_> = headers
+            .iter()
+            .map(|header| self.sources.file(*header))
+            .collect();
+
         Some(match region::find_region(&source, region::TLA) {
-            Some(bytes) => source.with_source_map(original, self.mapped_tla()?, bytes),
+            Some(bytes) => source.with_source_map(original, &libraries, self.mapped_tla()?, bytes),
             None => source,
         })
     }

@@ -19,7 +19,8 @@ pub(crate) fn annotate(block: &mut Block, source: &Source, out: &mut Diagnostics
     let mut applied = Vec::new();
     let tokens = crate::syntax::tokens_of(source);
     let mut errors = Vec::new();
-    let mut is_intended = !block.imports.is_empty();
+    let mut is_intended =
+        !block.imports.is_empty() || block.mapping_macros.iter().any(|it| it.standard.is_some());
     for marker in markers {
         let next = tokens.partition_point(|token| token.span.end <= marker.start);
         if tokens

@@ -6,9 +6,9 @@
 //! For each `import`, [`library`] reads the module, [`selection`] drops the parts that are not imported, and
 //! [`substitution`] binds the constants and renames whatever would clash with the [`importer`]. [`duplicates`] merges
 //! what several imports have in common, and [`text`] prints the
-//! copied definitions for the translations. Items of the standard library stay in the block as names, because the
-//! compiler has their bodies and further rules for them.
+//! copied definitions for the translations. [`bundled`] supplies the standard library.
 
+mod bundled;
 mod clashes;
 mod duplicates;
 mod free_names;
@@ -24,14 +24,10 @@ pub(crate) use self::hints::restore_parameter_names;
 use self::hints::Hints;
 use self::importer::Importer;
 use self::occurrences::{NameSet, Occurrences};
-use crate::base::diagnostic::{Diagnostic, Diagnostics};
+use crate::base::diagnostic::Diagnostics;
 use crate::base::source::{Sources, Span};
 use crate::front::load::{self, ModuleReader};
-use crate::front::standard::Importable;
-use crate::syntax::ast::{Block, Import, ImportSource, Module, Name, Unit};
-
-/// The name after `from` that denotes the standard library.
-const STANDARD: &str = "Standard";
+use crate::syntax::ast::{is_standard_statement, Block, Import, ImportSource, Module, Name, Unit};
 
 /// The libraries of a model as they are written.
 #[derive(Debug, Default)]
@@ -52,6 +48,8 @@ struct Linker<'l> {
     /// The names in the headers of the modules that are being read, outermost first.
     chain: Vec<Span>,
     libraries: Libraries,
+    /// The standard library, once an `import` has needed it.
+    standard: Option<(Module, Block)>,
     out: &'l mut Diagnostics,
 }
 
@@ -74,6 +72,7 @@ pub(crate) fn link(
         sources,
         chain: vec![importer.block.name.span],
         libraries: Libraries::default(),
+        standard: None,
         out,
     };
     linker.link(&mut importer, "");
@@ -117,16 +116,18 @@ impl Linker<'_> {
         let first_file = self.libraries.files.len();
         let own_uses = importer.scope(Span::default()).names.uses;
         for import in importer.block.imports.clone() {
-            match library_of(&import) {
-                Some(from) => _ = self.import(importer, &import, from, package, &own_uses),
-                None => self.check_standard(&import),
-            }
+            self.import(importer, &import, package, &own_uses);
         }
 
         self.warn_unshared_modules(importer, first_file);
 
         let imports = &mut importer.block.imports;
-        imports.retain(|import| library_of(import).is_none());
+        imports.retain_mut(|import| {
+            import
+                .items
+                .retain(|item| is_standard_statement(&item.name.text));
+            library_of(import).is_none() && !import.items.is_empty()
+        });
     }
 
     /// Links one `import`. Returns `None` if an error was reported.
@@ -134,12 +135,15 @@ impl Linker<'_> {
         &mut self,
         importer: &mut Importer<'_>,
         import: &Import,
-        from: &ImportSource,
         package: &str,
         own_uses: &NameSet,
     ) -> Option<()> {
+        let from = &bundled::source_of(import);
         let mut library = self.read_library(from, package, &importer.extended)?;
         self.select_items(&mut library, import)?;
+        if bundled::is_standard(from) {
+            bundled::adapt(&mut library.block, import, self.out);
+        }
 
         let scope = importer.scope(import.whole);
         let arguments = self.arguments(&library, from, &scope)?;
@@ -159,42 +163,12 @@ impl Linker<'_> {
         importer.absorb(library, import.whole, &scope, self.out);
         Some(())
     }
-
-    fn check_standard(&mut self, import: &Import) {
-        let known: Vec<_> = Importable::all().map(Importable::name).collect();
-        for item in &import.items {
-            if !known.contains(&&*item.name.text) {
-                let error = unknown_item(&item.name, "the standard library", &known);
-                self.out.push(error);
-            } else if item.local.text != item.name.text {
-                let message = "an item of the standard library cannot be renamed";
-                let error = Diagnostic::error("unknown-import", item.local.span, message);
-                self.out.push(error.help("remove the `as` clause"));
-            }
-        }
-
-        for (name, _) in import.from.iter().flat_map(|from| &from.with) {
-            let error = substitution::unknown_parameter(name, STANDARD, &[]);
-            self.out.push(error);
-        }
-    }
 }
 
 /// Returns the `from` clause of `import`, or `None` if it imports from the standard library.
 pub(crate) fn library_of(import: &Import) -> Option<&ImportSource> {
-    let from = import.from.as_ref()?;
-    (from.package.is_some() || from.module.text != STANDARD).then_some(from)
-}
-
-fn unknown_item(name: &Name, library: &str, known: &[&str]) -> Diagnostic {
-    let message = format!("cannot import `{}`", name.text);
-    let help = match known {
-        [] => "it has no archetype, procedure, macro or mapping macro".to_owned(),
-        _ => format!("it has {}", known.join(", ")),
-    };
-
-    Diagnostic::error("unknown-import", name.span, message)
-        .because(format!("{library} has no such item"))
-        .help(help)
-        .suggest(&name.text, known.iter().copied())
+    import
+        .from
+        .as_ref()
+        .filter(|from| !bundled::is_standard(from))
 }

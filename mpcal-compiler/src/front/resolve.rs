@@ -389,18 +389,12 @@ impl<'a> ModelBuilder<'a, '_> {
 
     /// Reports duplicate names among the declarations of each kind, and within each archetype and procedure.
     fn check_unique(&mut self, block: &Block) {
-        let imports = block.imported_names();
-        let (statements, mappings): (Vec<_>, Vec<_>) =
-            imports.partition(|name| ast::is_standard_statement(&name.text));
         let kinds: [Vec<&Name>; 5] = [
-            statements
-                .into_iter()
+            block
+                .imported_names()
                 .chain(block.macros.iter().map(|m| &m.name))
                 .collect(),
-            mappings
-                .into_iter()
-                .chain(block.mapping_macros.iter().map(|m| &m.name))
-                .collect(),
+            block.mapping_macros.iter().map(|m| &m.name).collect(),
             block.archetypes.iter().map(|a| &a.name).collect(),
             block.procedures.iter().map(|p| &p.name).collect(),
             block.variables.iter().map(|v| &v.name).collect(),

@@ -3,7 +3,7 @@
 //! The tree represents the source as written. Names are not resolved yet: each is just its text and its span. The
 //! documentation of each node shows an example of its syntax.
 
-use crate::base::source::Span;
+use crate::base::source::{MappedText, Span};
 use crate::base::symbol::Symbol;
 
 /// An identifier with its source location.
@@ -263,7 +263,7 @@ pub(crate) struct Block {
     pub fair: bool,
     /// The `import` declarations.
     pub imports: Vec<Import>,
-    /// The result of linking, after which `imports` has only the items of the standard library.
+    /// The result of linking, after which `imports` has only the intrinsic statements of the standard library.
     pub linkage: Linkage,
     /// The definitions of all `define` sections.
     pub definitions: Vec<Unit>,
@@ -300,7 +300,7 @@ impl Block {
     pub(crate) fn definition_texts<T>(
         &self,
         written: impl Fn(Span) -> T,
-        copied: impl Fn(&str, u32) -> T,
+        copied: impl Fn(&MappedText, u32) -> T,
     ) -> Vec<T> {
         let own = self
             .definition_spans
@@ -378,7 +378,7 @@ pub(crate) struct Linkage {
     /// The name in the header of each module that was read for an import.
     pub modules: Vec<Span>,
     /// The text of each copied definition, with the position of its `import`.
-    pub definitions: Vec<(u32, String)>,
+    pub definitions: Vec<(u32, MappedText)>,
     /// The condition of each copied assumption, with the position of its `import`.
     pub assumptions: Vec<(u32, Span)>,
     /// The declaration of each constant of a library, with the name that replaces it and inherits its annotations.
@@ -457,6 +457,8 @@ pub(crate) struct MappingMacro {
     /// The endpoint of a seam (an interface to another model) that this macro was generated for. `None` if the author
     /// wrote the macro.
     pub seam: Option<SeamEnd>,
+    /// The macro's name in the standard library, if it comes from there. Its body then sees no name of the importer.
+    pub standard: Option<Symbol>,
     /// The statements that implement a read of the mapped variable.
     pub read: Vec<Stmt>,
     /// The statements that implement a write to the mapped variable.

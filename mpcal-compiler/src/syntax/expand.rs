@@ -55,7 +55,12 @@ pub(crate) fn expand(block: &mut Block, out: &mut Diagnostics) -> bool {
     for procedure in &mut block.procedures {
         expander.stmts(&mut procedure.body);
     }
-    for mapping in &mut block.mapping_macros {
+    // A standard macro calls only intrinsics, whatever macros the block has.
+    for mapping in block
+        .mapping_macros
+        .iter_mut()
+        .filter(|it| it.standard.is_none())
+    {
         expander.stmts(&mut mapping.read);
         expander.stmts(&mut mapping.write);
     }

@@ -186,8 +186,8 @@ pub struct Names {
     visible: HashMap<DeclarationId, Vec<DeclarationId>>,
     /// For each named instance (`I == INSTANCE M`), the name of the instantiated module.
     instances: HashMap<DeclarationId, Symbol>,
-    /// The spans of the names after `import`.
-    imports: Vec<Span>,
+    /// The item of the standard library that each name after `import` stands for.
+    imports: HashMap<Span, Symbol>,
     /// The items of libraries, each with its local name and the block that imports it.
     library_items: Vec<(DeclarationId, Symbol, Span)>,
 }
@@ -229,7 +229,7 @@ impl Names {
     /// Returns the item of the standard library that `declaration` imports, or `None` if it is not an import.
     #[must_use]
     pub fn imported(&self, declaration: &Declaration) -> Option<Importable> {
-        Importable::find(&declaration.name).filter(|_| self.imports.contains(&declaration.span))
+        Importable::find(self.imports.get(&declaration.span)?)
     }
 
     /// Returns the location of every mention of the declaration `id`, including the declaration itself.

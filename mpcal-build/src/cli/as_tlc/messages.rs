@@ -244,8 +244,7 @@ fn grouped(number: u64) -> String {
 
 /// Returns the module of `span`, and the line and column of its first and of its last character.
 pub(super) fn extent(sources: &Sources, span: Span) -> (&str, [usize; 4]) {
-    let file = sources.file(span);
-    let span = file.origin(span);
+    let (file, span) = sources.origin(span);
     let (line, column) = file.line_column(span.start);
     let (end_line, after) = file.line_column(span.end);
     (
@@ -277,11 +276,6 @@ pub(super) fn describe(d: &Diagnostic) -> String {
 
 /// Returns the text of a diagnostic, after its file and line.
 pub(super) fn describe_at(sources: &Sources, d: &Diagnostic) -> String {
-    let file = sources.file(d.primary.span);
-    format!(
-        "{}:{}: {}",
-        file.path,
-        file.line(d.primary.span.start),
-        describe(d)
-    )
+    let (file, span) = sources.origin(d.primary.span);
+    format!("{}:{}: {}", file.path, file.line(span.start), describe(d))
 }

@@ -25,9 +25,8 @@ impl<'s> Listing<'s> {
     }
 
     pub(super) fn span(&self, run: &mut Run, span: Span) -> SpanId {
-        let file = self.sources.file(span);
+        let (file, span) = self.sources.origin(span);
         let source = embed(run, file);
-        let span = file.origin(span);
         run.span(
             source,
             file.line_column(span.start),

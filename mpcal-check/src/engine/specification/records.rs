@@ -37,8 +37,7 @@ fn state_record(state: &State) -> Value {
 }
 
 fn location_record(sources: &Sources, location: Location) -> Value {
-    let file = sources.file(span(location));
-    let origin = file.origin(span(location));
+    let (file, origin) = sources.origin(span(location));
     let (line, column) = file.line_column(origin.start);
     let (end_line, after) = file.line_column(origin.end);
 

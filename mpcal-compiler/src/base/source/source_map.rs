@@ -1,8 +1,9 @@
 //! Source maps: the parts of a generated text, each with the span of the user's text that it was generated from.
 
 use std::ops::Range;
+use std::sync::Arc;
 
-use super::{Source, Span};
+use super::{Source, Sources, Span};
 
 /// One entry of a source map. Entries can nest, and the innermost one applies.
 #[derive(Clone, Debug)]
@@ -12,6 +13,17 @@ pub(crate) struct Mapping {
     pub(crate) origin: Span,
     /// `true` if the generated text is a copy of `origin`, so that each of its positions has a counterpart.
     pub(crate) is_copy: bool,
+}
+
+/// The part of a source map whose origins are in one library.
+#[derive(Clone, Debug)]
+#[cfg_attr(
+    not(feature = "interpret"),
+    allow(dead_code, reason = "only the checker reads translations")
+)]
+pub(super) struct LibraryMap {
+    file: Arc<Source>,
+    mappings: Vec<Mapping>,
 }
 
 /// A generated text with its source map.
@@ -86,47 +98,70 @@ impl MappedText {
     }
 }
 
+/// Returns the origin of `bytes`, and the length of the innermost entry of `mappings` that gives it.
+fn look_up(mappings: &[Mapping], Range { start, end }: Range<usize>) -> Option<(Span, usize)> {
+    let innermost = |at| {
+        mappings
+            .iter()
+            .filter(|m| m.bytes.contains(&at))
+            .min_by_key(|m| m.bytes.len())
+    };
+    let counterpart =
+        |m: &Mapping, at: usize| (m.origin.start + (at - m.bytes.start) as u32).min(m.origin.end);
+
+    let first = innermost(start)?;
+    let mut origin = first.origin;
+    if first.is_copy {
+        let last = innermost(end.saturating_sub(1).max(start)).filter(|last| last.is_copy);
+        origin.start = counterpart(first, start);
+        origin.end = last.map_or(origin.end, |last| counterpart(last, end));
+    }
+    Some((origin, first.bytes.len()))
+}
+
+impl Sources {
+    /// Returns the file and the span of the user's text that `span` was generated from.
+    ///
+    /// Unlike [`Source::origin`], this follows a translation into the model's libraries. Such a file is not among
+    /// [`files`](Self::files), so use the returned span only with the returned file.
+    #[must_use]
+    pub fn origin(&self, span: Span) -> (&Source, Span) {
+        let file = self.file(span);
+        let bytes = file.range(span);
+        let own_length =
+            look_up(&file.mappings, bytes.clone()).map_or(usize::MAX, |(_, length)| length);
+
+        let candidates = file.libraries.iter().filter_map(|library| {
+            let (origin, length) = look_up(&library.mappings, bytes.clone())?;
+            (length <= own_length).then_some((length, &*library.file, origin))
+        });
+        match candidates.min_by_key(|(length, ..)| *length) {
+            Some((_, library, origin)) => (library, origin),
+            None => (file, file.origin(span)),
+        }
+    }
+}
+
 impl Source {
     /// Returns the span of the user's text that `span` was generated from, such as the PlusCal statement for a part of
     /// a translation that was made in memory. Returns `span` itself if it has no such origin.
     #[must_use]
     pub fn origin(&self, span: Span) -> Span {
-        if self.mappings.is_empty() {
-            return span;
+        match look_up(&self.mappings, self.range(span)) {
+            Some((origin, _)) => self.span(origin.start as usize..origin.end as usize),
+            None => span,
         }
-        let innermost = |at| {
-            self.mappings
-                .iter()
-                .filter(|m| m.bytes.contains(&at))
-                .min_by_key(|m| m.bytes.len())
-        };
-        let counterpart = |m: &Mapping, at: usize| {
-            (m.origin.start + (at - m.bytes.start) as u32).min(m.origin.end)
-        };
-        let Range { start, end } = self.range(span);
-        let Some(first) = innermost(start) else {
-            return span;
-        };
-        let origin = if first.is_copy {
-            let last = innermost(end.saturating_sub(1).max(start)).filter(|last| last.is_copy);
-            Span {
-                start: counterpart(first, start),
-                end: last.map_or(first.origin.end, |last| counterpart(last, end)),
-            }
-        } else {
-            first.origin
-        };
-        self.span(origin.start as usize..origin.end as usize)
     }
 
     /// Adopts the source map of `translation`, whose lines end at the offset `end` of this text. This text must equal
     /// that of `original` apart from the region that holds the translation and starts at the offset `start`.
     ///
-    /// Origins in other files than `original` are dropped.
+    /// Origins in other files than `original` and `libraries` are dropped.
     #[cfg(feature = "interpret")]
     pub(crate) fn with_source_map(
         mut self,
         original: &Self,
+        libraries: &[&Self],
         translation: &MappedText,
         Range { start, end }: Range<usize>,
     ) -> Self {
@@ -152,24 +187,31 @@ impl Source {
                 at
             }) as u32
         };
-        let is_own = |origin: Span| {
-            original.base <= origin.start
-                && origin.start < origin.end
-                && origin.end <= original.end().end
+        let mappings_into = |file: &Self| -> Vec<Mapping> {
+            let is_inside =
+                |Span { start, end }| file.base <= start && start < end && end <= file.end().end;
+            let inside = translation.mappings.iter().filter(|m| is_inside(m.origin));
+            inside
+                .map(|m| Mapping {
+                    bytes: generated(m.bytes.start)..generated(m.bytes.end),
+                    ..*m
+                })
+                .collect()
         };
-        let adopted = translation
-            .mappings
-            .iter()
-            .filter(|m| is_own(m.origin))
-            .map(|m| Mapping {
-                bytes: generated(m.bytes.start)..generated(m.bytes.end),
-                origin: Span {
-                    start: own(m.origin.start),
-                    end: own(m.origin.end),
-                },
-                is_copy: m.is_copy,
+
+        let mut mappings = mappings_into(original);
+        for Mapping { origin, .. } in &mut mappings {
+            origin.start = own(origin.start);
+            origin.end = own(origin.end);
+        }
+        self.mappings = mappings;
+
+        for &library in libraries {
+            self.libraries.push(LibraryMap {
+                file: Arc::new(library.clone()),
+                mappings: mappings_into(library),
             });
-        self.mappings = adopted.collect();
+        }
         self
     }
 }

@@ -60,7 +60,11 @@ impl FreeNames {
         for item in &mut block.procedures {
             add(&mut item.body, &item.parameters, &mut item.variables);
         }
-        for item in &mut block.mapping_macros {
+        for item in block
+            .mapping_macros
+            .iter_mut()
+            .filter(|it| it.standard.is_none())
+        {
             add(&mut item.read, &item.parameters, &mut []);
             add(&mut item.write, &item.parameters, &mut []);
         }

@@ -4,7 +4,7 @@ use std::collections::{HashMap, HashSet};
 
 use super::importer::{position, Importer};
 use super::occurrences::{is_identifier, NameSet, Occurrences, Renaming, Tree};
-use super::Linker;
+use super::{bundled, Linker};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::fresh_name::fresh_name;
 use crate::base::operators::STANDARD_MODULES;
@@ -55,15 +55,9 @@ impl Linker<'_> {
             Some(dependency) => format!("{package}{}::", dependency.text),
             None => package.to_owned(),
         };
-        let source = self.read(&from.module, &package);
-        let source = source.map_err(|error| self.out.push(*error)).ok()?;
-        let (mut module, block) = self.parse(&from.module, source, &package)?;
-        let Some(mut block) = block else {
-            let message = format!("module `{}` has no MPCal block", from.module.text);
-            let error = Diagnostic::error("unknown-import", from.module.span, message);
-            self.out
-                .push(error.help("to use its definitions, list it after `EXTENDS`"));
-            return None;
+        let (mut module, mut block) = match bundled::is_standard(from) {
+            true => self.parse_standard(&from.module)?,
+            false => self.parse_file(&from.module, &package)?,
         };
 
         let file = self.sources.file(block.span);
@@ -112,6 +106,22 @@ impl Linker<'_> {
             private,
             private_units: below,
         })
+    }
+
+    /// Reads and parses the file of the library `name`. Returns `None` if an error was reported.
+    fn parse_file(&mut self, name: &Name, package: &str) -> Option<(Module, Block)> {
+        let source = self.read(name, package);
+        let source = source.map_err(|error| self.out.push(*error)).ok()?;
+        let (module, block) = self.parse(name, source, package)?;
+        let Some(block) = block else {
+            let message = format!("module `{}` has no MPCal block", name.text);
+            let error = Diagnostic::error("unknown-import", name.span, message);
+            self.out
+                .push(error.help("to use its definitions, list it after `EXTENDS`"));
+            return None;
+        };
+
+        Some((module, block))
     }
 
     /// Collects the units of `module` after those that it extends. Returns the new names of its `LOCAL` definitions.
@@ -220,9 +230,7 @@ impl Linker<'_> {
 
         let fits = self.libraries.files.len() < MAX_FILES && self.chain.len() < load::MAX_CHAIN;
         let Some(source) = fits.then(|| self.sources.add(source)).flatten() else {
-            let message = "the imports of this model read too many modules";
-            self.out
-                .push(Diagnostic::error("nesting-too-deep", name.span, message));
+            self.out.push(too_many_modules(name));
             return None;
         };
 
@@ -274,4 +282,9 @@ fn not_found(name: &Name, package: &str) -> Diagnostic {
         .help(format!(
             "add its directory with `--include DIR`, or name its crate: `from some_crate::{text}`"
         ))
+}
+
+pub(super) fn too_many_modules(name: &Name) -> Diagnostic {
+    let message = "the imports of this model read too many modules";
+    Diagnostic::error("nesting-too-deep", name.span, message)
 }

@@ -327,9 +327,13 @@ impl Tree for Archetype {
 impl Tree for MappingMacro {
     fn visit(&mut self, visitor: &mut Visitor<'_>) {
         names(Role::Item, [&mut self.name], visitor);
-        self.parameters.visit(visitor);
-        self.read.visit(visitor);
-        self.write.visit(visitor);
+
+        // The names in a standard macro cannot clash, so they are neither renamed nor the cause of a renaming.
+        if self.standard.is_none() {
+            self.parameters.visit(visitor);
+            self.read.visit(visitor);
+            self.write.visit(visitor);
+        }
     }
 }
 

@@ -10,13 +10,13 @@ use super::importer::Scope;
 use super::library::Library;
 use super::occurrences::{items, NameSet, Occurrences};
 use super::substitution::{constants, Argument};
-use super::{unknown_item, Linker};
+use super::Linker;
 use crate::base::diagnostic::{Annotation, Diagnostic};
 use crate::base::operators;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::front::community;
-use crate::syntax::ast::{is_standard_statement, Import, ImportSource, Name, Unit};
+use crate::syntax::ast::{Import, ImportSource, Name, Unit};
 
 /// The names that each definition or item uses.
 struct Dependencies(BTreeMap<Symbol, NameSet>);
@@ -94,8 +94,9 @@ impl Linker<'_> {
             .retain(|it| needed.contains_key(&it.name.text));
         block.macros.retain(|it| needed.contains_key(&it.name.text));
         for import in &mut block.imports {
-            let is_called = |name: &str| is_standard_statement(name) && needed.contains_key(name);
-            import.items.retain(|item| is_called(&item.name.text));
+            import
+                .items
+                .retain(|item| needed.contains_key(&item.name.text));
         }
 
         // An unknown callee must not resolve to an item of the importer.
@@ -296,7 +297,18 @@ fn needed_names(
 
 fn not_an_item(library: &mut Library, name: &Name, declared: &NameSet) -> Diagnostic {
     let known: Vec<_> = declared.keys().map(|name| &**name).collect();
-    let error = unknown_item(name, &format!("module `{}`", library.name), &known);
+    let help = match known[..] {
+        [] => "it has no archetype, procedure, macro or mapping macro".to_owned(),
+        _ => format!("it has {}", known.join(", ")),
+    };
+    let error = Diagnostic::error(
+        "unknown-import",
+        name.span,
+        format!("cannot import `{}`", name.text),
+    )
+    .because(format!("module `{}` has no such item", library.name))
+    .help(help)
+    .suggest(&name.text, known.iter().copied());
 
     match Occurrences::of(&mut library.units)
         .globals

@@ -272,7 +272,7 @@ pub(super) fn is_reserved(name: &str) -> bool {
     words.any(|word| word == name) || operators::call(name).is_some()
 }
 
-pub(super) fn unknown_parameter(name: &Name, module: &str, known: &[&str]) -> Diagnostic {
+fn unknown_parameter(name: &Name, module: &str, known: &[&str]) -> Diagnostic {
     let message = format!("module `{module}` has no parameter `{}`", name.text);
     Diagnostic::error("import-parameter", name.span, message)
         .because("the parameters of a library are its constants")

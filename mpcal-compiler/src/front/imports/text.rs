@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, HashMap};
 
 use super::occurrences::{is_identifier, Tree};
 use super::substitution::is_argument;
-use crate::base::source::{Sources, Span};
-use crate::syntax::ast::{Definition, Expr, Name, Unit};
+use crate::base::source::{MappedText, Mapping, Sources, Span};
+use crate::syntax::ast::{Definition, Name, Unit};
 use crate::syntax::lex::{Token, TokenKind};
 
 /// A printer of units, which lexes each file once.
@@ -23,39 +23,37 @@ impl<'s> Printer<'s> {
         }
     }
 
-    pub(super) fn unit(&mut self, unit: &mut Unit) -> String {
+    pub(super) fn unit(&mut self, unit: &mut Unit) -> MappedText {
         match unit {
             // An argument of the import has no head in the source.
             Unit::Definition(argument) if is_argument(argument) => {
                 let parameters = argument.parameters.iter().map(|(name, _)| &*name.text);
                 let head = application(&argument.name, parameters.collect());
-                self.after(&format!("{head} == "), &mut argument.body)
+                self.renamed(
+                    &format!("{head} == "),
+                    argument.body.span,
+                    &mut argument.body,
+                )
             }
-            Unit::Definition(Definition { span, .. }) => self.renamed(*span, unit),
-            Unit::Assume(condition) => self.after("ASSUME ", condition),
-            Unit::Instance(instance) => format!("INSTANCE {}", instance.module.text),
+            Unit::Definition(Definition { span, .. }) => self.renamed("", *span, unit),
+            Unit::Assume(condition) => self.renamed("ASSUME ", condition.span, condition),
+            Unit::Instance(instance) => format!("INSTANCE {}", instance.module.text).into(),
             Unit::Recursive(list) => {
                 let shapes = list
                     .iter()
                     .map(|(name, arity)| application(name, vec!["_"; *arity]));
-                format!("RECURSIVE {}", shapes.collect::<Vec<_>>().join(", "))
+                format!("RECURSIVE {}", shapes.collect::<Vec<_>>().join(", ")).into()
             }
             Unit::Constants(_)
             | Unit::Variables(_)
             | Unit::Module(_)
             | Unit::Statement(_)
-            | Unit::Opaque => String::new(),
+            | Unit::Opaque => MappedText::default(),
         }
     }
 
-    fn after(&mut self, head: &str, body: &mut Expr) -> String {
-        let line_break = format!("\n{}", " ".repeat(head.len()));
-        let body = self.renamed(body.span, body).replace('\n', &line_break);
-        format!("{head}{body}")
-    }
-
-    /// Returns the text at `span`, with the names that `tree` now has.
-    fn renamed(&mut self, span: Span, tree: &mut dyn Tree) -> String {
+    /// Returns `head` followed by the text at `span`, with the names that `tree` now has.
+    fn renamed(&mut self, head: &str, span: Span, tree: &mut dyn Tree) -> MappedText {
         let file = self.sources.file(span);
         let all = self.tokens.entry(file.end());
         let all = all.or_insert_with(|| crate::syntax::tokens_of(file));
@@ -88,8 +86,12 @@ impl<'s> Printer<'s> {
             (column - margin) as usize + added
         };
 
-        let mut lines = Vec::new();
+        let mut printed = MappedText::from(head.to_owned());
         for tokens in tokens.chunk_by(|a, b| file.line(a.span.start) == file.line(b.span.start)) {
+            if !printed.mappings.is_empty() {
+                printed.push_str(&format!("\n{}", " ".repeat(head.len())));
+            }
+
             let mut line = String::new();
             let mut end = 0;
             for token in tokens {
@@ -101,16 +103,22 @@ impl<'s> Printer<'s> {
                 };
 
                 line.push_str(&" ".repeat(gap));
-                line.push_str(
-                    names
-                        .get(&token.span)
-                        .map_or(file.slice(token.span), |name| name),
-                );
+                let word = names
+                    .get(&token.span)
+                    .map_or(file.slice(token.span), |name| name);
+                let start = printed.text.len() + line.len();
+                printed.mappings.push(Mapping {
+                    bytes: start..start + word.len(),
+                    origin: token.span,
+                    is_copy: true,
+                });
+
+                line.push_str(word);
                 end = token.span.end;
             }
-            lines.push(line);
+            printed.push_str(&line);
         }
-        lines.join("\n")
+        printed
     }
 }
 

@@ -1,6 +1,6 @@
-//! Name resolution for imports, mapping macros and `mapping` clauses.
+//! Name resolution for mapping macros and `mapping` clauses.
 //!
-//! A macro that is imported or has parameters is a *template*. Its body is resolved again for each distinct `via`
+//! A macro that is standard or has parameters is a *template*. Its body is resolved again for each distinct `via`
 //! clause, and the result, an *expansion*, is a mapping macro without parameters. Later passes use only expansions:
 //!
 //! ```text
@@ -47,9 +47,9 @@ enum Actual<'e> {
 }
 
 impl ModelBuilder<'_, '_> {
-    /// Resolves the block's mapping macros, followed by those that it imports.
+    /// Resolves the block's mapping macros, of which the standard ones come last.
     pub(super) fn mapping_macros(&mut self, block: &Block) {
-        for m in &block.mapping_macros {
+        for m in block.mapping_macros.iter().filter(|m| m.standard.is_none()) {
             self.check_parameters(m);
             let placeholder =
                 |p: &ast::Parameter| p.by_ref.map_or(Actual::Value(None), |_| Actual::Ref(None));
@@ -60,16 +60,17 @@ impl ModelBuilder<'_, '_> {
             );
             self.declare_macro(m.clone(), None, read, write);
         }
-        for name in block.imported_names() {
-            self.model.imports.push(name.text);
-            if let Some(standard) = standard::find(&name.text) {
-                let m = ast::MappingMacro {
-                    name: name.clone(),
-                    ..standard::parse(standard)
-                };
-                self.declare_macro(m, Some(standard), Vec::new(), Vec::new());
+
+        // A standard macro is resolved only where it is used, because only then must the model extend its modules.
+        for m in &block.mapping_macros {
+            if let Some(name) = m.standard {
+                self.model.imports.push(name);
+                self.declare_macro(m.clone(), standard::find(&name), Vec::new(), Vec::new());
             }
         }
+        self.model
+            .imports
+            .extend(block.imported_names().map(|name| name.text));
     }
 
     fn declare_macro(

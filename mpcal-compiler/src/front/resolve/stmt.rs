@@ -35,7 +35,7 @@ impl ModelBuilder<'_, '_> {
         span: Span,
         resolve: impl FnOnce(&mut Self) -> T,
     ) -> T {
-        // The text of a standard macro is not among the sources.
+        // Everything in a standard macro has the location of its `via` clause.
         if self.macros.in_standard.is_some() {
             return resolve(self);
         }

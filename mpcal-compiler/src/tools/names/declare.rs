@@ -235,20 +235,18 @@ impl DeclarationCollector<'_> {
             .imports
             .iter()
             .filter(|import| library_of(import).is_none());
-        for name in standard
-            .flat_map(|import| &import.items)
-            .map(|item| &item.name)
-        {
+        for item in standard.flat_map(|import| &import.items) {
+            let name = &item.local;
             self.add(
                 name,
-                if is_standard_statement(&name.text) {
+                if is_standard_statement(&item.name.text) {
                     Kind::Macro
                 } else {
                     Kind::MappingMacro
                 },
                 name.span,
             );
-            self.names.imports.push(name.span);
+            self.names.imports.insert(name.span, item.name.text);
         }
         for m in &block.macros {
             self.item(&m.name, Kind::Macro, m.whole, |cx, _| {
