@@ -512,25 +512,21 @@ impl<M: Wiring> Deployment<M> {
         console: Option<&Console>,
     ) -> Result<RunningNode<M::Constants>> {
         let (plan, _) = checked;
-        let mut membership = None;
-        if !plan.open_sets.is_empty() {
-            let constants = membership::constant_values::<M>(&cluster.constants)?;
-            membership = Some(
-                Membership::enter(M::NAME, cluster.erased(), index, checked, constants).await?,
-            );
-        }
+        let constants = (!plan.open_sets.is_empty())
+            .then(|| membership::constant_values::<M>(&cluster.constants))
+            .transpose()?;
 
         let wire = |core: &_, launches: &mut _| self.wire(core, launches, console);
-        let tasks = open_node(
+        let launched = open_node(
             M::NAME,
             &cluster.erased(),
             index,
             checked,
             listener,
-            membership,
+            constants,
             &wire,
         )?;
-        Ok(RunningNode::new(tasks))
+        Ok(RunningNode::new(launched.await?))
     }
 
     /// Opens the model's resources on a node, and adds its archetypes and services to `launches`.
@@ -616,16 +612,18 @@ async fn bind(address: SocketAddr) -> io::Result<Listener> {
     Listener::bind(address).await
 }
 
-/// Starts the node at `index` of `cluster`. `wire` is the only part that depends on the model's types.
+/// Opens the node at `index` of `cluster`, and returns the future that starts it.
+///
+/// Only a model with an open set has `constants`. `wire` is the only part that depends on the model's types.
 fn open_node(
     model: &'static str,
     cluster: &cluster::AnyCluster,
     index: usize,
     (plan, identity): &(Arc<Plan>, Identity),
     listener: Listener,
-    membership: Option<Membership>,
+    constants: Option<membership::ConstantValues>,
     wire: &dyn Fn(&Arc<NodeCore>, &mut Launches) -> Result<()>,
-) -> Result<Tasks> {
+) -> Result<host::Boxed<Result<Tasks>>> {
     let name = &cluster.nodes[index].name;
     let span = tracing::info_span!("node", name = %name);
     let _entered = span.enter();
@@ -655,7 +653,7 @@ fn open_node(
         shard: 0,
         resources: NodeResources::new(channels).into(),
     });
-    let mut tasks = Tasks {
+    let tasks = Tasks {
         core: core.clone(),
         node,
         services: JoinSet::new(),
@@ -663,16 +661,31 @@ fn open_node(
         is_interrupted: false,
     };
 
-    if let Some(membership) = membership {
-        let task = membership.attach(&core)?;
-        tasks.services.spawn(host::task(task.in_current_span()));
-    }
+    let membership = constants
+        .map(|constants| Membership::attach(&core, constants))
+        .transpose()?;
 
     let mut launches = Launches::default();
     wire(&core, &mut launches)?;
     core.open_shards(&mut |shard| wire(shard, &mut launches))?;
 
-    // No archetype takes a step before every resource of the node is open.
+    Ok(Box::pin(
+        launch(tasks, launches, membership).in_current_span(),
+    ))
+}
+
+/// Starts the archetypes and services of a node whose resources are all open.
+async fn launch(
+    mut tasks: Tasks,
+    launches: Launches,
+    membership: Option<Membership>,
+) -> Result<Tasks> {
+    let core = tasks.core.clone();
+    if let Some(membership) = membership {
+        let task = membership.enter(&core).await?;
+        tasks.services.spawn(host::task(task.in_current_span()));
+    }
+
     launches
         .spawns
         .into_iter()

@@ -1,8 +1,8 @@
 //! The membership of open sets: nodes that join and leave a running cluster.
 //!
 //! A *member node* runs only processes of open sets, and every other node is *fixed*. A member node keeps one control
-//! connection to each fixed node, and is registered there for exactly as long as that connection lasts. Nothing is
-//! stored, so a fixed node that restarts gets its members back when they reconnect.
+//! connection to each fixed node, and is registered there for exactly as long as that connection lasts. A fixed
+//! node that restarts gets its members back when they reconnect.
 //!
 //! | module | job |
 //! | --- | --- |
@@ -11,9 +11,13 @@
 //! | `registry` | a fixed node's side of the connections |
 //! | `registration` | a member node's side |
 //! | `directory` | the members' inboxes, which the node's links follow |
+//! | `disks` | the identity of each durable member's log, which is all that is stored |
+//! | `history` | a bounded memory of past members |
 
 mod directory;
 mod discovery;
+mod disks;
+mod history;
 mod protocol;
 mod registration;
 mod registry;
@@ -21,18 +25,16 @@ mod registry;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use futures_util::future::BoxFuture;
-
 pub(super) use self::directory::Directory;
 pub use self::discovery::Member;
 pub(super) use self::discovery::{constant_values, ConstantValues};
+use self::disks::Disks;
 use self::protocol::{Description, Entry, Terms};
-use super::cluster::{AnyCluster, NodeSpec, Settings};
+use super::cluster::{NodeSpec, Settings};
 use super::error::{Error, Result};
 use super::node::NodeCore;
 use super::plan::{Placement, Plan};
-use crate::base::identity::Identity;
-use crate::host::Boxed;
+use crate::host::{self, Boxed};
 
 /// The channel of a fixed node's port on which members register. No variable has this name.
 const CHANNEL: &str = "mpcal.members";
@@ -78,49 +80,50 @@ pub(super) struct Membership {
 enum Role {
     /// A fixed node, with the constants that it gives to new nodes.
     Fixed(ConstantValues),
-    /// A member node, with the task that keeps it registered.
-    Member(Boxed<Result<()>>),
+    Member,
 }
 
 impl Membership {
-    /// Prepares the node at `index`. A member node registers now, so that its first message can be answered.
-    pub(super) fn enter<'a>(
-        model: &'static str,
-        cluster: AnyCluster,
-        index: usize,
-        (plan, identity): &'a (Arc<Plan>, Identity),
-        constants: ConstantValues,
-    ) -> BoxFuture<'a, Result<Self>> {
-        Box::pin(async move {
-            let node = &cluster.nodes[index];
-            let placement = plan.place(&cluster.nodes, &cluster.settings)?;
-            let directory = Directory::new(plan.fixed_nodes(&cluster.nodes, &placement));
-            if !plan.member_nodes(&placement).contains(&index) {
-                check_protection(node, &cluster.settings)?;
-                let role = Role::Fixed(constants);
-                return Ok(Self { directory, role });
-            }
+    /// Gives the node a directory for its links to follow.
+    pub(super) fn attach(core: &NodeCore, constants: ConstantValues) -> Result<Self> {
+        let role = if core
+            .plan
+            .member_nodes(&core.placement)
+            .contains(&core.index)
+        {
+            Role::Member
+        } else {
+            check_protection(core.spec(), &core.cluster.settings)?;
+            Role::Fixed(constants)
+        };
 
-            let terms = Terms::new(model, *identity, plan, &cluster.settings);
-            let entry = Entry::new(terms, node, plan, |own| placement[own] == Some(index));
-            let config = cluster.settings.mailboxes.clone();
-            let task = registration::register(entry, config, directory.clone()).await?;
-            let role = Role::Member(task);
-            Ok(Self { directory, role })
-        })
+        let directory = Directory::new(core.plan.fixed_nodes(&core.cluster.nodes, &core.placement));
+        core.resources.lock().directory = Some(directory.clone());
+        Ok(Self { directory, role })
     }
 
-    /// Gives the directory to the node's links, and returns the task that maintains it.
-    pub(super) fn attach(self, core: &NodeCore) -> Result<Boxed<Result<()>>> {
-        core.resources.lock().directory = Some(self.directory.clone());
-
-        match self.role {
-            Role::Member(task) => Ok(task),
-            Role::Fixed(constants) => {
-                let description = Description::new(core, constants);
-                registry::serve(core, description, self.directory)
-            }
+    /// Returns the task that maintains the directory. The node's resources must be open.
+    ///
+    /// A member node registers now, so that its first message can be answered.
+    pub(super) async fn enter(self, core: &Arc<NodeCore>) -> Result<Boxed<Result<()>>> {
+        let wal = core.resources.lock().wal.clone();
+        let disks = wal.as_ref().map(Disks::open).transpose()?;
+        if let Role::Fixed(constants) = self.role {
+            let description = Description::new(core, constants);
+            return registry::serve(core, description, self.directory, disks);
         }
+
+        let settings = &core.cluster.settings;
+        let terms = Terms::new(core.model, core.identity, &core.plan, settings);
+        let entry = Entry::new(terms, core.spec(), &core.plan, |own| core.is_local(own));
+        if let Some(disks) = &disks {
+            for id in &entry.ids {
+                disks.record(id, host::unique()?);
+            }
+            disks.flushed().await?;
+        }
+
+        registration::register(entry, disks, settings.mailboxes.clone(), self.directory).await
     }
 }
 

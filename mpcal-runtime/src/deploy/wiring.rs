@@ -154,7 +154,7 @@ pub(super) struct Start<'a> {
     pub(super) console: Option<(&'a Console, &'a [&'static str])>,
 }
 
-type Spawn = Box<dyn FnOnce(&mut Node)>;
+type Spawn = Box<dyn FnOnce(&mut Node) + Send>;
 
 /// The archetypes and services of a node, which start once all of its resources are open.
 #[derive(Default)]

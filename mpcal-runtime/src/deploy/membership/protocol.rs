@@ -21,7 +21,18 @@ use crate::value::Value;
 #[derive(Serialize, Deserialize)]
 pub(super) enum Request {
     Describe,
+    /// A registration with the default [`Continuity`].
     Register(Arc<Entry>),
+    Resume(Arc<Entry>, Continuity),
+}
+
+/// A member node's evidence that it continues the earlier life of its ids.
+#[derive(Default, PartialEq, Serialize, Deserialize)]
+pub(super) struct Continuity {
+    /// The [disk identity](super::disks) for each id, if the node has a log.
+    pub(super) disks: Vec<(Value, u64)>,
+    /// `true` if this fixed node has admitted the member since the member started.
+    pub(super) is_reconnecting: bool,
 }
 
 /// A message of a fixed node.
@@ -40,6 +51,8 @@ pub(super) enum Response {
         joined: Roster,
         departed: Vec<u64>,
     },
+    /// A refusal that no retry can change.
+    Expelled(String),
 }
 
 /// The registrations at one fixed node, by the serial numbers of their connections.

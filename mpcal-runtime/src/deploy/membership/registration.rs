@@ -1,7 +1,8 @@
 //! A member node's registration with every fixed node.
 //!
 //! A refusal may be due to a dead connection that the fixed node has yet to notice, such as the one that this member
-//! had before it lost power. The node therefore fails only if a refusal outlasts any such connection.
+//! had before it lost power. The node therefore fails only if a refusal outlasts any such connection. An
+//! expulsion stops it at once.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -11,7 +12,8 @@ use futures_util::future::try_join_all;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-use super::protocol::{Entry, Request, Response, Roster};
+use super::disks::Disks;
+use super::protocol::{Continuity, Entry, Request, Response, Roster};
 use super::{Directory, CHANNEL};
 use crate::deploy::cluster::NodeSpec;
 use crate::deploy::error::{Error, Result};
@@ -21,8 +23,17 @@ use crate::resource::{Control, MailboxConfig};
 /// The number of times that the delay before reconnecting doubles.
 const MAX_DOUBLINGS: u32 = 6;
 
+/// A fixed node's reason not to admit this member.
+struct Refusal {
+    reason: String,
+    is_final: bool,
+}
+
 struct Registration {
     entry: Arc<Entry>,
+    disks: Option<Arc<Disks>>,
+    /// The fixed nodes that have admitted this node since it started.
+    admitted_by: Mutex<BTreeSet<String>>,
     config: MailboxConfig,
     directory: Arc<Directory>,
     /// The roster of each connected fixed node, by its name.
@@ -35,6 +46,7 @@ struct Registration {
 /// Waits until each fixed node has admitted `entry` or is unreachable. Returns the task that keeps it registered.
 pub(super) async fn register(
     entry: Entry,
+    disks: Option<Arc<Disks>>,
     config: MailboxConfig,
     directory: Arc<Directory>,
 ) -> Result<Boxed<Result<()>>> {
@@ -49,6 +61,8 @@ pub(super) async fn register(
         watch::channel(fixed.into_iter().map(|node| node.name).collect());
     let registration = Registration {
         entry: Arc::new(entry),
+        disks,
+        admitted_by: Mutex::default(),
         config,
         directory,
         rosters: Mutex::default(),
@@ -90,11 +104,11 @@ impl Registration {
             let was_admitted = self.forget(name);
 
             match outcome {
-                Ok(reason) => {
+                Ok(Refusal { reason, is_final }) => {
                     let message =
                         format!("the node `{name}` refuses this member, because {reason}");
                     let since = *refused_since.get_or_insert_with(host::now);
-                    if host::now() - since > Control::silence_limit(&self.config) {
+                    if is_final || host::now() - since > Control::silence_limit(&self.config) {
                         return Err(Error::new(message));
                     }
                     self.warnings.local(&message);
@@ -116,21 +130,40 @@ impl Registration {
         }
     }
 
-    /// Registers with `node`, and follows its roster until the connection breaks. `Ok` holds the reason for a refusal.
-    async fn connect(&self, node: &NodeSpec) -> io::Result<String> {
+    /// Registers with `node`, and follows its roster until the connection breaks or `node` refuses.
+    async fn connect(&self, node: &NodeSpec) -> io::Result<Refusal> {
         let mut control = Control::connect(&node.address.channel(CHANNEL), &self.config).await?;
-        control.send(&Request::Register(self.entry.clone())).await?;
+        control.send(&self.request(&node.name)).await?;
 
-        loop {
+        let (reason, is_final) = loop {
             match control.receive().await? {
                 Response::Changes { joined, departed } => self.apply(&node.name, joined, &departed),
-                Response::Refused(reason) => return Ok(reason),
+                Response::Refused(reason) => break (reason, false),
+                Response::Expelled(reason) => break (reason, true),
                 Response::Cluster { .. } => return Err(io::ErrorKind::InvalidData.into()),
             }
+        };
+        Ok(Refusal { reason, is_final })
+    }
+
+    fn request(&self, node: &str) -> Request {
+        let ids = self.entry.ids.iter();
+        let disks = ids.filter_map(|id| Some((id.clone(), self.disks.as_ref()?.get(id)?)));
+        let continuity = Continuity {
+            disks: disks.collect(),
+            is_reconnecting: self.admitted_by.lock().contains(node),
+        };
+
+        if continuity == Continuity::default() {
+            Request::Register(self.entry.clone())
+        } else {
+            Request::Resume(self.entry.clone(), continuity)
         }
     }
 
     fn apply(&self, node: &str, joined: Roster, departed: &[u64]) {
+        self.admitted_by.lock().insert(node.to_owned());
+
         let mut rosters = self.rosters.lock();
         let roster = rosters.entry(node.to_owned()).or_default();
         roster.extend(joined);

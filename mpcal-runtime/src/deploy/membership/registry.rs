@@ -4,17 +4,18 @@ use std::collections::BTreeSet;
 use std::io;
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
-use futures_util::FutureExt;
 use parking_lot::Mutex;
-use tokio::sync::Notify;
+use tokio::sync::{mpsc, Notify};
 
-use super::protocol::{Description, Entry, Request, Response, Roster, Terms};
+use super::disks::Disks;
+use super::history::History;
+use super::protocol::{Continuity, Description, Entry, Request, Response, Roster, Terms};
 use super::{Directory, CHANNEL};
-use crate::deploy::error::{list, Result};
+use crate::deploy::error::{list, Error, Result};
 use crate::deploy::node::NodeCore;
-use crate::host::{self, Boxed, HandshakeStage};
+use crate::host::{self, Address, Boxed, HandshakeStage};
 use crate::resource::{Control, MailboxConfig};
 use crate::value::Value;
 
@@ -22,6 +23,7 @@ use crate::value::Value;
 const MAX_CONNECTIONS_PER_NODE: usize = 8;
 
 struct Registry {
+    core: Weak<NodeCore>,
     description: Description,
     terms: Terms,
     config: MailboxConfig,
@@ -31,6 +33,12 @@ struct Registry {
     /// The signal of a new roster. A `watch` channel would wake the connections in an order that no seed determines.
     changed: Notify,
     next_serial: AtomicU64,
+    /// The address from which each id was last admitted.
+    holders: Mutex<History<Address>>,
+    /// The members' disk identities, or `None` until this node or a member has a log.
+    disks: Mutex<Option<Arc<Disks>>>,
+    /// The sender of an error of the log, which stops the node.
+    failure: mpsc::Sender<Error>,
 }
 
 /// A guard that keeps an entry in the roster.
@@ -41,12 +49,15 @@ struct Admission<'r> {
 
 /// Returns the task that serves the control connections of the node `core`.
 pub(super) fn serve(
-    core: &NodeCore,
+    core: &Arc<NodeCore>,
     description: Description,
     directory: Arc<Directory>,
+    disks: Option<Arc<Disks>>,
 ) -> Result<Boxed<Result<()>>> {
+    let (failure, mut failures) = mpsc::channel(1);
     let settings = &core.cluster.settings;
     let registry = Arc::new(Registry {
+        core: Arc::downgrade(core),
         description,
         terms: Terms::new(core.model, core.identity, &core.plan, settings),
         config: settings.mailboxes.clone(),
@@ -55,6 +66,9 @@ pub(super) fn serve(
         roster: Mutex::default(),
         changed: Notify::new(),
         next_serial: AtomicU64::new(0),
+        holders: Mutex::new(History::new()),
+        disks: Mutex::new(disks),
+        failure,
     });
 
     let listener = core.listener(CHANNEL)?;
@@ -70,7 +84,13 @@ pub(super) fn serve(
             )
         },
     );
-    Ok(Box::pin(served.map(Ok)))
+    Ok(Box::pin(async move {
+        tokio::select! {
+            biased;
+            Some(error) = failures.recv() => Err(error),
+            () = served => Ok(()),
+        }
+    }))
 }
 
 impl Registry {
@@ -81,18 +101,44 @@ impl Registry {
         stage: HandshakeStage,
     ) -> io::Result<()> {
         let request = host::timeout(self.config.handshake_timeout, control.receive()).await??;
-        let entry = match request {
+        let (entry, continuity) = match request {
             Request::Describe => return control.send(&self.describe(caller)).await,
-            Request::Register(entry) => entry,
+            Request::Register(entry) => (entry, Continuity::default()),
+            Request::Resume(entry, continuity) => (entry, continuity),
         };
 
-        let _admission = match self.admit(entry) {
+        let disks = self
+            .disks_for(&continuity)
+            .map_err(|error| self.fail(error))?;
+        let _admission = match self.admit(entry, &continuity, disks.as_deref()) {
             Ok(admission) => admission,
-            Err(reason) => return control.send(&Response::Refused(reason)).await,
+            Err(refusal) => return control.send(&refusal).await,
         };
-
         stage.mark_complete();
+
+        if let Some(disks) = disks {
+            disks.flushed().await.map_err(|error| self.fail(error))?;
+        }
         self.publish(control).await
+    }
+
+    /// Returns the table of disk identities if the member has any. Opens the node's log if necessary.
+    fn disks_for(&self, member: &Continuity) -> Result<Option<Arc<Disks>>> {
+        if member.disks.is_empty() {
+            return Ok(None);
+        }
+
+        let mut disks = self.disks.lock();
+        if let (None, Some(core)) = (&*disks, self.core.upgrade()) {
+            *disks = Some(Disks::open(&core.wal()?)?);
+        }
+        Ok(disks.clone())
+    }
+
+    /// Stops the node with `error`, and returns the error that ends the connection.
+    fn fail(&self, error: Error) -> io::Error {
+        let _ = self.failure.try_send(error);
+        io::ErrorKind::ConnectionAborted.into()
     }
 
     fn describe(&self, caller: IpAddr) -> Response {
@@ -106,10 +152,31 @@ impl Registry {
         }
     }
 
-    /// Adds `entry` to the roster. `Err` holds the reason for a refusal.
-    fn admit(&self, entry: Arc<Entry>) -> Result<Admission<'_>, String> {
+    /// Adds `entry` to the roster. `Err` holds the refusal.
+    fn admit(
+        &self,
+        entry: Arc<Entry>,
+        continuity: &Continuity,
+        disks: Option<&Disks>,
+    ) -> Result<Admission<'_>, Response> {
         let mut roster = self.roster.lock();
-        self.check(&entry, &roster)?;
+        self.terms.check(&entry.terms).map_err(Response::Refused)?;
+        if let Err(reason) = self.check_continuity(&entry, continuity, disks) {
+            tracing::error!(address = %entry.address, "expelled a member, because {reason}");
+            return Err(Response::Expelled(reason));
+        }
+        self.check(&entry, &roster).map_err(Response::Refused)?;
+
+        for id in &entry.ids {
+            self.holders
+                .lock()
+                .insert(id.clone(), entry.address.clone());
+        }
+        if let Some(disks) = disks {
+            for (id, disk) in &continuity.disks {
+                disks.record(id, *disk);
+            }
+        }
         tracing::info!(address = %entry.address, "the member {} joined", list(&entry.ids));
 
         let serial = self.next_serial.fetch_add(1, Ordering::Relaxed);
@@ -126,9 +193,35 @@ impl Registry {
         self.changed.notify_waiters();
     }
 
-    fn check(&self, entry: &Entry, roster: &Roster) -> Result<(), String> {
-        self.terms.check(&entry.terms)?;
+    /// Fails if the member lacks the effects of steps that were taken under one of its ids.
+    fn check_continuity(
+        &self,
+        entry: &Entry,
+        continuity: &Continuity,
+        disks: Option<&Disks>,
+    ) -> Result<(), String> {
+        for (id, disk) in &continuity.disks {
+            let known = disks.and_then(|disks| disks.get(id));
+            if known.is_some_and(|known| known != *disk) {
+                return Err(format!(
+                    "the process {id} has run with another log: restore its data directory, or choose a new id"
+                ));
+            }
+        }
 
+        // A restarted process may have moved, but one that reconnects has run alongside the other holder.
+        let holders = self.holders.lock();
+        for id in entry.ids.iter().filter(|_| continuity.is_reconnecting) {
+            if let Some(other) = holders.get(id).filter(|last| **last != entry.address) {
+                return Err(format!(
+                    "a second process {id} joined from {other} while this one was disconnected: give each its own id"
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    fn check(&self, entry: &Entry, roster: &Roster) -> Result<(), String> {
         // Only one node can listen at an address, so other entries with that address are its earlier connections.
         let (earlier, others): (Vec<_>, Vec<_>) = roster
             .values()

@@ -3,7 +3,7 @@
 use std::fs;
 use std::time::Duration;
 
-use mpcal_check::simulation::{self, Faults};
+use mpcal_check::simulation::{self, Fault, Faults};
 use mpcal_check::trace::{self, Recording, ValidationOptions};
 use mpcal_check::{Interpreted, SearchOptions, Verdict};
 use mpcal_compiler::{Compilation, Options, Source};
@@ -14,9 +14,14 @@ use mpcal_runtime::StepLog;
 use tokio::time::{sleep, timeout};
 
 use self::crew::{Constants, WorkerHandle};
+use crate::network::tls::Authority;
 
 mod crew {
     mpcal_runtime::include_model!("crew");
+}
+
+mod tenure {
+    mpcal_runtime::include_model!("tenure");
 }
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -110,7 +115,7 @@ fn a_check_that_new_members_would_invalidate_is_reported() {
         };
 
         let compilation = Compilation::new(Source::new("crew.tla", text), &|_| None, options);
-        let _ = compilation.normal();
+        let _ = compilation.rust();
         compilation.report(false)
     };
 
@@ -120,6 +125,12 @@ fn a_check_that_new_members_would_invalidate_is_reported() {
     );
     assert!(report("Workers |-> {}", "1..2 |-> {}", constants).contains("has no entry"));
     assert!(report("", "", "Workers = {1} All = 0").contains("at least two ids"));
+
+    let skipped = report(r"Nat \ {Hub}", "1..All", "Workers = {1, 2} All = 9");
+    assert!(
+        skipped.contains("nodes have no value for `All`"),
+        "{skipped}"
+    );
 }
 
 #[tokio::test]
@@ -274,4 +285,99 @@ fn members_join_and_leave_through_faults() {
                 Ok::<_, String>(())
             })
     });
+}
+
+#[tokio::test]
+async fn members_join_every_shard_over_tls() {
+    let authority = Authority::new();
+    let (_files, credentials) = authority.node();
+    let mut cluster = cluster(0);
+    cluster.settings.mailboxes = credentials;
+    cluster.settings.shards = 3;
+    let hub = start_hub(&mut cluster).await;
+
+    let join_with = async |authority: &Authority, id: i64| {
+        let mut member = member(&cluster, id);
+        let (files, credentials) = authority.node();
+        member.settings.mailboxes = credentials;
+        join(member).await.map(|node| (node, files))
+    };
+    let error = join_with(&Authority::new(), 4).await.err().unwrap();
+    assert!(error.to_string().contains("certificate"), "{error}");
+
+    let (first, _files) = join_with(&authority, 5).await.unwrap();
+    for shard in 0..3 {
+        hears(&first.shard(shard).unwrap(), HUB).await;
+    }
+
+    // The second member greets the first, and then returns at another address.
+    for _ in 0..2 {
+        let (second, _files) = join_with(&authority, 6).await.unwrap();
+        for shard in 0..3 {
+            hears(&second.shard(shard).unwrap(), HUB).await;
+            hears(&first.shard(shard).unwrap(), 6).await;
+        }
+        drop(second);
+        has_members(&hub, &[5]).await;
+    }
+}
+
+#[tokio::test]
+async fn a_member_that_returns_without_its_log_is_expelled() {
+    let data = tempfile::tempdir().unwrap();
+    let deployment = tenure::deployment();
+    let mut cluster = deployment.loopback(0).unwrap().data(data.path());
+    cluster.nodes.truncate(1);
+
+    // The hub restarts before each attempt.
+    let attempt = async |id: i64, disk: &str| {
+        let hub = deployment.start_all(&cluster).await.unwrap();
+        let member = Member::new(hub.cluster().nodes[0].address.clone(), id);
+        let found = deployment.discover(&member).await.unwrap();
+        let found = found.data(data.path().join(disk));
+
+        let worker = deployment.start(&found, &found.nodes[0].name).await;
+        let outcome = async { worker?.shut_down().await }.await;
+        hub.shut_down().await.unwrap();
+        outcome
+    };
+
+    attempt(5, "old").await.unwrap();
+    let error = attempt(5, "new").await.unwrap_err().to_string();
+    assert!(error.contains("5 has run with another log"), "{error}");
+    attempt(6, "new").await.unwrap();
+    attempt(5, "old").await.unwrap();
+}
+
+#[test]
+fn a_member_whose_id_was_used_behind_a_partition_is_expelled() {
+    let mut simulation = simulation::Simulation::new(1);
+    let cluster = cluster(7000);
+    let simulated = simulation.deploy_cluster(&crew::deployment(), &cluster);
+    let lifetime = Duration::ZERO..Duration::MAX;
+    simulation.join(
+        &simulated,
+        &crew::deployment(),
+        "worker-5",
+        member(&cluster, 5),
+        lifetime,
+    );
+
+    // The duplicate has left by the time that the partition heals.
+    let partition = Fault::Partition(vec!["worker-5".into()], 60 * SECOND);
+    simulation.faults(Faults::none()).fault(SECOND, partition);
+    let run = simulation.run(|_| async move {
+        sleep(40 * SECOND).await;
+        join(member(&cluster, 5))
+            .await
+            .unwrap()
+            .shut_down()
+            .await
+            .unwrap();
+
+        sleep(60 * SECOND).await;
+        Ok::<_, String>(())
+    });
+    let error = run.outcome.unwrap_err().to_string();
+    assert!(error.contains("a second process 5 joined"), "{error}");
 }

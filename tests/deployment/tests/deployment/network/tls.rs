@@ -41,7 +41,7 @@ impl Authority {
         write(directory, "node.key", &key.serialize_pem());
     }
 
-    fn node(&self) -> (TempDir, MailboxConfig) {
+    pub(crate) fn node(&self) -> (TempDir, MailboxConfig) {
         let directory = TempDir::new().unwrap();
         self.issue(&directory, |_| {});
         let tls = Some(load(&directory, "cluster").unwrap());

@@ -1,0 +1,109 @@
+//! Disk identities, which reveal a member that returns under its id without its durable state.
+//!
+//! A member node with a log stores a random number for each of its ids there. A fixed node stores the number with which
+//! an id first registered in its own log, and accepts no other.
+
+use std::io;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+
+use super::history::History;
+use crate::base::encoding::{decode, encode};
+use crate::deploy::error::Result;
+use crate::txn::cell::CellHeader;
+use crate::value::Value;
+use crate::wal::{ChangeEmitter, Entry, LoggedResource, ResourceContent, Wal};
+
+/// The name of the table in the log. No variable has this name.
+const NAME: &str = "mpcal.disks";
+
+/// A durable table of the disk identity of each member.
+pub(super) struct Disks {
+    header: Arc<CellHeader>,
+    wal: Wal,
+    table: Mutex<History<u64>>,
+}
+
+impl Disks {
+    pub(super) fn open(wal: &Wal) -> io::Result<Arc<Self>> {
+        let (disks, _) = wal.claim(NAME, |content| {
+            let mut table = History::new();
+            if let Some(content) = content {
+                let replayed = content.entries(|id, disk| {
+                    table.insert(id, decode(disk?)?);
+                    Some(())
+                });
+                replayed.ok_or_else(|| {
+                    io::Error::other(format!(
+                        "the log entry `{NAME}` does not hold disk identities"
+                    ))
+                })?;
+            }
+
+            Ok(Arc::new(Self {
+                header: CellHeader::new(),
+                wal: wal.clone(),
+                table: Mutex::new(table),
+            }))
+        })?;
+        Ok(disks)
+    }
+
+    pub(super) fn get(&self, id: &Value) -> Option<u64> {
+        self.table.lock().get(id).copied()
+    }
+
+    /// Stores `disk` as the identity for `id`, unless that already has one.
+    pub(super) fn record(&self, id: &Value, disk: u64) {
+        let _guard = self.header.outside_change();
+        let mut table = self.table.lock();
+        if table.get(id).is_some() {
+            return;
+        }
+
+        // The log needs a whole value before any delta.
+        let is_first = table.iter().next().is_none();
+        table.insert(id.clone(), disk);
+
+        let mut entry = Entry::entries(&NAME.into(), is_first);
+        entry.add(id, Some(&encode(&disk)));
+        let position = self.wal.append(&[entry]);
+        self.header.add_dependency(&self.wal, position);
+    }
+
+    /// Waits until the table is on disk. Fails if the log does.
+    pub(super) async fn flushed(&self) -> Result<()> {
+        let barrier = self.header.barrier();
+        tokio::select! {
+            biased;
+            () = barrier.flushed() => Ok(()),
+            error = self.wal.failure() => Err(error.into()),
+        }
+    }
+
+    fn snapshot(&self) -> Entry {
+        let mut entry = Entry::entries(&NAME.into(), true);
+        for (id, disk) in self.table.lock().iter() {
+            entry.add(id, Some(&encode(disk)));
+        }
+        entry
+    }
+}
+
+impl LoggedResource for Disks {
+    fn commit_lock(&self) -> &Mutex<()> {
+        &self.header.commit_lock
+    }
+
+    fn capture(&self) -> Option<ChangeEmitter> {
+        Some(self.snapshot().into_emitter())
+    }
+}
+
+impl Drop for Disks {
+    fn drop(&mut self) {
+        self.wal
+            .release(NAME, || Some(ResourceContent::whole(&self.snapshot())));
+    }
+}
