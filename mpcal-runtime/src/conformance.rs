@@ -30,6 +30,7 @@ use std::task::Poll;
 use std::time::Duration;
 
 use crate::base::error::{Abort, StepResult};
+use crate::txn::atomically::atomically;
 use crate::txn::mapping::MappingMacro;
 use crate::txn::section::Section;
 use crate::value::{Data, Value};
@@ -154,56 +155,12 @@ where
     })
 }
 
-/// Runs the closure `run` as a critical section outside any archetype, and commits it. Meant for tests of resources.
-///
-/// The closure runs again if the section conflicts with another commit.
+/// Runs and commits one step of a resource's test. This is the same as [`atomically`].
 ///
 /// # Errors
 /// Returns the closure's error, or the error that prevented the commit. The section then has no effect.
-///
-/// # Cancel safety
-/// This function is cancel safe: the section commits atomically or not at all.
-///
-/// # Examples
-///
-/// ```
-/// use mpcal_runtime::resource::Shared;
-/// use mpcal_runtime::{conformance, MappingMacro};
-///
-/// # #[tokio::main(flavor = "current_thread")]
-/// # async fn main() {
-/// let mut balance = Shared::new(10_i64);
-/// let withdrawal = conformance::commit(|section| {
-///     let before = balance.read(section, &())?;
-///     section.wait_for(before >= 3)?;
-///     balance.write(section, &(), before - 3)
-/// });
-/// withdrawal.await.unwrap();
-/// assert_eq!(balance.load(), 7);
-/// # }
-/// ```
-pub async fn commit<T>(mut run: impl FnMut(&mut Section) -> StepResult<T>) -> StepResult<T> {
-    let mut section = section();
-    loop {
-        let attempt = match run(&mut section) {
-            Ok(value) => std::future::poll_fn(|cx| section.poll_pre_commit(cx))
-                .await
-                .map(|()| value),
-            Err(abort) => Err(abort),
-        };
-        match attempt.and_then(|value| section.commit("conformance").map(|()| value)) {
-            Ok(value) => return Ok(value),
-            Err(abort)
-                if !matches!(abort, Abort::Conflict)
-                    && (matches!(abort, Abort::Retry) || section.is_valid()) =>
-            {
-                section.abort();
-                return Err(abort);
-            }
-            Err(_) => section.retry_path(),
-        }
-        tokio::task::yield_now().await;
-    }
+pub async fn commit<T>(run: impl FnMut(&mut Section) -> StepResult<T>) -> StepResult<T> {
+    atomically(run).await
 }
 
 /// Tries to commit the critical section `section`, and returns `true` on success. First waits for the pre-commit phase,

@@ -56,6 +56,7 @@ pub use crate::exec::node::{FinalState, Node, Restarts, StopHandle};
 pub use crate::exec::stepper::{Outcome, Stepper};
 pub use crate::host::inspection::{Inspection, LogPosition, StepEffects};
 pub use crate::step_log::StepLog;
+pub use crate::txn::atomically::atomically;
 pub use crate::txn::binding::{record_accesses, Access, AccessRecorder, Binding, Bound, Resource};
 pub use crate::txn::cell::{Cell, CellHeader, OutsideChange};
 pub use crate::txn::durable::{DurableCell, DurableHandle};

@@ -8,6 +8,7 @@
 //! * No expression is evaluated on an inconsistent snapshot, even in an attempt that never commits (opacity).
 //! * Nothing polls. A blocked archetype is woken only by a change to a cell that it accessed.
 
+pub(crate) mod atomically;
 pub(crate) mod binding;
 pub(crate) mod cell;
 pub(crate) mod choice;

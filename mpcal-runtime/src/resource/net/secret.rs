@@ -48,6 +48,12 @@ impl Secret {
         Self { epoch, ..self }
     }
 
+    /// Returns the length of the key, in bytes.
+    #[must_use]
+    pub fn key_len(&self) -> usize {
+        self.key.len()
+    }
+
     pub(in crate::resource) fn epoch(&self) -> u64 {
         self.epoch
     }
