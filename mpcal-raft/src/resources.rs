@@ -1,30 +1,31 @@
 //! The resources for the parameters of the model's `Server`. Nothing here decides an election or a commit.
 
 pub(crate) mod compaction;
+pub(crate) mod inbox;
 
 use std::marker::PhantomData;
-use std::sync::Arc;
 
 use mpcal_runtime::resource::{Dummy, Input, Output};
-use mpcal_runtime::value::{Data, Function, Seq, Set, Str};
-use mpcal_runtime::{Abort, Durability, Error, MappingMacro, Section, StepResult};
+use mpcal_runtime::value::{Data, Seq, Set, Str};
+use mpcal_runtime::{Abort, Durability, MappingMacro, Section, StepResult};
 
-use crate::group::Group;
-use crate::model::{
-    self, Beginning, Envelope, Message, Order, PromisedWrite, Replies, Request, Submission,
-};
+use self::inbox::Inbox;
+use crate::model::{self, Beginning, Envelope, Order, PromisedWrite, Replies, Request, Submission};
+use crate::parts::forbidden;
 use crate::parts::heartbeat::Heartbeats;
+use crate::parts::link::Outbox;
 use crate::parts::timer::ElectionTimer;
 use crate::requests::ReadIndex;
-use crate::transport::Transport;
 
 /// The allowance for the memory that an entry takes besides its payload, in bytes.
 const ENTRY_OVERHEAD: usize = 256;
 
+crate::impl_raft_envelope!(model);
+
 impl model::Beat for Heartbeats {}
 impl model::Inbox for Inbox {}
 impl model::Origin for Dummy<(), Beginning> {}
-impl model::Post for Outbox {}
+impl model::Post for Outbox<Envelope> {}
 impl model::Promise for NoLease<bool, i64> {}
 impl model::Promised for NoLease<Set<i64>, PromisedWrite> {}
 impl model::Reported for Output<Str> {}
@@ -34,76 +35,12 @@ impl model::Submitted for Submissions {}
 impl model::Told for Answers {}
 impl model::Wanted for Input<Order> {}
 
-/// Returns the error for an access that the parameter's mapping macro forbids.
-fn forbidden<T>(access: &str) -> StepResult<T> {
-    Err(Error::Resource(format!(
-        "the model must not {access}; this is a bug in mpcal-raft"
-    ))
-    .into())
-}
-
-/// The messages from a group's other members.
-pub(crate) struct Inbox(pub Input<Envelope>);
-
-impl MappingMacro for Inbox {
-    type Index = i64;
-    type Read = Envelope;
-    type Write = Envelope;
-
-    fn read(&mut self, section: &mut Section, _: &i64) -> StepResult<Envelope> {
-        self.0.read(section, &())
-    }
-
-    fn write(&mut self, _: &mut Section, _: &i64, _: Envelope) -> StepResult<()> {
-        forbidden("write to its inbox")
-    }
-}
-
-/// A group's end of the node's link. Messages to an unreachable or unknown peer are dropped.
-pub(crate) struct Outbox {
-    pub name: Str,
-    pub group: Arc<Group>,
-    pub transport: Option<Arc<Transport>>,
-}
-
-impl MappingMacro for Outbox {
-    type Index = ();
-    type Read = Function<i64, Envelope>;
-    type Write = Function<i64, Envelope>;
-
-    fn read(&mut self, _: &mut Section, (): &()) -> StepResult<Self::Read> {
-        forbidden("read what it has sent")
-    }
-
-    fn write(&mut self, section: &mut Section, (): &(), envelopes: Self::Write) -> StepResult<()> {
-        let Some(transport) = &self.transport else {
-            return Ok(());
-        };
-
-        let mut mailboxes = transport.mailboxes.clone();
-        for (to, envelope) in envelopes
-            .iter()
-            .filter(|(to, _)| transport.peers.get(to).is_some())
-        {
-            if let Message::InstallSnapshot { term, snapshot, .. } = &envelope.message {
-                // The message only names a file, so it never keeps the link busy, and is always admitted.
-                self.group
-                    .followers
-                    .admit_snapshot(to, *term, snapshot.index, false);
-            }
-            let packet = (
-                self.name.clone(),
-                transport.address.clone(),
-                envelope.clone(),
-            );
-            mailboxes.write(section, &to, packet)?;
-        }
-        Ok(())
-    }
-
-    fn class(&self) -> Durability {
-        Durability::External
-    }
+/// Returns the size of the log entry for `request`, or 0 if it has no payload.
+fn entry_bytes(request: &Request) -> i64 {
+    let payloads = request.command.payloads.iter();
+    payloads
+        .map(|payload| (payload.len() + ENTRY_OVERHEAD) as i64)
+        .sum()
 }
 
 /// The replica's own requests. Each is a batch already, so a read takes one.
@@ -116,16 +53,11 @@ impl MappingMacro for Submissions {
 
     fn read(&mut self, section: &mut Section, _: &i64) -> StepResult<Self::Read> {
         let request = self.0.read(section, &())?;
-        let size: usize = request
-            .command
-            .payloads
-            .iter()
-            .map(|payload| payload.len() + ENTRY_OVERHEAD)
-            .sum();
+        let size = entry_bytes(&request);
         Ok(Seq::from([Submission {
             request,
             forwards: true,
-            end: size as i64,
+            end: size,
         }]))
     }
 

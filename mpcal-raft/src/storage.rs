@@ -72,12 +72,12 @@ pub(crate) fn new_identity(settings: &Settings) -> Result<Identity> {
     })
 }
 
-/// Returns the record of the founder `id`, which is bound to `disk` unless that is 0.
-pub(crate) fn founder(settings: &Settings, id: i64, disk: i64) -> Member {
+/// Returns the record of the founder `id`, which is not yet bound to a disk.
+pub(crate) fn founder(settings: &Settings, id: i64) -> Member {
     let address = settings.addresses.get(&id).map(ToString::to_string);
     Member {
         details: address.unwrap_or_default().into(),
-        disk,
+        disk: 0,
         promotes: false,
     }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpcal_runtime::host::{self, Address, Channels, Listener};
-use mpcal_runtime::resource::{Delivery, InputSender, MailboxConfig, Mailboxes, Peers, Rpc};
+use mpcal_runtime::resource::{Delivery, MailboxConfig, Mailboxes, Peers, Rpc};
 use mpcal_runtime::value::Str;
 use mpcal_runtime::Identity;
 use parking_lot::Mutex;
@@ -17,7 +17,9 @@ use crate::codec::Encoded;
 use crate::config::{Config, Port, Settings};
 use crate::error::{Error, Result};
 use crate::group::Group;
-use crate::model::{Envelope, Message};
+use crate::model::Envelope;
+use crate::parts::link::{Link, RaftEnvelope};
+use crate::resources::inbox::InboxSender;
 
 /// The version of the protocol, which nodes compare when they connect. Raise it after an incompatible change.
 const PROTOCOL: u64 = 1;
@@ -35,7 +37,7 @@ type ChunkRequest = (String, i64, u64);
 /// The destinations of one group's messages.
 pub(crate) struct Route {
     pub group: Arc<Group>,
-    pub inbox: InputSender<Envelope>,
+    pub inbox: InboxSender,
     /// The queue for `InstallSnapshot`, which reaches the inbox after its file has been downloaded.
     pub downloads: mpsc::Sender<Envelope>,
 }
@@ -45,7 +47,7 @@ pub(crate) struct Transport {
     pub address: Str,
     pub mailboxes: Mailboxes<i64, Packet>,
     pub chunks: Rpc<i64, ChunkRequest, Result<Encoded, String>>,
-    pub peers: Peers<i64>,
+    peers: Peers<i64>,
     pub book: Mutex<AddressBook>,
     pub routes: Mutex<BTreeMap<String, Arc<Route>>>,
 }
@@ -99,6 +101,16 @@ impl Transport {
             book: Mutex::new(book),
             routes: Mutex::default(),
         })))
+    }
+
+    /// Returns the link on which `group` sends its messages.
+    pub(crate) fn link(&self, group: &Group) -> Link<Envelope> {
+        Link {
+            mailboxes: self.mailboxes.clone(),
+            peers: self.peers.clone(),
+            header: (group.name.as_str().into(), self.address.clone()),
+            followers: group.followers.clone(),
+        }
     }
 
     /// Returns the route to the group `name`, if it is running.
@@ -171,7 +183,7 @@ impl Route {
     fn deliver(&self, envelope: Envelope) {
         let group = &self.group;
         let settled = group.settled.load();
-        let is_foreign = settled.cluster != 0 && ![0, settled.cluster].contains(&envelope.cluster);
+        let is_foreign = envelope.is_foreign_to(settled.cluster);
 
         // After a recovery, the former members still address the survivor's retired disk.
         if settled.retired.contains(&envelope.your_disk)
@@ -190,24 +202,11 @@ impl Route {
         }
 
         if !is_foreign {
-            if let Message::Appended {
-                from,
-                term,
-                fits,
-                index,
-                ..
-            } = envelope.message
-            {
-                group
-                    .followers
-                    .observe_response(from, term, fits.then_some(index));
-            } else {
-                group.followers.observe_term(*envelope.message.term());
-            }
+            envelope.report_to(&group.followers);
         }
 
-        if !matches!(envelope.message, Message::InstallSnapshot { .. }) {
-            let _ = self.inbox.try_send(envelope);
+        if envelope.offered_snapshot().is_none() {
+            self.inbox.offer(envelope);
         } else if !is_foreign {
             let _ = self.downloads.try_send(envelope);
         }

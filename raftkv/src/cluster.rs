@@ -13,7 +13,7 @@ use mpcal_runtime::{Node, StepLog};
 use tokio::task::JoinSet;
 
 use crate::consensus::applied_file::AppliedFile;
-use crate::consensus::compaction::GatedSnapshot;
+use crate::consensus::compaction::CatchUpGate;
 use crate::consensus::data_directory::DataDirectory;
 use crate::consensus::fate::Fate;
 use crate::consensus::heartbeat::AdmittedHeartbeats;
@@ -286,7 +286,11 @@ impl Server {
             term: data.term,
             vote: data.vote,
             log: data.raft_log.log(),
-            snapshot: GatedSnapshot::new(&data.raft_log, handle.port.followers.clone(), &constants),
+            snapshot: CatchUpGate::around(
+                &data.raft_log,
+                handle.port.followers.clone(),
+                &constants,
+            ),
             held: data.held,
             leader,
             configuration,

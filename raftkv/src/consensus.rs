@@ -24,12 +24,4 @@ pub(crate) mod requests;
 pub(crate) mod sessions;
 pub(crate) mod timer;
 
-use mpcal_runtime::{Error, StepResult};
-
-/// Returns the error for an access that the parameter's mapping macro forbids.
-fn forbidden<T>(access: &str) -> StepResult<T> {
-    Err(Error::Resource(format!(
-        "the model must not {access}; this is a bug in raftkv"
-    ))
-    .into())
-}
+use mpcal_raft::parts::forbidden;

@@ -1,21 +1,24 @@
 //! Recovery from the loss of a majority: turns a survivor's data into a new group with one member.
-//!
-//! The group and the disk get new identities, so the former members and the survivor refuse each other.
 
-use mpcal_runtime::conformance::commit;
-use mpcal_runtime::value::{Function, Seq, Set};
-use mpcal_runtime::MappingMacro;
+use mpcal_runtime::value::Seq;
+use mpcal_runtime::{MappingMacro, Section, StepResult};
 
 use super::{Node, RunningNode};
 use crate::applier::Applier;
 use crate::config::Config;
 use crate::error::{Error, Result};
-use crate::model::{Configuration, Entry, Machine, Snapshot, NOBODY};
+use crate::model::{self, Entry, Machine, Snapshot, NOBODY};
 use crate::state_machine::StateMachine;
-use crate::storage;
+use crate::storage::{self, Storage};
 
-/// The number of terms that the new group skips, so that no former member's term can match or exceed its own.
-const SKIPPED_TERMS: i64 = 1_000_000;
+crate::define_new_cluster!(model, Storage);
+
+impl Storage {
+    fn replace_log(&mut self, section: &mut Section, snapshot: Snapshot) -> StepResult<()> {
+        self.snapshot.write(section, &(), snapshot)?;
+        self.log.write(section, &(), Seq::new())
+    }
+}
 
 impl Node {
     /// Makes a stopped node the only member of the group `name`, after a majority has been lost for good. The group of
@@ -43,38 +46,28 @@ impl RunningNode {
         let mut storage = group.storage.clone();
         let old = storage.snapshot.load();
         let mut log = storage.log.load();
-        let index = old.from + log.len() as i64 + 1;
-        if index == 1 {
+        let last_index = old.from + log.len() as i64;
+        if last_index == 0 {
             return Err(Error::Invalid(format!(
                 "{} has no data of the group `{name}`",
                 self.settings.directory.display()
             )));
         }
 
-        let id = self.settings.id;
-        let term = storage.term.load() + SKIPPED_TERMS;
         let identity = storage::new_identity(&self.settings)?;
         let mut retired = group.configuration.load().retired;
         retired.insert(storage.identity.load().disk);
-        let configuration = Configuration {
-            index,
-            cluster: identity.cluster,
-            voters: Set::from([id]),
-            members: Function::from_iter([(
-                id,
-                storage::founder(&self.settings, id, identity.disk),
-            )]),
-            retired,
-        };
+        let details = storage::founder(&self.settings, identity.server).details;
+        let cluster = NewCluster::new(&storage, identity, details, retired, last_index);
+
         log.push(Entry {
-            term,
+            term: cluster.term,
             request: group.constants.no_request(),
             origin: NOBODY,
             end: 0,
-            change: Seq::from([configuration.clone()]),
+            change: Seq::from([cluster.configuration.clone()]),
         });
 
-        // Any entry may have been acknowledged. The snapshot keeps new members from replaying the old configurations.
         let mut applier = Applier::<S>::open(&group).await?;
         for entry in log.iter().skip((old.index - old.from) as usize) {
             applier.apply(entry)?;
@@ -82,27 +75,12 @@ impl RunningNode {
         applier.save().await?;
 
         let machine = Machine {
-            index,
+            index: cluster.configuration.index,
             end: 0,
             batch: Seq::new(),
         };
-        let snapshot = Snapshot {
-            index,
-            machine,
-            from: index,
-            term,
-            end: 0,
-            configuration,
-        };
-        let written = commit(|section| {
-            storage.snapshot.write(section, &(), snapshot.clone())?;
-            storage.log.write(section, &(), Seq::new())?;
-            storage.identity.write(section, &(), identity.clone())?;
-            storage.term.write(section, &(), term)?;
-            storage.vote.write(section, &(), NOBODY)?;
-            storage.held.write(section, &(), Function::new())
-        });
-        written
+        cluster
+            .store(&mut storage, machine)
             .await
             .map_err(|error| Error::Failed(format!("cannot store the recovered group: {error:?}")))
     }

@@ -14,19 +14,21 @@ use crate::config::server_id;
 use crate::error::{Error, Result};
 use crate::group::{Group, Progress};
 use crate::model::{
-    Beginning, Configuration, Envelope, Order, Server, ServerParameters, DESCRIBE, DISMISSED,
-    NOBODY, OLD_COPY, OTHER_DISK,
+    Beginning, Configuration, Order, Server, ServerParameters, DESCRIBE, DISMISSED, NOBODY,
+    OLD_COPY, OTHER_DISK,
 };
+use crate::parts::compaction::GatedSnapshot;
 use crate::parts::heartbeat;
+use crate::parts::link::Outbox;
 use crate::parts::timer::ElectionTimer;
 use crate::requests::Requests;
-use crate::resources::compaction::{GatedSnapshot, Marker};
-use crate::resources::{Answers, Inbox, NoLease, Outbox, Submissions};
+use crate::resources::compaction::{FileGate, Marker};
+use crate::resources::inbox::{self, InboxSender};
+use crate::resources::{Answers, NoLease, Submissions};
 use crate::transport::Route;
 use crate::{storage, transfer};
 
-/// The capacity of a group's inbox, and that of its other queues.
-const MAX_MESSAGES: usize = 1024;
+/// The capacity of a group's queues, other than its inbox.
 const MAX_QUEUED: usize = 64;
 const HEARTBEATS_PER_TIMEOUT: u32 = 10;
 
@@ -67,22 +69,22 @@ impl RunningNode {
         let (beat, beats) = input(1);
         let (heartbeat, linger) = heartbeat::start(beat.clone(), beats);
 
-        let (inbox, messages) = input(MAX_MESSAGES);
+        let (inbox, messages) = inbox::channel();
         let (submit, submissions) = input(MAX_QUEUED);
         let (orders, change) = input(MAX_QUEUED);
         let (answer, answers) = output(MAX_QUEUED);
         let (update, updates) = output(MAX_QUEUED);
         let (fate, fates) = output(1);
-        let snapshot = GatedSnapshot::new(group, update);
+        let gate = FileGate::new(group, update);
         let storage = group.storage.clone();
 
         let parameters = ServerParameters {
-            inbox: Inbox(messages),
-            send: Outbox {
-                name: group.name.as_str().into(),
-                group: group.clone(),
-                transport: self.transport.clone(),
-            },
+            inbox: messages,
+            send: Outbox(
+                self.transport
+                    .as_ref()
+                    .map(|transport| transport.link(group)),
+            ),
             requests: Submissions(submissions),
             answer: Answers(answer),
             election: timer.clone(),
@@ -98,13 +100,16 @@ impl RunningNode {
                 identity: storage::new_identity(&self.settings)?,
                 configuration,
             }),
-            mark: Marker(snapshot.clone()),
+            mark: Marker(gate.clone()),
             fate,
             identity: storage.identity,
             term: storage.term,
             vote: storage.vote,
             log: storage.log,
-            snapshot,
+            snapshot: GatedSnapshot {
+                variable: storage.snapshot,
+                gate,
+            },
             held: storage.held,
             leader: group.leader.clone(),
             configuration: group.configuration.clone(),
@@ -135,12 +140,7 @@ impl RunningNode {
     }
 
     /// Routes the group's messages to `inbox`.
-    fn connect(
-        &mut self,
-        group: &Arc<Group>,
-        inbox: InputSender<Envelope>,
-        orders: InputSender<Order>,
-    ) {
+    fn connect(&mut self, group: &Arc<Group>, inbox: InboxSender, orders: InputSender<Order>) {
         let Some(transport) = self.transport.clone() else {
             return;
         };
@@ -182,7 +182,7 @@ fn first_configuration(group: &Group, founders: &[u64]) -> Result<Configuration>
         }
         configuration
             .members
-            .insert(id, storage::founder(settings, id, 0));
+            .insert(id, storage::founder(settings, id));
     }
     configuration.voters = configuration.members.keys().collect();
     Ok(configuration)

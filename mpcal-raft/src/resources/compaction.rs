@@ -7,31 +7,29 @@
 use std::sync::atomic::Ordering;
 use std::sync::Arc;
 
-use mpcal_runtime::resource::{Durable, Output, Shared};
+use mpcal_runtime::resource::{Output, Shared};
 use mpcal_runtime::value::Seq;
-use mpcal_runtime::{Durability, MappingMacro, PlainVariable, Section, StepResult};
+use mpcal_runtime::{Durability, MappingMacro, Section, StepResult};
 
 use crate::applier::Update;
 use crate::group::Group;
 use crate::model::{self, Machine, Mark, Snapshot};
+use crate::parts::compaction::Gate;
 use crate::parts::followers::LogExtent;
-use crate::parts::is_compacting;
 
-/// The variable `snapshot`.
+/// The gate that postpones compaction until the snapshot's file is on disk.
 #[derive(Clone)]
-pub(crate) struct GatedSnapshot {
+pub(crate) struct FileGate {
     group: Arc<Group>,
-    variable: Durable<Snapshot>,
     /// `true` from the request for a file until the next snapshot.
     is_saving: Shared<bool>,
     updates: Output<Update>,
 }
 
-impl GatedSnapshot {
+impl FileGate {
     pub(crate) fn new(group: &Arc<Group>, updates: Output<Update>) -> Self {
         Self {
             group: group.clone(),
-            variable: group.storage.snapshot.clone(),
             is_saving: Shared::new(false),
             updates,
         }
@@ -40,7 +38,7 @@ impl GatedSnapshot {
     /// Returns `true` if a snapshot of `machine` should be taken. That implies the guard of the model's compaction.
     fn is_due(&self, machine: &Machine) -> bool {
         let group = &self.group;
-        let snapshot = self.variable.load();
+        let snapshot = group.storage.snapshot.load();
         let keep_bytes = group.constants.keep_bytes;
         let state_bytes = group.snapshot_bytes.load(Ordering::Relaxed).cast_signed();
         let retained_bytes = machine.end - snapshot.machine.end;
@@ -62,16 +60,10 @@ impl GatedSnapshot {
     }
 }
 
-impl PlainVariable for GatedSnapshot {}
-
-impl MappingMacro for GatedSnapshot {
-    type Index = ();
-    type Read = Snapshot;
-    type Write = Snapshot;
-
-    fn read(&mut self, section: &mut Section, (): &()) -> StepResult<Snapshot> {
+impl Gate<Snapshot> for FileGate {
+    fn admit(&mut self, section: &mut Section) -> StepResult<()> {
         // The step reads the variable again after it has written it.
-        if is_compacting(section) && self.is_saving.change(section).is_none() {
+        if self.is_saving.change(section).is_none() {
             let is_saving = *self.is_saving.get(section);
             section.wait_for(is_saving)?;
 
@@ -79,10 +71,10 @@ impl MappingMacro for GatedSnapshot {
             let applied = self.group.machine.get(section).index;
             section.wait_for(saved == applied)?;
         }
-        self.variable.read(section, &())
+        Ok(())
     }
 
-    fn write(&mut self, section: &mut Section, (): &(), mut snapshot: Snapshot) -> StepResult<()> {
+    fn prepare(&mut self, section: &mut Section, mut snapshot: Snapshot) -> StepResult<Snapshot> {
         // The file reflects the batch, which the model never reads.
         snapshot.machine.batch = Seq::new();
 
@@ -91,16 +83,12 @@ impl MappingMacro for GatedSnapshot {
             self.updates
                 .write(section, &(), (snapshot.machine.clone(), false))?;
         }
-        self.variable.write(section, &(), snapshot)
-    }
-
-    fn class(&self) -> Durability {
-        Durability::Durable
+        Ok(snapshot)
     }
 }
 
 /// The model's `mark`. A write hands the applied batch to the user's state machine. No mark survives a restart.
-pub(crate) struct Marker(pub GatedSnapshot);
+pub(crate) struct Marker(pub FileGate);
 
 impl model::Marked for Marker {}
 

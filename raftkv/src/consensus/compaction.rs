@@ -1,32 +1,37 @@
-//! The model's `snapshot`, with a gate that postpones compaction while a follower catches up.
+//! The gate that postpones compaction while a follower catches up.
 
 use std::sync::Arc;
 
+use mpcal_raft::parts::compaction::{Gate, GatedSnapshot};
 use mpcal_raft::parts::followers::{Followers, LogExtent};
-use mpcal_raft::parts::is_compacting;
-use mpcal_runtime::value::Value;
-use mpcal_runtime::{Abort, Durability, MappingMacro, PlainVariable, Section, StepResult};
+use mpcal_runtime::{Section, StepResult};
 
 use super::raft_log::{Contents, RaftLog, Variable};
 use crate::raft::{Constants, Snapshot};
 use crate::state;
 
-/// The variable `snapshot`. The compaction step blocks on its first read, before it has done any work. The server tries
-/// the step again at least once in each heartbeat interval.
-pub(crate) struct GatedSnapshot {
-    variable: Variable<Snapshot>,
+/// The gate of the compaction step, which the server tries at least once in each heartbeat interval.
+pub(crate) struct CatchUpGate {
     log: RaftLog,
     followers: Followers,
     constants: Arc<Constants>,
 }
 
-impl GatedSnapshot {
-    pub(crate) fn new(log: &RaftLog, followers: Followers, constants: &Arc<Constants>) -> Self {
-        Self {
-            variable: log.snapshot(),
+impl CatchUpGate {
+    /// Returns the variable `snapshot` of `log`, behind this gate.
+    pub(crate) fn around(
+        log: &RaftLog,
+        followers: Followers,
+        constants: &Arc<Constants>,
+    ) -> GatedSnapshot<Variable<Snapshot>, Self> {
+        let gate = Self {
             log: log.clone(),
             followers,
             constants: constants.clone(),
+        };
+        GatedSnapshot {
+            variable: log.snapshot(),
+            gate,
         }
     }
 
@@ -53,33 +58,8 @@ impl GatedSnapshot {
     }
 }
 
-impl PlainVariable for GatedSnapshot {}
-
-impl MappingMacro for GatedSnapshot {
-    type Index = ();
-    type Read = Snapshot;
-    type Write = Snapshot;
-
-    fn read(&mut self, section: &mut Section, (): &()) -> StepResult<Snapshot> {
-        if is_compacting(section) && self.followers.need_log(|matched| self.extent(matched)) {
-            return Err(Abort::Retry);
-        }
-        self.variable.read(section, &())
-    }
-
-    fn write(&mut self, section: &mut Section, (): &(), snapshot: Snapshot) -> StepResult<()> {
-        self.variable.write(section, &(), snapshot)
-    }
-
-    fn class(&self) -> Durability {
-        self.variable.class()
-    }
-
-    fn is_variable(&self) -> bool {
-        self.variable.is_variable()
-    }
-
-    fn value(&self) -> Option<Value> {
-        self.variable.value()
+impl Gate<Snapshot> for CatchUpGate {
+    fn admit(&mut self, section: &mut Section) -> StepResult<()> {
+        section.wait_for(!self.followers.need_log(|matched| self.extent(matched)))
     }
 }

@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use anyhow::{anyhow, ensure, Context, Result};
-use mpcal_runtime::conformance::commit;
+use mpcal_runtime::atomically;
 use mpcal_runtime::host;
 use mpcal_runtime::resource::Durable;
 use mpcal_runtime::value::Function;
@@ -226,7 +226,7 @@ pub async fn create_data_directory(settings: &ConsensusSettings, store: Store) -
         "{} already holds a server's data: choose another directory",
         settings.data.display()
     );
-    let written = commit(|section| {
+    let written = atomically(|section| {
         directory.identity.write(section, &(), identity.clone())?;
         directory.term.write(section, &(), 1)?;
         directory

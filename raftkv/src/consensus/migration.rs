@@ -8,7 +8,7 @@ use std::hash::Hasher;
 
 use anyhow::{anyhow, Result};
 use fnv::FnvHasher;
-use mpcal_runtime::conformance::commit;
+use mpcal_runtime::atomically;
 use mpcal_runtime::resource::{Durable, DurableLog};
 use mpcal_runtime::value::{Seq, Set};
 use mpcal_runtime::wal::Wal;
@@ -44,7 +44,7 @@ impl ReleasedLog {
         {
             return Ok(());
         }
-        let moved = commit(|section| {
+        let moved = atomically(|section| {
             raft_log.edit(section)?;
             self.snapshot
                 .write(section, &(), self.no_snapshot.clone())?;

@@ -1,25 +1,19 @@
 //! `--force-new-cluster`: turns the data directory of a survivor into that of a new cluster with one member.
-//!
-//! Any entry of the survivor's log may have been acknowledged, so all are applied. The result becomes a snapshot, which
-//! keeps later members from replaying the old configurations. The cluster and the disk get new identities, so the old
-//! members and the survivor refuse each other.
 
 use anyhow::{anyhow, ensure, Result};
-use mpcal_runtime::conformance::commit;
+use mpcal_raft::parts::recovery::SKIPPED_TERMS;
 use mpcal_runtime::host::Address;
-use mpcal_runtime::value::{Function, Seq, Set};
-use mpcal_runtime::MappingMacro;
+use mpcal_runtime::value::{Seq, Set};
+use mpcal_runtime::{Section, StepResult};
 
 use super::data_directory::DataDirectory;
 use super::join;
 use super::members::{self, Details};
 use super::peers::PeerPort;
 use super::raft_log::Contents;
-use crate::raft::{Configuration, Constants, Identity, Member, Snapshot, NOBODY};
+use crate::raft::{self, Configuration, Constants, Identity, Snapshot};
 
-/// The number of terms that the new cluster skips. An old member that has applied nothing yet does not know its
-/// cluster's identity, so its terms must be too low to depose a leader or to match a new entry.
-const SKIPPED_TERMS: i64 = 1_000_000;
+mpcal_raft::define_new_cluster!(raft, DataDirectory);
 
 impl DataDirectory {
     /// Fails if this server, at `own`, has forced its `current` cluster, and a member that was added since is running.
@@ -58,55 +52,32 @@ impl DataDirectory {
             machine = constants.carry_out(machine, index, &entry.request)?;
         }
 
-        let server = old.server;
-        let index = contents.last() + 1;
-        let term = self.term.load() + SKIPPED_TERMS;
         let identity = Identity {
-            server,
+            server: old.server,
             disk: members::random_id()?,
             cluster: members::random_id()?,
         };
-        let member = Member {
-            disk: identity.disk,
-            promotes: false,
-            details: details.encode(),
-        };
-        let configuration = Configuration {
-            index,
-            cluster: identity.cluster,
-            voters: Set::from([server]),
-            members: Function::from_iter([(server, member)]),
-            retired: retired.iter().copied().chain([old.disk]).collect(),
-        };
-        let snapshot = Snapshot {
-            index,
-            machine,
-            from: index,
-            term,
-            end: 0,
-            configuration: configuration.clone(),
-        };
-
-        let written = commit(|section| {
-            *self.raft_log.edit(section)? = Contents {
-                snapshot: snapshot.clone(),
-                log: Seq::new(),
-            };
-            self.identity.write(section, &(), identity.clone())?;
-            self.term.write(section, &(), term)?;
-            self.vote.write(section, &(), NOBODY)?;
-            self.held.write(section, &(), Function::new())
-        });
-        written
+        let retired = retired.iter().copied().chain([old.disk]).collect();
+        let cluster = NewCluster::new(self, identity, details.encode(), retired, contents.last());
+        cluster
+            .store(self, machine)
             .await
             .map_err(|error| anyhow!("cannot store the new cluster: {error:?}"))?;
 
         tracing::warn!(
             "this server is now the only member of the new cluster {:x}, with all {} entries of its log. Remove \
              --force-new-cluster before the next start, and add members with empty data directories",
-            identity.cluster,
+            cluster.identity.cluster,
             contents.last()
         );
-        Ok(configuration)
+        Ok(cluster.configuration)
+    }
+
+    fn replace_log(&mut self, section: &mut Section, snapshot: Snapshot) -> StepResult<()> {
+        *self.raft_log.edit(section)? = Contents {
+            snapshot,
+            log: Seq::new(),
+        };
+        Ok(())
     }
 }

@@ -12,9 +12,10 @@ use std::time::Duration;
 
 use anyhow::Result;
 use mpcal_raft::parts::followers::Followers;
+use mpcal_raft::parts::link::{Link, Outbox, RaftEnvelope};
 use mpcal_runtime::host::{self, Address, Channels};
 use mpcal_runtime::resource::{Delivery, MailboxConfig, Mailboxes, Peers, Shared};
-use mpcal_runtime::value::{Function, Str};
+use mpcal_runtime::value::Str;
 use mpcal_runtime::{Durability, Identity, MappingMacro, Section, StepResult};
 use tokio::time::Instant;
 
@@ -192,14 +193,6 @@ pub(crate) struct Inbox {
     backlog: Backlog,
 }
 
-/// The sending end of the link between the servers. Messages to an unreachable or unknown server are dropped.
-pub(crate) struct Outbox {
-    mailboxes: Mailboxes<i64, Packet>,
-    peers: Peers<i64>,
-    addresses: (Str, Str),
-    followers: Followers,
-}
-
 /// Opens the link of server `id`, whose own addresses are in `own`.
 pub(crate) fn link(
     port: &PeerPort,
@@ -207,7 +200,7 @@ pub(crate) fn link(
     own: &InitialMember,
     storage: &StorageSettings,
     settled: &Shared<Configuration>,
-) -> Result<(Inbox, Outbox)> {
+) -> Result<(Inbox, Outbox<Envelope>)> {
     // A lowered quota must not keep a snapshot of the existing store from being sent.
     let quota = storage
         .quota_bytes
@@ -234,10 +227,10 @@ pub(crate) fn link(
         .map(Address::to_string)
         .unwrap_or_default();
     let addresses = (own.peers.to_string().into(), clients.into());
-    let outbox = Outbox {
+    let link = Link {
         mailboxes: mailboxes.clone(),
         peers: port.peers.clone(),
-        addresses,
+        header: addresses,
         followers: port.followers.clone(),
     };
     Ok((
@@ -248,7 +241,7 @@ pub(crate) fn link(
             warned: None,
             backlog: Backlog::default(),
         },
-        outbox,
+        Outbox(Some(link)),
     ))
 }
 
@@ -273,7 +266,7 @@ impl MappingMacro for Inbox {
         let (peers, clients, mut envelope) = packet?;
         let from = *envelope.message.from();
         let ours = self.settled.get(section).cluster;
-        let is_foreign = ours != 0 && ![0, ours].contains(&envelope.cluster);
+        let is_foreign = envelope.is_foreign_to(ours);
         if is_foreign
             && self
                 .warned
@@ -310,15 +303,7 @@ impl MappingMacro for Inbox {
             );
         }
         if !is_foreign {
-            let followers = &self.port.followers;
-            if let Message::Appended {
-                term, fits, index, ..
-            } = envelope.message
-            {
-                followers.observe_response(from, term, fits.then_some(index));
-            } else {
-                followers.observe_term(*envelope.message.term());
-            }
+            envelope.report_to(&self.port.followers);
         }
         Ok(envelope)
     }
@@ -332,41 +317,6 @@ impl MappingMacro for Inbox {
     }
 }
 
-impl raft::Post for Outbox {}
+impl raft::Post for Outbox<Envelope> {}
 
-impl MappingMacro for Outbox {
-    type Index = ();
-    type Read = Function<i64, Envelope>;
-    type Write = Function<i64, Envelope>;
-
-    fn read(&mut self, _: &mut Section, (): &()) -> StepResult<Self::Read> {
-        forbidden("read what it has sent")
-    }
-
-    fn write(&mut self, section: &mut Section, (): &(), envelopes: Self::Write) -> StepResult<()> {
-        for (to, envelope) in envelopes
-            .iter()
-            .filter(|(to, _)| self.peers.get(to).is_some())
-        {
-            if let Message::InstallSnapshot { term, snapshot, .. } = &envelope.message {
-                if !self.followers.admit_snapshot(
-                    to,
-                    *term,
-                    snapshot.index,
-                    self.mailboxes.is_sending_bulk(&to),
-                ) {
-                    continue;
-                }
-            }
-
-            let (peers, clients) = self.addresses.clone();
-            self.mailboxes
-                .write(section, &to, (peers, clients, envelope.clone()))?;
-        }
-        Ok(())
-    }
-
-    fn class(&self) -> Durability {
-        Durability::External
-    }
-}
+mpcal_raft::impl_raft_envelope!(raft);

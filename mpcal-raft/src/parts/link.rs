@@ -1,0 +1,101 @@
+//! The model's `send`, and the inspection of messages that keeps [`Followers`] up to date.
+
+use mpcal_runtime::resource::{Mailboxes, Peers};
+use mpcal_runtime::value::{Data, Function, Str};
+use mpcal_runtime::{Durability, MappingMacro, Section, StepResult};
+
+use super::followers::Followers;
+use super::forbidden;
+
+/// An importer's generated type `Envelope`. The macro `impl_raft_envelope!` implements this trait.
+pub trait RaftEnvelope: Data {
+    /// Returns the term and the index of an `InstallSnapshot`, or `None` for another message.
+    fn offered_snapshot(&self) -> Option<(i64, i64)>;
+
+    /// Returns `true` if the sender is known to belong to another cluster than `cluster`.
+    fn is_foreign_to(&self, cluster: i64) -> bool;
+
+    /// Records the sender's term and progress.
+    fn report_to(&self, followers: &Followers);
+}
+
+/// Implements [`RaftEnvelope`] for the generated module `$model`.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! impl_raft_envelope {
+    ($model:ident) => {
+        impl $crate::parts::link::RaftEnvelope for $model::Envelope {
+            fn offered_snapshot(&self) -> Option<(i64, i64)> {
+                let $model::Message::InstallSnapshot { term, snapshot, .. } = &self.message else {
+                    return None;
+                };
+                Some((*term, snapshot.index))
+            }
+
+            fn is_foreign_to(&self, cluster: i64) -> bool {
+                cluster != 0 && ![0, cluster].contains(&self.cluster)
+            }
+
+            fn report_to(&self, followers: &$crate::parts::followers::Followers) {
+                let term = *self.message.term();
+                if let $model::Message::Appended { fits, index, .. } = self.message {
+                    followers.observe_response(*self.message.from(), term, fits.then_some(index));
+                } else {
+                    followers.observe_term(term);
+                }
+            }
+        }
+    };
+}
+
+/// A server's connection to its peers.
+pub struct Link<E: Data> {
+    pub mailboxes: Mailboxes<i64, (Str, Str, E)>,
+    pub peers: Peers<i64>,
+    /// The two fields that precede each envelope, such as the sender's address.
+    pub header: (Str, Str),
+    pub followers: Followers,
+}
+
+/// The sending end of a link, or `None` for a server without a port. Messages to an unreachable or unknown peer are
+/// dropped.
+pub struct Outbox<E: Data>(pub Option<Link<E>>);
+
+impl<E: RaftEnvelope> Link<E> {
+    fn admits(&self, to: i64, envelope: &E) -> bool {
+        let admits_snapshot = |(term, index)| {
+            let is_sending = self.mailboxes.is_sending_bulk(&to);
+            self.followers.admit_snapshot(to, term, index, is_sending)
+        };
+        self.peers.get(&to).is_some() && envelope.offered_snapshot().is_none_or(admits_snapshot)
+    }
+}
+
+impl<E: RaftEnvelope> MappingMacro for Outbox<E> {
+    type Index = ();
+    type Read = Function<i64, E>;
+    type Write = Function<i64, E>;
+
+    fn read(&mut self, _: &mut Section, (): &()) -> StepResult<Self::Read> {
+        forbidden("read what it has sent")
+    }
+
+    fn write(&mut self, section: &mut Section, (): &(), envelopes: Self::Write) -> StepResult<()> {
+        let Some(link) = &mut self.0 else {
+            return Ok(());
+        };
+
+        for (to, envelope) in envelopes.iter() {
+            if link.admits(to, envelope) {
+                let (first, second) = link.header.clone();
+                link.mailboxes
+                    .write(section, &to, (first, second, envelope.clone()))?;
+            }
+        }
+        Ok(())
+    }
+
+    fn class(&self) -> Durability {
+        Durability::External
+    }
+}
