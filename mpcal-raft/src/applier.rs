@@ -14,7 +14,7 @@ use parking_lot::RwLock;
 use crate::audit::Audit;
 use crate::codec::{self, Encoded};
 use crate::digest::Digest;
-use crate::error::{Error, Result};
+use crate::error::{Error, Result, DIVERGENCE_CAUSES};
 use crate::group::{Group, Progress};
 use crate::ledger::{Ledger, Proposal, Receipt};
 use crate::model::{Entry, Machine};
@@ -43,6 +43,11 @@ pub(crate) struct Applier<S> {
 impl<S: StateMachine> Applier<S> {
     /// Recovers the state machine from the group's snapshot, if it has one.
     pub(crate) async fn open(group: &Arc<Group>) -> Result<Self> {
+        // Otherwise, a type that cannot read its own snapshots would fail only after the log has been compacted.
+        let initial = codec::encode(&S::default()).map_err(Error::failed)?;
+        codec::decode::<S>(&initial)
+            .map_err(|reason| Error::Invalid(format!("the serialized state {reason}")))?;
+
         let labels = group.labels();
         let mut applier = Self {
             group: group.clone(),
@@ -62,10 +67,12 @@ impl<S: StateMachine> Applier<S> {
 
     /// Handles `updates` until one fails.
     pub(crate) async fn run(mut self, updates: OutputReceiver<Update>) -> Result<()> {
+        self.check_agreement()?;
         loop {
             let (machine, saves) = updates.receive().await;
             if machine.batch.is_empty() {
                 self.restore(&machine).await?;
+                self.check_agreement()?;
                 self.group
                     .with_files(move |files| files.remove_before(machine.index))
                     .await?;
@@ -80,6 +87,7 @@ impl<S: StateMachine> Applier<S> {
                     self.digest_state().await?;
                 }
             }
+            self.check_agreement()?;
             self.publish();
 
             if saves {
@@ -98,9 +106,11 @@ impl<S: StateMachine> Applier<S> {
             self.ledger.reconfigure(configuration);
         }
         for payload in entry.request.command.payloads.iter() {
-            let proposal = codec::decode(payload).map_err(|reason| self.incompatible(&reason))?;
+            let proposal =
+                codec::decode_own(payload).map_err(|reason| self.incompatible(&reason))?;
             if self.ledger.admits(entry.origin, &proposal) {
                 self.compare(entry.origin, &proposal);
+                self.ledger.record_disputes(entry.origin, &proposal);
                 let receipt = self.apply_proposal(&proposal)?;
                 self.ledger.receipts.insert(entry.origin, Arc::new(receipt));
             }
@@ -158,24 +168,47 @@ impl<S: StateMachine> Applier<S> {
         Error::Incompatible(format!("a command in log entry {} {reason}", self.index))
     }
 
-    /// Reports the first difference between this replica's digests and those in a proposal.
-    fn compare(&mut self, origin: i64, proposal: &Proposal) {
-        let difference = self.audit.difference(&proposal.report);
-        let Some(difference) = difference.filter(|_| self.divergence.is_none()) else {
-            return;
+    /// Fails if this replica's state can no longer be trusted.
+    fn check_agreement(&self) -> Result<()> {
+        let id = self.group.settings.id;
+        let finding = if self.group.disputed.borrow().contains(&id) {
+            format!("node {id} has computed other results than before its restart")
+        } else if let Some(voters) = self.ledger.outvoting(S::VERSION, id) {
+            format!("node {id} has computed other results than the voters {voters:?}")
+        } else {
+            return Ok(());
         };
 
-        let message = format!(
-            "nodes {origin} and {} have computed {difference}: `apply` is not deterministic, a snapshot omits \
-             part of the state, or the types have changed without a new `StateMachine::VERSION`",
-            self.group.settings.id
-        );
+        metrics::gauge!("mpcal_raft_diverged", &self.group.labels()).set(1);
+        Err(Error::Diverged(finding))
+    }
+
+    /// Reports the first difference between this replica's digests and those of the node `origin`.
+    fn compare(&mut self, origin: i64, proposal: &Proposal) {
+        let Some(difference) = self.audit.difference(&proposal.report) else {
+            return;
+        };
+        if !self
+            .group
+            .disputed
+            .send_if_modified(|nodes| nodes.insert(origin))
+        {
+            return;
+        }
+
+        let id = self.group.settings.id;
+        let replicas = if origin == id {
+            format!("two runs of node {id}")
+        } else {
+            format!("nodes {origin} and {id}")
+        };
+        let message = format!("{replicas} have computed {difference}: {DIVERGENCE_CAUSES}");
         tracing::error!(group = self.group.name, "{message}");
         if !tracing::dispatcher::has_been_set() {
             let _ = writeln!(io::stderr(), "group `{}`: {message}", self.group.name);
         }
         metrics::gauge!("mpcal_raft_diverged", &self.group.labels()).set(1);
-        self.divergence = Some(message.into());
+        self.divergence.get_or_insert(message.into());
     }
 
     async fn digest_state(&mut self) -> Result<()> {

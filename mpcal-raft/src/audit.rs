@@ -2,6 +2,9 @@
 //!
 //! Each replica keeps digests of its recent outputs and, at intervals, of its state. Every proposal carries some of its
 //! origin's digests, which the other replicas compare with their own. So does the origin when it replays its log.
+//!
+//! One difference does not show which replica is wrong, so the finder only enters a dispute in the log. A replica stops
+//! once its disputes leave no majority that could agree with it. One faulty member of three thus stops only itself.
 
 use std::collections::VecDeque;
 
@@ -20,7 +23,7 @@ const MIN_PERIOD_BYTES: u64 = 1024;
 /// A replica's latest digests.
 #[derive(Clone, Copy, Default, Serialize, Deserialize)]
 pub(crate) struct Report {
-    version: u32,
+    pub version: u32,
     /// The first and last index of some entries, and the digest of their outputs.
     outputs: Option<(i64, i64, u64)>,
     /// An index, and the digest of the state after that entry.

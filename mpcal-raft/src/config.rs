@@ -9,6 +9,8 @@ use mpcal_runtime::resource::{MailboxConfig, Secret};
 
 use crate::error::{Error, Result};
 
+const MIN_SECRET_BYTES: usize = 16;
+
 /// The configuration of a node: its id, its data directory and its peers.
 ///
 /// An id is a positive number that names one data directory forever. An address has the form `host:port`. Invalid
@@ -104,6 +106,8 @@ impl Config {
     }
 
     /// Accepts only peers that have `secret`, and authenticates every message. By default, any peer is accepted.
+    ///
+    /// The secret must have at least 16 bytes. Use 32 random ones.
     pub fn secret(mut self, secret: Secret) -> Self {
         self.mailboxes.secret = Some(secret);
         self
@@ -162,6 +166,13 @@ impl Config {
         if !(10..=60_000).contains(&election_timeout.as_millis()) {
             return Err(Error::Invalid(format!(
                 "the election timeout is {election_timeout:?}, but must be from 10 ms to 60 s"
+            )));
+        }
+
+        let secret_length = self.mailboxes.secret.as_ref().map(Secret::key_len);
+        if let Some(length @ ..MIN_SECRET_BYTES) = secret_length {
+            return Err(Error::Invalid(format!(
+                "a secret must have at least {MIN_SECRET_BYTES} bytes, found {length}: use 32 random bytes"
             )));
         }
 

@@ -5,6 +5,10 @@ use std::path::Path;
 
 use mpcal_runtime::value::EvalError;
 
+pub(crate) const DIVERGENCE_CAUSES: &str =
+    "`apply` is not deterministic, a snapshot omits part of the state, or the program has changed without a new \
+     `StateMachine::VERSION`";
+
 /// The result of an operation on a node or a replica.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 
@@ -48,6 +52,12 @@ pub enum Error {
         /// The panic's message.
         message: String,
     },
+    /// The replica's results differ from those of at least half of the voters, or from its own before a restart.
+    #[error(
+        "{0}: {DIVERGENCE_CAUSES}. Fix that, and replace this member; if no majority is left, call `Node::recover` on \
+         the member whose state you trust"
+    )]
+    Diverged(String),
     /// The disk, the port or a task of the node has failed.
     #[error("{0}")]
     Failed(String),

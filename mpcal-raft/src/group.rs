@@ -1,5 +1,6 @@
 //! The state that the tasks and handles of one replica share. It does not depend on the user's types.
 
+use std::collections::BTreeSet;
 use std::future::Future;
 use std::sync::atomic::AtomicU64;
 use std::sync::Arc;
@@ -45,6 +46,8 @@ pub(crate) struct Group {
     pub snapshot_bytes: AtomicU64,
     pub followers: Followers,
     pub progress: signal::Sender<Progress>,
+    /// The nodes whose digests have differed from this replica's since its start.
+    pub disputed: signal::Sender<BTreeSet<i64>>,
     pub pool: BlockingPool,
     wal: Wal,
     stop_reason: signal::Sender<Option<Error>>,
@@ -72,6 +75,7 @@ impl Group {
             snapshot_bytes: AtomicU64::new(0),
             followers: Followers::default(),
             progress: signal::Sender::default(),
+            disputed: signal::Sender::default(),
             pool: pool.clone(),
             wal: wal.clone(),
             stop_reason: signal::Sender::default(),

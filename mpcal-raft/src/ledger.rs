@@ -29,6 +29,9 @@ pub(crate) struct Proposal {
     /// The last index that the origin had applied.
     pub base: i64,
     pub report: Report,
+    /// The nodes whose digests the origin has found to differ from its own.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub disputed: BTreeSet<i64>,
     pub commands: Vec<KeyedCommand>,
 }
 
@@ -66,6 +69,9 @@ pub(crate) struct Ledger {
     /// The keys of `outputs`, oldest first.
     keys: VecDeque<u128>,
     output_bytes: usize,
+    /// The version of the state machine, and two nodes whose results differed in it. Each pair appears in both orders.
+    #[serde(default)]
+    disputes: BTreeSet<(u32, i64, i64)>,
 }
 
 impl Ledger {
@@ -74,6 +80,24 @@ impl Ledger {
         self.receipts
             .get(&origin)
             .is_none_or(|last| last.index <= proposal.base)
+    }
+
+    pub(crate) fn record_disputes(&mut self, origin: i64, proposal: &Proposal) {
+        let version = proposal.report.version;
+        for other in proposal.disputed.iter().filter(|other| **other != origin) {
+            self.disputes
+                .extend([(version, origin, *other), (version, *other, origin)]);
+        }
+    }
+
+    /// Returns the voters whose results differ from those of the node `id`, or `None` if the others are a majority.
+    pub(crate) fn outvoting(&self, version: u32, id: i64) -> Option<Vec<u64>> {
+        let members = self.membership.members.iter();
+        let voters = members.filter_map(|(id, member)| member.is_voter.then_some(*id));
+        let differs = |voter: &u64| self.disputes.contains(&(version, id, voter.cast_signed()));
+
+        let opponents: Vec<_> = voters.clone().filter(differs).collect();
+        (!opponents.is_empty() && 2 * opponents.len() >= voters.count()).then_some(opponents)
     }
 
     pub(crate) fn output_for(&self, key: u128) -> Option<&Encoded> {

@@ -85,10 +85,23 @@ impl Requests {
 
     async fn serve_commands(&self, mut queue: mpsc::Receiver<QueuedCommand>) -> Result<()> {
         let mut token = random_id()?;
-        while let Some(first) = queue.recv().await {
+        let mut disputed = self.group.disputed.subscribe();
+        let mut announced_count = 0;
+        loop {
+            // A new dispute must reach the log even if this replica has no callers.
+            let first = tokio::select! {
+                biased;
+                nodes = disputed.wait_for(|nodes| nodes.len() > announced_count) => {
+                    announced_count = nodes.map_err(Error::failed)?.len();
+                    None
+                }
+                Some(first) = queue.recv() => Some(first),
+            };
+            let has_dispute = first.is_none();
+
             self.group.leader_changed(NOBODY).await;
             let (commands, replies) = take_batch(first, &mut queue);
-            if commands.is_empty() {
+            if commands.is_empty() && !has_dispute {
                 continue;
             }
 
@@ -98,7 +111,6 @@ impl Requests {
                 let _ = reply.send(output.clone());
             }
         }
-        Ok(())
     }
 
     async fn replicate(&self, token: i64, mut commands: Vec<KeyedCommand>) -> Result<Arc<Receipt>> {
@@ -109,6 +121,7 @@ impl Requests {
                 token,
                 base,
                 report: progress.report,
+                disputed: self.group.disputed.borrow().clone(),
                 commands,
             };
             let encoded = codec::encode(&proposal).map_err(Error::failed)?;
@@ -204,14 +217,16 @@ impl Requests {
 
 /// Takes the commands of one proposal, and drops those whose callers have given up.
 fn take_batch(
-    first: QueuedCommand,
+    first: Option<QueuedCommand>,
     queue: &mut mpsc::Receiver<QueuedCommand>,
 ) -> (Vec<KeyedCommand>, Vec<oneshot::Sender<Encoded>>) {
     let mut commands = Vec::new();
     let mut replies = Vec::new();
     let mut size = 0;
 
-    let queued = std::iter::once(first).chain(std::iter::from_fn(|| queue.try_recv().ok()));
+    let queued = first
+        .into_iter()
+        .chain(std::iter::from_fn(|| queue.try_recv().ok()));
     for ((key, command), reply) in queued.filter(|(_, reply)| !reply.is_closed()) {
         size += command.len();
         commands.push((key, command));

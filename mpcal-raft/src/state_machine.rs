@@ -29,7 +29,7 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + Send + Sync + '
     type Output: Serialize + DeserializeOwned + Send + 'static;
 
     /// The version of the serialized state and outputs. Raise it when either changes, because replicas of the same
-    /// version report any difference between them as a [divergence](crate::Status::divergence).
+    /// version treat any difference between them as a [divergence](crate::Error::Diverged).
     const VERSION: u32 = 0;
 
     /// Applies a committed command.

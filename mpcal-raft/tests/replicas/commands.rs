@@ -10,6 +10,8 @@ use tokio::task::JoinSet;
 
 use crate::cluster::{append, assert_fails, length, stop, Cluster, Journal};
 
+/// The need behind <https://github.com/tikv/raft-rs/issues/402> and <https://github.com/databendlabs/openraft/issues/153>:
+/// writing to and reading from several servers, without implementing a transport or a store.
 #[tokio::test]
 async fn concurrent_commands_share_entries_and_get_their_own_outputs() {
     let cluster = Cluster::new(3);
@@ -47,7 +49,7 @@ async fn a_key_deduplicates_across_members_and_snapshots() {
 #[tokio::test]
 async fn a_node_with_another_secret_gets_no_answers() {
     let cluster = Cluster::new(3);
-    let config = |id, secret| cluster.config(id).secret(Secret::new(secret));
+    let config = |id, word: &str| cluster.config(id).secret(Secret::new(word.repeat(4)));
     let one = Replica::start(config(1, "right")).await.unwrap();
     let _two = Replica::<Journal>::start(config(2, "right")).await.unwrap();
     let three = config(3, "wrong").request_timeout(Duration::from_secs(1));
@@ -59,11 +61,15 @@ async fn a_node_with_another_secret_gets_no_answers() {
 
 /// A state machine that keeps its last command.
 #[derive(Default, Serialize, Deserialize)]
-struct Last<C>(C);
+struct Last<C, const VERSION: u32 = 0>(C);
 
-impl<C: Default + Serialize + DeserializeOwned + Send + Sync + 'static> StateMachine for Last<C> {
+impl<C: Default + Serialize + DeserializeOwned + Send + Sync + 'static, const VERSION: u32>
+    StateMachine for Last<C, VERSION>
+{
     type Command = C;
     type Output = ();
+
+    const VERSION: u32 = VERSION;
 
     fn apply(&mut self, command: C) {
         self.0 = command;
@@ -102,11 +108,76 @@ async fn stored_values_are_converted_by_name_or_refused() {
         };
         assert!(matches!(wrong.await, Err(Error::Incompatible(_))));
 
-        let new = Replica::<Last<New>>::start(cluster.config(1))
+        let new = Replica::<Last<New, 1>>::start(cluster.config(1))
             .await
             .unwrap();
         assert_eq!(new.read(|last| last.0.amount).await, Ok(5));
     }
+}
+
+#[tokio::test]
+async fn a_stored_field_is_discarded_only_on_request() {
+    #[derive(Default, Serialize, Deserialize)]
+    struct Old {
+        amount: u128,
+        note: String,
+    }
+    #[derive(Default, Serialize, Deserialize)]
+    struct Lacking {
+        amount: u128,
+    }
+    #[derive(Default, Serialize, Deserialize)]
+    struct Discarding {
+        amount: u128,
+        #[serde(default, skip_serializing, rename = "note")]
+        _note: String,
+    }
+
+    for (command_count, place) in [(1, "log entry"), (20, "snapshots")] {
+        let cluster = Cluster::new(1);
+        let old = Replica::<Last<Old>>::start(cluster.config(1))
+            .await
+            .unwrap();
+        for _ in 0..command_count {
+            old.propose(Old {
+                amount: 5,
+                note: "paid".into(),
+            })
+            .await
+            .unwrap();
+        }
+        stop([old]).await;
+
+        let refused = async {
+            let lacking = Replica::<Last<Lacking, 1>>::start(cluster.config(1)).await?;
+            let result = lacking.read(|_| ()).await;
+            stop([lacking]).await;
+            result
+        };
+        let refused = refused.await;
+        assert_fails(refused.clone(), place);
+        assert_fails(refused, "the field `note` would be lost");
+
+        let new = Replica::<Last<Discarding, 1>>::start(cluster.config(1))
+            .await
+            .unwrap();
+        assert_eq!(new.read(|last| last.0.amount).await, Ok(5));
+    }
+}
+
+#[tokio::test]
+async fn a_state_that_cannot_read_its_own_snapshot_is_refused_at_the_start() {
+    #[derive(Default, Serialize, Deserialize)]
+    struct WriteOnly {
+        #[serde(skip_deserializing)]
+        total: u64,
+    }
+
+    let cluster = Cluster::new(1);
+    assert_fails(
+        Replica::<Last<WriteOnly>>::start(cluster.config(1)).await,
+        "the field `total` would be lost",
+    );
 }
 
 #[tokio::test]
@@ -155,8 +226,11 @@ async fn the_order_of_a_hash_table_is_no_divergence() {
 async fn an_unreadable_or_huge_command_does_not_reach_the_log() {
     #[derive(Default, Serialize, Deserialize)]
     struct Lossy {
-        #[serde(skip_serializing_if = "String::is_empty")]
+        #[serde(skip_serializing_if = "is_omitted")]
         text: String,
+    }
+    fn is_omitted(text: &str) -> bool {
+        text == "xx"
     }
 
     let cluster = Cluster::new(1);
@@ -168,7 +242,7 @@ async fn an_unreadable_or_huge_command_does_not_reach_the_log() {
             text: "x".repeat(length),
         })
     };
-    assert_fails(propose(0).await, "missing field `text`");
+    assert_fails(propose(2).await, "missing field `text`");
     assert_fails(propose(17 << 20).await, "the limit is");
     assert_eq!(propose(1).await, Ok(()));
 }
@@ -196,6 +270,10 @@ async fn invalid_settings_are_explained() {
         (
             Config::single(&data).election_timeout(Duration::ZERO),
             "election timeout",
+        ),
+        (
+            Config::single(&data).secret(Secret::new("short")),
+            "at least 16 bytes, found 5",
         ),
     ] {
         assert_fails(Replica::<Journal>::start(config).await, expected);

@@ -143,6 +143,7 @@ async fn a_single_node_refuses_a_damaged_directory() {
     assert_eq!(length(&cluster.start(1).await).await, 30);
 }
 
+/// The situation of <https://github.com/lni/dragonboat/issues/150>, if the disks are lost too.
 #[tokio::test]
 async fn a_survivor_recovers_from_the_loss_of_a_majority() {
     let cluster = Cluster::new(3);
@@ -165,6 +166,22 @@ async fn a_survivor_recovers_from_the_loss_of_a_majority() {
     three.add_voter(4, cluster.address(4)).await.unwrap();
     assert_eq!(length(&four).await, 40);
     assert!(four.status().members.into_keys().eq([3, 4]));
+}
+
+/// The situation of <https://github.com/lni/dragonboat/issues/150>, if the crashed nodes still have their disks.
+#[tokio::test]
+async fn a_crashed_majority_returns_at_new_addresses() {
+    let mut cluster = Cluster::new(3);
+    let [one, two, three] = cluster.found().await;
+    append(&one, 3).await;
+    stop([two, three]).await;
+
+    cluster.ports.swap(2, 4);
+    cluster.ports.swap(3, 5);
+    let _two = cluster.start(2).await;
+    let three = cluster.start(3).await;
+    append(&one, 1).await;
+    assert_eq!(length(&three).await, 4);
 }
 
 #[tokio::test]

@@ -3,7 +3,10 @@
 mod cluster;
 mod commands;
 mod disks;
+mod divergence;
 mod members;
+#[cfg(target_os = "linux")]
+mod processes;
 mod replicated_log;
 #[cfg(target_os = "linux")]
 mod shards;

@@ -10,7 +10,7 @@ use mpcal_runtime::host;
 use mpcal_sim::simulation::{self, Faults};
 use serde::{Deserialize, Serialize};
 
-use crate::cluster::{Cluster, Journal};
+use crate::cluster::Journal;
 use crate::size;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -73,22 +73,10 @@ impl StateMachine for Faulty {
     }
 }
 
-#[tokio::test]
-async fn replicas_report_random_outputs_and_states() {
-    for (mistake, expected) in [
-        (Mistake::RandomOutput, "different outputs"),
-        (Mistake::RandomState, "different states"),
-    ] {
-        let cluster = Cluster::new(2);
-        let one = Replica::<Faulty>::start(cluster.config(1)).await.unwrap();
-        let two = Replica::<Faulty>::start(cluster.config(2)).await.unwrap();
-        for _ in 0..10 {
-            one.propose(mistake.clone()).await.unwrap();
-        }
-
-        two.read(|_| ()).await.unwrap();
-        assert!(two.status().divergence.unwrap().contains(expected));
-    }
+#[test]
+#[should_panic(expected = "`apply` is not deterministic")]
+fn a_random_output_is_reported() {
+    check::<Faulty>(1..20, |_| Mistake::RandomOutput);
 }
 
 #[test]

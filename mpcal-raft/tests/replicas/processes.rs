@@ -1,0 +1,73 @@
+//! Nodes in separate processes, each configured with only an id, a directory and the addresses.
+
+use std::env;
+use std::net::TcpListener;
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+
+use mpcal_raft::{Config, Replica};
+
+use crate::cluster::{append, length, Journal, LIMIT};
+
+/// A node's process, which is killed when this value is dropped.
+struct Process(Child);
+
+impl Process {
+    fn spawn(id: u64, data: &Path, addresses: &str) -> Self {
+        let child = Command::new(env::current_exe().unwrap())
+            .arg("nodes_in_separate_processes_survive_kills")
+            .env("RAFT_TEST_ID", id.to_string())
+            .env("RAFT_TEST_ADDRESSES", addresses)
+            .current_dir(data)
+            .stdout(Stdio::null())
+            .spawn();
+        Self(child.unwrap())
+    }
+}
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
+async fn start(id: u64, data: &Path, addresses: &str) -> Replica<Journal> {
+    let founders = (1..).zip(addresses.split(','));
+    let config = Config::member(id, data.join(id.to_string()), founders);
+    Replica::start(config.request_timeout(LIMIT)).await.unwrap()
+}
+
+/// The situation of <https://github.com/tikv/raft-rs/issues/559>.
+#[tokio::test]
+async fn nodes_in_separate_processes_survive_kills() {
+    if let Ok(id) = env::var("RAFT_TEST_ID") {
+        let addresses = env::var("RAFT_TEST_ADDRESSES").unwrap();
+        let _replica = start(id.parse().unwrap(), Path::new("."), &addresses).await;
+        return tokio::time::sleep(LIMIT).await;
+    }
+
+    // No other test uses these loopback addresses, so the ports stay free.
+    let ports = [65, 66, 67].map(|host| TcpListener::bind(format!("127.0.0.{host}:0")).unwrap());
+    let addresses = ports
+        .map(|port| port.local_addr().unwrap().to_string())
+        .join(",");
+    let data = tempfile::tempdir().unwrap();
+    let spawn = |id| Process::spawn(id, data.path(), &addresses);
+
+    let two = spawn(2);
+    let three = spawn(3);
+    let one = start(1, data.path(), &addresses).await;
+    for id in 1..=3 {
+        one.transfer_leadership(id).await.unwrap();
+    }
+    append(&one, 3).await;
+
+    drop(three);
+    append(&one, 3).await;
+
+    drop(two);
+    let _three = spawn(3);
+    append(&one, 3).await;
+    assert_eq!(length(&one).await, 9);
+}
