@@ -78,12 +78,19 @@ fn enclosing_manifest(directory: &Path) -> Result<PathBuf, String> {
     let building = std::env::var_os("CARGO_MANIFEST_DIR").map(PathBuf::from);
 
     let is_package =
-        |path: &PathBuf| std::fs::read_to_string(path).is_ok_and(|text| text.contains("[package]"));
+        |path: &PathBuf| std::fs::read_to_string(path).is_ok_and(|text| declares_package(&text));
     let directories = absolute.ancestors().chain(building.as_deref());
     directories
         .map(|directory| directory.join("Cargo.toml"))
         .find(is_package)
         .ok_or_else(|| format!("{} is not inside a Cargo package", absolute.display()))
+}
+
+/// Returns `true` if `manifest` has the table `package`, whether with a header, with dotted keys or inline.
+fn declares_package(manifest: &str) -> bool {
+    let compact = manifest.replace([' ', '\t'], "");
+    let mut top_level = compact.lines().take_while(|line| !line.starts_with('['));
+    compact.contains("[package]") || top_level.any(|line| line.starts_with("package"))
 }
 
 /// Returns the directory of the last of `crates`, and adds the files that determine it to `inputs`.
