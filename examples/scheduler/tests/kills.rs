@@ -11,6 +11,9 @@ use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
+/// The shortest time for which a coordinator stays down, which is several election timeouts.
+const OUTAGE: Duration = Duration::from_secs(2);
+
 /// A process that is killed when it is dropped.
 struct Node(Child);
 
@@ -90,6 +93,38 @@ impl Cluster {
         writeln!(input, r#"{{"payload": "{number}", "requestId": {number}}}"#).unwrap();
     }
 
+    /// Keeps the coordinator in `slot` down while the others accept and run jobs, numbered from `first`.
+    fn run_jobs_without(&mut self, slot: usize, first: u64) {
+        let victim = &mut self.nodes[slot].0;
+        assert_eq!(victim.try_wait().unwrap(), None, "node {slot} has failed");
+        victim.kill().unwrap();
+        victim.wait().unwrap();
+
+        // This worker joins through the next coordinator.
+        self.nodes[3] = self.spawn(3, 3001 + slot);
+
+        let start = Instant::now();
+        let mut number = first;
+        while number < first + 2 || start.elapsed() < OUTAGE {
+            let survivor = (slot + 1 + number as usize % 2) % 3;
+            self.run_job(survivor, number);
+            number += 1;
+        }
+
+        // The coordinator can answer only after it has caught up.
+        self.nodes[slot] = self.spawn(slot, 0);
+        self.run_job(slot, number);
+    }
+
+    /// Submits a job, and waits until it has been accepted and has run.
+    fn run_job(&mut self, coordinator: usize, number: u64) {
+        self.submit(coordinator, number);
+        self.wait_until(|own| {
+            let mut finished = own.accepted.intersection(&own.executed);
+            finished.any(|(_, request)| *request == number)
+        });
+    }
+
     fn wait_until(&mut self, is_reached: impl Fn(&Self) -> bool) {
         let deadline = Instant::now() + Duration::from_secs(120);
         while !is_reached(self) {
@@ -144,11 +179,16 @@ fn no_accepted_job_is_lost() {
             .wait_until(|own| own.executed.len() > before || own.accepted.is_subset(&own.executed));
     }
 
+    // One of these outages hits the leader, unless an election intervenes.
+    for slot in 0..3 {
+        cluster.run_jobs_without(slot, 10_000 * (1 + slot as u64));
+    }
+
     cluster.wait_until(|own| own.accepted.is_subset(&own.executed));
     let ids: BTreeSet<_> = cluster.executed.iter().map(|(job, _)| job).collect();
     assert_eq!(ids.len(), cluster.executed.len(), "two jobs have one id");
     println!(
-        "{} jobs were accepted and ran, through {kill_count} kills",
+        "{} jobs were accepted and ran, through {kill_count} kills and three outages",
         cluster.accepted.len()
     );
 }
