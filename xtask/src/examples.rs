@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use anyhow::{ensure, Context, Result};
 use serde::Deserialize;
 
-use crate::repository::{cargo, entries, examples, models, root, run};
+use crate::repository::{cargo, copy_libraries, entries, examples, models, root, run};
 use crate::tools;
 
 /// The time limit for one model-checking run.
@@ -128,6 +128,8 @@ fn check(example: &str, model: &Path, config: &Path, jar: &Path) -> Result<Strin
     {
         fs::copy(path, directory.join(file_name(path)))?;
     }
+    copy_libraries(&directory.join(file_name(model)))?;
+
     let started = Instant::now();
     let mut tlc = mpcal_build("tlc --config");
     tlc.arg(directory.join(file_name(config)))

@@ -52,6 +52,7 @@ pub(crate) fn check(methods: &[Method]) -> Result<()> {
         };
         run(&mut install)?;
         sandbox.try_tool(directory, &dependency)?;
+        sandbox.try_library(directory, &dependency)?;
     }
     Ok(fs::remove_dir_all(&sandbox.0)?)
 }
@@ -155,6 +156,34 @@ impl Sandbox {
         expect(
             &mut self.tool(&within("queue"), "run --release --standalone dqueue.tla"),
             "done",
+        )
+    }
+
+    /// Builds and checks the scheduler, whose model imports from the installed `mpcal-raft`.
+    fn try_library(&self, directory: &str, dependency: &str) -> Result<()> {
+        let directory = format!("{directory}/scheduler");
+        let copy = self.0.join(&directory);
+        fs::create_dir_all(copy.join("src"))?;
+        for file in ["build.rs", "scheduler.cfg", "scheduler.tla", "src/main.rs"] {
+            fs::copy(
+                root().join("examples/scheduler").join(file),
+                copy.join(file),
+            )?;
+        }
+
+        let manifest = format!(
+            r#"package = {{ name = "scheduler", edition = "2021" }}
+dependencies.mpcal-raft = {{ {dependency} }}
+dependencies.mpcal-runtime = {{ {dependency}, features = ["deploy"] }}
+build-dependencies.mpcal-build = {{ {dependency}, default-features = false }}
+"#
+        );
+        fs::write(copy.join("Cargo.toml"), manifest)?;
+
+        run(&mut self.cargo(&directory, "build --release"))?;
+        expect(
+            &mut self.tool(&directory, "verify scheduler.tla"),
+            "no error was found",
         )
     }
 

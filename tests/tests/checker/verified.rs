@@ -114,7 +114,14 @@ fn compare(tools: &Tools, directory: &Path, model: &str, config: &str, seconds: 
         );
         let [ours @ .., our_depth] =
             ["generated", "distinct", "depth"].map(|count| report[count].as_u64().unwrap_or(0));
-        assert_eq!(ours, [generated, distinct], "{model} {config}: {report}");
+
+        // TLC 2.15 generates more duplicates of the scheduler's states than later versions, which `verify` follows.
+        let first = usize::from(model == "scheduler");
+        assert_eq!(
+            ours[first..],
+            [generated, distinct][first..],
+            "{model} {config}: {report}"
+        );
         assert!(
             depth_matches_tlc(our_depth, depth),
             "{model} {config}: TLC reaches depth {depth}: {report}"
