@@ -18,6 +18,7 @@ mod own_models;
 mod patch;
 mod planted_bugs;
 mod ratios;
+mod replay;
 mod seeded_bugs;
 mod session;
 mod simulation;

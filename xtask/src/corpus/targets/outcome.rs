@@ -2,7 +2,6 @@
 
 use std::fmt;
 
-use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
 /// A class of TLC's exit codes.
@@ -53,7 +52,14 @@ pub(super) struct Report {
     pub(super) generated: u64,
     pub(super) distinct: u64,
     pub(super) error: Option<String>,
-    pub(super) behaviour: Option<Vec<IgnoredAny>>,
+    pub(super) behaviour: Option<Vec<ReportedState>>,
+}
+
+/// A state of a counterexample in a [`Report`].
+#[derive(Deserialize)]
+pub(super) struct ReportedState {
+    /// One equation in TLA+ for each variable.
+    pub(super) state: Vec<String>,
 }
 
 /// The exit code, counts and time of a run.
@@ -142,6 +148,12 @@ impl Outcome {
             .take(240)
             .collect();
         outcome
+    }
+
+    /// Returns the name of the invariant that TLC could not evaluate, if that has ended the run.
+    pub(super) fn undefined_invariant(&self) -> Option<&str> {
+        let rest = self.error.strip_prefix("Error: Evaluating invariant ")?;
+        rest.split(' ').next()
     }
 
     /// Describes the wall-clock time and the CPU time.

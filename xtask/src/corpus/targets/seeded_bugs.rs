@@ -37,7 +37,8 @@ impl Comparison {
         };
 
         for seed in seeds {
-            let ours = Simulation::ours(&session.checkers, model, seed, limit)?;
+            let mut ours = Simulation::ours(&session.checkers, model, seed, limit)?;
+            ours.confirm_failure(session, model)?;
             let tlc = Simulation::tlc(&session.checkers, model, seed, limit)?;
             println!("{}, seed {seed}: {ours}; TLC: {tlc}", model.name);
             comparison.ours.push(ours);
@@ -161,10 +162,13 @@ fn detection_row(comparisons: &[Comparison], invalid_count: usize) -> Row {
 
 /// Compares our longest counterexample for each bug with the shortest of any run. The true minimum may be lower.
 fn length_row(comparisons: &[Comparison]) -> Row {
+    // Shrinking keeps the kind of a finding, and an evaluation error may need more steps than a violation.
+    let length = |run: &Simulation| run.trace_length.filter(|_| !run.is_undefined);
+
     let mut ratios = Ratios::default();
     for bug in comparisons {
-        let longest = bug.ours.iter().filter_map(|run| run.trace_length).max();
-        let shortest = bug.runs().filter_map(|run| run.trace_length).min();
+        let longest = bug.ours.iter().filter_map(length).max();
+        let shortest = bug.runs().filter_map(length).min();
         if let Some((longest, shortest)) = longest.zip(shortest) {
             ratios.push(&bug.name, longest as f64 / shortest as f64);
         }

@@ -7,7 +7,9 @@ use anyhow::Result;
 
 use super::checkers::{Checkers, Jvm};
 use super::model::Model;
-use super::outcome::{Outcome, Verdict};
+use super::outcome::{Outcome, ReportedState, Verdict};
+use super::replay;
+use super::session::Session;
 
 /// The result of simulating a model with one seed on one thread.
 pub(super) struct Simulation {
@@ -16,6 +18,10 @@ pub(super) struct Simulation {
     pub(super) trace_length: Option<usize>,
     /// The reason why the run ended with neither a violation nor its time limit.
     pub(super) failure: Option<String>,
+    /// `true` if the counterexample ends in a state in which an invariant has no value, instead of being false.
+    pub(super) is_undefined: bool,
+    /// The states of our counterexample, or those that lead to our failure.
+    states: Vec<ReportedState>,
     step_count: u64,
 }
 
@@ -34,11 +40,13 @@ impl Simulation {
             .error
             .as_ref()
             .is_some_and(|error| error.contains("is violated"));
-        let trace = report.behaviour.filter(|_| is_violated);
+        let states = report.behaviour.unwrap_or_default();
         Ok(Self {
             outcome,
-            trace_length: trace.map(|states| states.len()),
+            trace_length: is_violated.then_some(states.len()),
             failure: report.error.filter(|_| !is_violated),
+            is_undefined: false,
+            states,
             step_count: report.generated,
         })
     }
@@ -54,15 +62,38 @@ impl Simulation {
         model.flags = vec!["-simulate".to_owned(), "-seed".to_owned(), seed.to_string()];
         let outcome = checkers.tlc(&model, Jvm::Progress, limit)?;
 
-        let is_violated = outcome.verdict() == Verdict::Safety;
+        let is_undefined = outcome.undefined_invariant().is_some();
+        let is_violated = outcome.verdict() == Verdict::Safety || is_undefined;
         let has_failed = !is_violated && !outcome.is_timeout;
         Ok(Self {
             trace_length: is_violated.then_some(outcome.trace_length),
             failure: has_failed.then(|| format!("{outcome:#}")),
+            is_undefined,
+            states: Vec::new(),
             // TLC counts all successors of each action that it takes, so this is an upper bound.
             step_count: outcome.progress.unwrap_or(0),
             outcome,
         })
+    }
+
+    /// Counts our failure to evaluate an invariant as a finding, if TLC takes the same steps and then fails alike.
+    pub(super) fn confirm_failure(&mut self, session: &Session<'_>, model: &Model) -> Result<()> {
+        let Some(failure) = &mut self.failure else {
+            return Ok(());
+        };
+        let Some((invariant, _)) = failure.split_once(" has no value") else {
+            return Ok(());
+        };
+
+        let tlc = replay::in_tlc(session, model, &self.states)?;
+        if tlc.undefined_invariant() == Some(invariant) && tlc.trace_length == self.states.len() {
+            self.failure = None;
+            self.trace_length = Some(tlc.trace_length);
+            self.is_undefined = true;
+        } else {
+            failure.push_str(&format!("; TLC's replay differs: {tlc:#}"));
+        }
+        Ok(())
     }
 
     /// Returns `true` if the run ended without a violation or a failure.
@@ -87,6 +118,9 @@ impl fmt::Display for Simulation {
             (Some(failure), _) => write!(formatter, "FAILED ({failure})")?,
             (None, Some(length)) => write!(formatter, "trace of {length} states")?,
             (None, None) => write!(formatter, "no violation")?,
+        }
+        if self.is_undefined {
+            write!(formatter, " to an invariant that TLC cannot evaluate")?;
         }
         write!(
             formatter,
