@@ -19,7 +19,7 @@ use crate::engine::specification::walks::walker::Fault;
 const WARM_UP_STEPS: u64 = 20_000;
 
 /// The share of the later steps that belong to rounds. It must be below half, or rounds that cannot move would never end.
-const STEP_PERCENT: u64 = 35;
+const STEP_PERCENT: u64 = 48;
 
 /// The number of steps in rounds after which the quiescent states are first dropped. Each later epoch is twice as long.
 const FIRST_EPOCH: u64 = 250_000;
