@@ -1,7 +1,9 @@
 //! The shrinking of a counterexample, by delta debugging and then by local search on its [script](super::script).
 //!
 //! Edits seldom turn one scenario into another, so the search is also *retried* with short walks, and each new
-//! finding is shrunk in turn.
+//! finding is shrunk in turn. The shortest result is then improved by [annealing].
+
+mod annealing;
 
 use fastrand::Rng;
 use foldhash::HashMap;
@@ -34,6 +36,14 @@ const MAX_RETRIES: usize = 16;
 
 /// The number of fruitless edits for each step of the walk, after which the local search ends.
 const EDITS_PER_STEP: usize = 16;
+
+/// The number of fruitless steps that end the annealing, for each step of the search. They mostly hit the memo tables, so
+/// both take a similar time.
+const ANNEALING_FACTOR: u64 = 4;
+
+/// The largest number of those steps, divided by the cube of the walk's length, and regardless of that length.
+const ANNEALING_LENGTH_FACTOR: u64 = 16;
+const MAX_ANNEALING_STEPS: u64 = 600_000;
 
 /// The distances up to which a step imitates a path: none, other numbers, and other actors.
 const TOLERANCES: [u32; 3] = [0, TOLERANCE, 9];
@@ -83,7 +93,12 @@ pub(super) fn shrink<'s>(
             }
         }
     }
-    Ok(best)
+
+    let cubed_len = length(&best).unwrap_or(0).saturating_pow(3);
+    let budget = (ANNEALING_FACTOR * search_steps)
+        .min(cubed_len.saturating_mul(ANNEALING_LENGTH_FACTOR))
+        .min(MAX_ANNEALING_STEPS);
+    with_shrinker(session, best, budget, rng, Shrinker::anneal)
 }
 
 /// Returns the number of steps of a finding, or `None` if it has no walk.
@@ -96,6 +111,23 @@ fn shrink_by_edits(
     finding: Finding,
     search_steps: u64,
     rng: Rng,
+) -> Result<Finding, EvalError> {
+    let budget = search_steps.clamp(MIN_BUDGET, MAX_BUDGET);
+    with_shrinker(session, finding, budget, rng, |shrinker| {
+        shrinker.erase_loops();
+        shrinker.delete_chunks();
+        shrinker.search_locally();
+        shrinker.erase_loops();
+    })
+}
+
+/// Applies `passes` to `finding` in a new evaluator.
+fn with_shrinker<'s>(
+    session: &'s Session<'s>,
+    finding: Finding,
+    budget: u64,
+    rng: Rng,
+    passes: impl FnOnce(&mut Shrinker<'s>),
 ) -> Result<Finding, EvalError> {
     let Finding {
         walk: Some(mut walk),
@@ -116,7 +148,6 @@ fn shrink_by_edits(
         state.copy_from_slice(&private);
     }
 
-    let budget = search_steps.clamp(MIN_BUDGET, MAX_BUDGET);
     let mut shrinker = Shrinker {
         session,
         walker,
@@ -125,10 +156,7 @@ fn shrink_by_edits(
         fault,
         budget,
     };
-    shrinker.erase_loops();
-    shrinker.delete_chunks();
-    shrinker.search_locally();
-    shrinker.erase_loops();
+    passes(&mut shrinker);
 
     shrinker.walker.export(&mut shrinker.walk);
     Ok(Finding::new(shrinker.walk, shrinker.fault))
@@ -214,19 +242,27 @@ impl Shrinker<'_> {
     /// Imitates `script` after the first `start` steps, and keeps the result if it still has the fault.
     fn try_script(&mut self, start: usize, script: &[ChoicePath], tolerance: u32) {
         self.walker.collect_garbage(self.walk.states_mut());
-        let mut walk = Walk {
-            first: self.walk.first.clone(),
-            steps: self.walk.steps[..start].to_vec(),
-        };
-        self.budget = self
-            .budget
-            .saturating_sub((1 + script.len() + start / 16) as u64);
+        let mut walk = self.prefix(start);
+        self.budget = self.budget.saturating_sub(script.len() as u64);
 
-        let Err(fault) = self.imitate(&mut walk, script, tolerance) else {
-            return;
-        };
+        if let Err(fault) = self.imitate(&mut walk, script, tolerance) {
+            self.accept(walk, fault, self.len());
+        }
+    }
+
+    /// Copies the first `len` steps of the walk, and charges the budget for that.
+    fn prefix(&mut self, len: usize) -> Walk {
+        self.budget = self.budget.saturating_sub(1 + len as u64 / 16);
+        Walk {
+            first: self.walk.first.clone(),
+            steps: self.walk.steps[..len].to_vec(),
+        }
+    }
+
+    /// Makes `walk` the current one, if it has the same kind of fault and at most `max_len` steps.
+    fn accept(&mut self, walk: Walk, fault: Fault, max_len: usize) {
         let is_abandoned = self.session.deadline.is_abandoned(self.session.system);
-        if fault.is_like(&self.fault) && walk.steps.len() <= self.len() && !is_abandoned {
+        if fault.is_like(&self.fault) && walk.steps.len() <= max_len && !is_abandoned {
             self.walk = walk;
             self.fault = fault;
         }
@@ -242,7 +278,11 @@ impl Shrinker<'_> {
             let guide = Guide::Imitating(path.choices.clone(), tolerance);
             self.walker.advance(walk, &guide, self.rng.u64(..))?;
         }
+        self.conclude(walk)
+    }
 
+    /// Checks for the faults that show only at the end of a walk.
+    fn conclude(&mut self, walk: &mut Walk) -> Result<(), Fault> {
         // One more step reveals a deadlock, and may complete another violation.
         self.walker
             .advance(walk, &Guide::Uniform, self.rng.u64(..))?;

@@ -1,0 +1,184 @@
+//! The last phase of shrinking: simulated annealing, at a constant temperature, over the walks that have the fault.
+//!
+//! Local search ends at a walk from which no step can be deleted. A shorter one often needs another step first, such as a
+//! restart that makes an election unnecessary, so this phase also inserts steps and accepts slightly longer walks.
+
+use fastrand::Rng;
+use foldhash::HashMap;
+use mpcal_eval::sampling::{ChoicePath, Guide};
+
+use super::{Shrinker, TOLERANCES};
+use crate::engine::specification::walks::script::{actors, edit};
+use crate::engine::specification::walks::walker::{Fault, Walk};
+
+/// The number of steps by which the current walk may exceed the shortest.
+const SLACK: usize = 5;
+
+/// The chance that a proposal may be one step longer than the current walk, and then another.
+const GROWTH_PERCENT: u8 = 30;
+
+/// The chance that a proposal ends by repeating parts of its script, which may make up for deleted steps.
+const REPAIR_PERCENT: u8 = 35;
+
+/// The limit on the steps of the phase, as a multiple of those that it may take without an improvement.
+const MAX_EXTENSION: u64 = 2;
+
+/// The latest path that a proposal has taken for each [`kind`].
+type PathsByKind = HashMap<(u32, [u16; 2]), ChoicePath>;
+
+/// Returns the branches of a step, and its first actor and all its actors as bit sets.
+fn kind(path: &ChoicePath) -> (u32, [u16; 2]) {
+    let mut sets = path.choices.iter().map(|choice| choice.actors);
+    let first = sets.find(|set| *set != 0).unwrap_or(0);
+    (path.branches, [first, actors(path)])
+}
+
+/// Exchanges the two actors in the bit set `pair`, in each step whose counterpart is known.
+fn exchange_actors(script: &mut [ChoicePath], pair: u16, known: &PathsByKind) {
+    let exchanged = |set: u16| {
+        if (set & pair).count_ones() == 1 {
+            set ^ pair
+        } else {
+            set
+        }
+    };
+    for path in script.iter_mut().filter(|path| actors(path) & pair != 0) {
+        let (branches, sets) = kind(path);
+        if let Some(other) = known.get(&(branches, sets.map(exchanged))) {
+            path.clone_from(other);
+        }
+    }
+}
+
+/// Changes `tail`, a non-empty end of a variation of `script`.
+fn mutate(tail: &mut Vec<ChoicePath>, script: &[ChoicePath], known: &PathsByKind, rng: &mut Rng) {
+    let any_path = |rng: &mut Rng| &script[rng.usize(..script.len())];
+    let any_actor = |rng: &mut Rng| {
+        let (_, [first, _]) = kind(any_path(rng));
+        first
+    };
+
+    let window_len = rng.usize(1..=tail.len());
+    match rng.u8(..13) {
+        0..3 => {
+            for _ in 0..rng.usize(1..=3) {
+                let repeated = rng.bool().then(|| any_path(rng).clone());
+                tail.insert(0, repeated.unwrap_or_default());
+            }
+        }
+        3..5 => {
+            let actor = any_actor(rng);
+            tail.extract_if(..window_len, |path| actors(path) & actor != 0)
+                .for_each(drop);
+        }
+        5 => tail
+            .extract_if(..window_len, |_| rng.u8(..4) == 0)
+            .for_each(drop),
+        6..10 => edit(tail, rng),
+        _ => {
+            // The deleted steps may have handed a role from one of the actors to the other.
+            if rng.bool() {
+                tail.drain(..window_len / 2);
+            }
+            exchange_actors(tail, any_actor(rng) ^ any_actor(rng), known);
+        }
+    }
+}
+
+impl Shrinker<'_> {
+    /// Looks for a shorter walk, until a whole budget has passed without one.
+    pub(super) fn anneal(&mut self) {
+        let patience = self.budget;
+        let mut reserve = (MAX_EXTENSION - 1) * patience;
+        let mut shortest = self.walk.clone();
+        let mut shortest_fault = self.fault.clone();
+        let mut known = PathsByKind::default();
+
+        while self.may_continue() {
+            let states = self.walk.states_mut().chain(shortest.states_mut());
+            self.walker.collect_garbage(states);
+
+            let mut max_len = self.len();
+            while max_len < shortest.steps.len() + SLACK && self.rng.u8(..100) < GROWTH_PERCENT {
+                max_len += 1;
+            }
+            self.propose(max_len, &mut known);
+
+            if self.len() < shortest.steps.len() {
+                shortest = self.walk.clone();
+                shortest_fault = self.fault.clone();
+
+                let refund = reserve.min(patience - self.budget);
+                self.budget += refund;
+                reserve -= refund;
+            }
+        }
+
+        self.walk = shortest;
+        self.fault = shortest_fault;
+    }
+
+    /// Imitates a variation of the current walk, and keeps it if it has the fault within `max_len` steps.
+    fn propose(&mut self, max_len: usize, known: &mut PathsByKind) {
+        let original = self.script(0);
+        let mut script = original.clone();
+        let mut start = self.len();
+        for _ in 0..self.rng.u8(1..=2) {
+            let Some(at) = self.rng.choice(0..script.len()) else {
+                break;
+            };
+            let at = if self.rng.u8(..8) == 0 { 0 } else { at };
+
+            let mut tail = script.split_off(at);
+            mutate(&mut tail, &original, known, &mut self.rng);
+            script.extend(tail);
+            start = start.min(at);
+        }
+
+        let mut walk = self.prefix(start);
+        let result = self.imitate_and_repair(&mut walk, &script[start..], max_len);
+        for step in walk.steps.iter().skip(start) {
+            known.insert(kind(&step.path), step.path.clone());
+        }
+        if let Err(fault) = result {
+            self.accept(walk, fault, max_len);
+        }
+    }
+
+    fn imitate_and_repair(
+        &mut self,
+        walk: &mut Walk,
+        script: &[ChoicePath],
+        max_len: usize,
+    ) -> Result<(), Fault> {
+        let tolerance = TOLERANCES[self.rng.usize(..TOLERANCES.len())];
+        let mut imitate = |own: &mut Self, path: &ChoicePath| {
+            if walk.steps.len() > max_len {
+                return Ok(false);
+            }
+            own.budget = own.budget.saturating_sub(1);
+            let guide = Guide::Imitating(path.choices.clone(), tolerance);
+            own.walker.advance(walk, &guide, own.rng.u64(..))
+        };
+
+        // A step that was disabled in its place gets another chance at the end.
+        let mut postponed = Vec::new();
+        for path in script {
+            if !imitate(self, path)? {
+                postponed.push(path);
+            }
+        }
+        if self.rng.bool() {
+            postponed.clear();
+        }
+        if self.rng.u8(..100) < REPAIR_PERCENT {
+            for _ in 0..2 {
+                postponed.extend(&script[self.rng.usize(..=script.len())..]);
+            }
+        }
+        for path in postponed {
+            imitate(self, path)?;
+        }
+        self.conclude(walk)
+    }
+}
