@@ -54,4 +54,7 @@ pub use tools::{counterexample, names};
 #[cfg(feature = "interpret")]
 pub use compat::interpret;
 #[cfg(feature = "interpret")]
+#[doc(hidden)]
+pub use compilation::spec::proof;
+#[cfg(feature = "interpret")]
 pub use compilation::spec::{SpecCompilation, SpecOptions};

@@ -1,5 +1,6 @@
 //! The queries of [`Compilation`] for the model with its environment steps, which the checker and the translations use.
 
+use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
 use super::{Compilation, QueryResult};
@@ -10,11 +11,13 @@ use crate::ir::resolved::Model;
 #[cfg(feature = "interpret")]
 use crate::ir::trees::CheckableModel;
 use crate::ir::trees::Trees;
+use crate::middle::environment::BoundRemover;
 
 /// The cached results of this module's queries, which report no diagnostics of their own.
 #[derive(Debug, Default)]
 pub(super) struct EnvironmentQueries {
     normal: OnceLock<QueryResult<Trees>>,
+    unbounded: OnceLock<QueryResult<(Trees, BTreeSet<String>)>>,
     #[cfg(feature = "interpret")]
     checkable: OnceLock<QueryResult<CheckableModel>>,
 }
@@ -22,6 +25,10 @@ pub(super) struct EnvironmentQueries {
 impl Compilation {
     /// Returns the [normal form](Self::normal) with its environment steps.
     pub(crate) fn normal_with_environment(&self) -> Option<&Trees> {
+        if self.scenario.unbounded_except.is_some() {
+            return self.unbounded().map(|(trees, _)| trees);
+        }
+
         let plain = self.normal()?;
         if !plain.model.may_have_environment_steps() || self.scenario.omits_environment {
             return Some(plain);
@@ -33,6 +40,27 @@ impl Compilation {
             Some(trees)
         };
         self.memoize(&self.environment.normal, find).ok()
+    }
+
+    /// Returns the model for a proof and its remaining bounds, if the scenario asks for one.
+    pub(super) fn unbounded(&self) -> Option<&(Trees, BTreeSet<String>)> {
+        let pins = self.scenario.unbounded_except.as_ref()?;
+        let find = |_: &mut Diagnostics| {
+            let mut trees = self.normal()?.clone();
+            let mut remover = BoundRemover {
+                sources: &self.sources,
+                pins,
+                remaining: BTreeSet::new(),
+            };
+
+            remover.widen_choices(&mut trees);
+            if !self.scenario.omits_environment {
+                self.add_environment_steps(&mut trees.model, &mut trees.normal)?;
+            }
+            remover.widen_links(&mut trees);
+            Some((trees, remover.remaining))
+        };
+        self.memoize(&self.environment.unbounded, find).ok()
     }
 
     /// Returns the [checkable model](Self::checkable_model) with its environment steps, or `None` if it needs none.

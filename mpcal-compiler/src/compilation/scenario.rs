@@ -116,6 +116,7 @@ impl Compilation {
             trees,
             variables.map(|variables| Crashes {
                 count,
+                is_unbounded: self.scenario.unbounded_except.is_some(),
                 variables,
                 storage,
                 nodes,

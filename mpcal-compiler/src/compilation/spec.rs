@@ -2,6 +2,7 @@
 
 mod added;
 mod branches;
+pub mod proof;
 mod scenario;
 #[cfg(test)]
 mod tests;
@@ -43,6 +44,9 @@ pub struct SpecOptions {
     pub invariants: Vec<String>,
     /// The crashes, layout and link capacities for the translation of the first MPCal model among the modules.
     pub scenario: Scenario,
+    /// The options for a proof, which inherits none of the checker's bounds.
+    #[doc(hidden)]
+    pub proof: Option<proof::ProofOptions>,
 }
 
 /// A TLA+ specification and its TLC configuration, parsed and resolved for the model checker.
@@ -63,7 +67,7 @@ pub struct SpecOptions {
 /// let compilation = SpecCompilation::new(Source::new("Flip.tla", text), &|_| Ok(None), options);
 /// assert_eq!(compilation.spec().map(|spec| spec.variables.len()), Some(1));
 /// ```
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct SpecCompilation {
     sources: Sources,
     diagnostics: Vec<Diagnostic>,
@@ -73,6 +77,8 @@ pub struct SpecCompilation {
     crash_count: u8,
     /// The variables that the translations have added for crashes and environment steps.
     added_variables: Vec<Variable>,
+    bindings: proof::Bindings,
+    remaining_bounds: Vec<String>,
 }
 
 impl SpecCompilation {
@@ -177,12 +183,20 @@ impl SpecCompilation {
             || annotated_count(options.configuration.as_ref()?, &mut Diagnostics::default());
         scenario.crashes = scenario.crashes.or_else(annotated);
 
+        let proof = options.proof.as_ref();
+        scenario.unbounded_except = proof.map(|proof| proof.pins.clone());
+        let mut bindings = proof::Bindings {
+            pins: scenario.unbounded_except.clone().unwrap_or_default(),
+            ..proof::Bindings::default()
+        };
+
         let mut translator = Translator {
             reader,
             scenario,
             without_environment,
             crash_count: 0,
             added_variables: Vec::new(),
+            remaining_bounds: Vec::new(),
             has_mpcal_block: false,
             failure: None,
         };
@@ -201,6 +215,13 @@ impl SpecCompilation {
         });
         if let Some((configuration, start)) = &mut configuration {
             invariants::configure(&options.invariants, configuration, *start);
+
+            if let Some(file) = proof.and_then(|proof| sources.add(proof.amendments.clone()?)) {
+                configuration.amend(crate::front::configuration::parse(
+                    file,
+                    &mut configuration_problems,
+                ));
+            }
         }
         let appendix = invariants::module(&options.invariants);
         let files = load(
@@ -219,6 +240,7 @@ impl SpecCompilation {
             failure,
             crash_count,
             added_variables,
+            remaining_bounds,
             ..
         } = translator;
         if let Some(failure) = failure {
@@ -232,6 +254,8 @@ impl SpecCompilation {
                 has_mpcal_block,
                 crash_count,
                 added_variables,
+                bindings,
+                remaining_bounds,
             };
         }
         let algorithms = sources
@@ -254,6 +278,7 @@ impl SpecCompilation {
                 &sources,
                 configuration,
                 options.follow_tlc,
+                proof.map(|_| &mut bindings),
                 &mut out,
             )
         });
@@ -277,6 +302,8 @@ impl SpecCompilation {
             has_mpcal_block,
             crash_count,
             added_variables,
+            bindings,
+            remaining_bounds,
         }
     }
 
@@ -370,6 +397,7 @@ struct Translator<'r> {
     crash_count: u8,
     /// The variables that the translation has added for its crashes and its environment steps.
     added_variables: Vec<Variable>,
+    remaining_bounds: Vec<String>,
     has_mpcal_block: bool,
     /// The first compilation that failed to translate its module.
     failure: Option<Compilation>,
@@ -380,8 +408,12 @@ impl Translator<'_> {
     fn finish_scenario(&mut self, compilation: &Compilation) {
         self.scenario = Scenario {
             crashes: Some(0),
+            unbounded_except: self.scenario.unbounded_except.take(),
             ..Scenario::default()
         };
+        if let Some((_, remaining)) = compilation.unbounded() {
+            self.remaining_bounds.extend(remaining.iter().cloned());
+        }
 
         if let Some((trees, Some(crashes))) =
             compilation.translated_trees(&mut Diagnostics::default())

@@ -113,6 +113,25 @@ impl Configuration {
         }
     }
 
+    /// Takes the constants of `amendments`. If it lists invariants, they replace all invariants and properties.
+    pub(crate) fn amend(&mut self, amendments: Self) {
+        for entry in amendments.overrides {
+            self.overrides.retain(|old| old.name != entry.name);
+            self.overrides.push(entry);
+        }
+
+        if !amendments.named.is_empty() {
+            self.named.retain(|entry| {
+                !matches!(
+                    entry.section,
+                    SectionSupport::Checked(Role::Invariant | Role::Property)
+                )
+            });
+        }
+        self.named.extend(amendments.named);
+        self.words.extend(amendments.words);
+    }
+
     /// Adds the entry `INVARIANT name`. Diagnostics about it point to `span`.
     pub(crate) fn add_invariant(&mut self, name: Symbol, span: Span) {
         let section = SectionSupport::Checked(Role::Invariant);
@@ -426,6 +445,20 @@ impl Configuration {
 
 const QUALIFIED_HELP: &str =
     "override the definition in all instances of its module: `Name <- [Module]Other`";
+
+#[cfg(feature = "interpret")]
+impl Override {
+    /// Returns the entry on one line, without its keyword.
+    pub(crate) fn description(&self) -> String {
+        let only = Configuration {
+            overrides: vec![self.clone()],
+            ..Configuration::default()
+        };
+        let text = only.constants();
+        let lines: Vec<_> = text.lines().skip(1).map(str::trim).collect();
+        lines.join(", ")
+    }
+}
 
 impl fmt::Display for Configuration {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -3,7 +3,7 @@
 //! 1. [`load`] parses the root module and the modules that it needs, which [`bundle`] may find in the same file.
 //!    It adds the definitions of [`invariants`] to the root module.
 //! 2. The [`Resolver`] resolves each module once, by SANY's rules.
-//! 3. [`overrides`] binds the configuration's `CONSTANTS`.
+//! 3. [`overrides`] binds the configuration's `CONSTANTS`, which stay [`symbolic`] in a proof.
 //! 4. [`sections`] looks up the formulas that the configuration names, and [`instantiate`] copies the definitions that
 //!    they reach, once for each instance.
 //! 5. [`name_order`] computes TLC's order of strings.
@@ -15,6 +15,7 @@ pub(crate) mod load;
 mod name_order;
 mod overrides;
 mod sections;
+pub(crate) mod symbolic;
 
 use mpcal_eval::spec::{Dialect, Spec};
 
@@ -31,6 +32,7 @@ pub(crate) fn resolve(
     sources: &Sources,
     configuration: Option<(&Configuration, Span)>,
     follow_tlc: bool,
+    mut proof: Option<&mut symbolic::Bindings>,
     out: &mut Diagnostics,
 ) -> Option<Spec> {
     files.root.name.as_ref()?;
@@ -59,11 +61,12 @@ pub(crate) fn resolve(
         configuration.add_algorithm_defaults(start);
     }
     let configuration = &configuration;
-    let overrides = overrides::Overrides::new(&mut program, configuration, out);
+    let overrides =
+        overrides::Overrides::new(&mut program, configuration, proof.as_deref_mut(), out);
     if out.has_errors() {
         return None;
     }
-    let mut spec = sections::build(&program, &overrides, configuration, out);
+    let mut spec = sections::build(&program, &overrides, configuration, proof, out);
     sections::check_behaviour(&spec, configuration, start, follow_tlc, out);
     spec.names = name_order::names(files, configuration);
     spec.dialect = if is_compilable {

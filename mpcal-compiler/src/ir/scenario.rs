@@ -35,6 +35,8 @@ pub struct Scenario {
     pub has_endless_faults: bool,
     /// `true` to leave out all environment steps and their variables.
     pub(crate) omits_environment: bool,
+    /// For a proof, the variables that keep their bounds. Any other budget, and the crashes, are then unlimited.
+    pub(crate) unbounded_except: Option<Vec<String>>,
 }
 
 /// The global variables that a translation adds for crashes.

@@ -89,6 +89,23 @@ pub(crate) fn find(
     annotations
 }
 
+/// Returns the annotated type of a declaration in any module, or a message if the annotation is malformed.
+#[cfg(feature = "interpret")]
+pub(crate) fn type_of(
+    sources: &Sources,
+    declaration: Span,
+) -> Result<Option<super::infer::AnnotatedType>, String> {
+    let file = sources.file(declaration);
+    let Some((text, _)) = annotation_above(&file.text[..file.range(declaration).start], WORD)
+    else {
+        return Ok(None);
+    };
+
+    let mut annotations = Annotations::default();
+    collect_all_aliases(sources, &mut annotations, &mut Diagnostics::default());
+    super::infer::AnnotatedType::parse(&text, &annotations.aliases).map(Some)
+}
+
 /// Returns the declarations of the libraries' constants that `name` replaces.
 fn replaced_by(parameters: &[(Span, Symbol)], name: Symbol) -> impl Iterator<Item = Span> + '_ {
     let replaced = parameters.iter().filter(move |(_, by)| *by == name);

@@ -26,9 +26,11 @@ mod resources;
 mod scenario;
 mod slice;
 mod split;
+mod unbounded;
 
 pub(crate) use one_step::warn_answers_in_one_step;
 pub(crate) use scenario::apply_scenario;
+pub(crate) use unbounded::BoundRemover;
 
 use std::collections::BTreeSet;
 

@@ -54,6 +54,8 @@ use recursive_types::{break_cycles, DynamicLocations};
 
 pub(crate) use always_fails::warn_failures;
 pub(crate) use annotation_mismatch::check_annotations;
+#[cfg(feature = "interpret")]
+pub use annotation_mismatch::AnnotatedType;
 pub(crate) use choose_order::warn_choose_order;
 pub use recursive_types::TypedLocation;
 pub(crate) use show::{declared_types, show};

@@ -35,6 +35,8 @@ pub(crate) const CRASH_ACTION: &str = "NodeCrash";
 /// The input of the crash action.
 pub(crate) struct Crashes<'m> {
     pub(crate) count: u8,
+    /// `true` for a proof, which covers any number of crashes and every layout.
+    pub(crate) is_unbounded: bool,
     pub(crate) variables: CrashVariables,
     pub(crate) storage: Vec<ProcessStorage<'m>>,
     /// The printed ids of each node's processes, or `None` for the default layout.
@@ -202,7 +204,13 @@ impl CrashPrinter<'_> {
     /// Takes one crash from the budget, and returns the condition that one is left.
     fn count_crash(&mut self) -> String {
         let left = self.variable(self.crashes.variables.left);
-        if self.scope.before.contains_key("Nat") {
+        if self.crashes.is_unbounded {
+            let counts: Vec<_> = (0..=self.crashes.count)
+                .map(|count| count.to_string())
+                .collect();
+            let update = format!("{left}' \\in {{{}}}", counts.join(", "));
+            self.updates.push((left, TlaFormula::plain(update)));
+        } else if self.scope.before.contains_key("Nat") {
             self.assign(left, &format!("{left} - 1"));
         } else {
             // The module has no subtraction.

@@ -75,7 +75,7 @@ pub(crate) struct Definition {
 }
 
 impl Definition {
-    pub(super) fn new(parameters: Vec<BoundId>, body: Expr) -> Self {
+    pub(crate) fn new(parameters: Vec<BoundId>, body: Expr) -> Self {
         Self {
             parameters,
             body,

@@ -6,6 +6,7 @@
 
 use std::collections::HashMap;
 
+use super::symbolic::{self, Bindings};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::front::configuration::Configuration;
 use crate::front::modules::overrides;
@@ -18,18 +19,27 @@ pub(super) struct Overrides {
     direct: HashMap<EntityId, EntityId>,
     /// The replacements that also apply to each import of the entity.
     bodies: HashMap<EntityId, EntityId>,
+    /// The definitions that stand for the constants in a proof.
+    pub(super) symbolic: Vec<EntityId>,
 }
 
 impl Overrides {
-    /// Binds `configuration`, which must give every constant of the root module a value.
+    /// Binds `configuration`, which must give every constant of the root module a value unless it is for a `proof`.
     pub(super) fn new(
         program: &mut Program<'_>,
         configuration: &Configuration,
+        mut proof: Option<&mut Bindings>,
         out: &mut Diagnostics,
     ) -> Self {
         let matches = overrides::find(program, configuration, &|_| false);
         let mut overrides = Self::default();
         for found in &matches {
+            if proof
+                .as_mut()
+                .is_some_and(|proof| !proof.admit(program, found))
+            {
+                continue;
+            }
             match (found.replaced, &found.replacement) {
                 (_, Err(problem)) => out.push((**problem).clone()),
                 (Some(old), Ok(new)) if found.entry.module.is_some() => {
@@ -37,6 +47,11 @@ impl Overrides {
                 }
                 (old, Ok(new)) => overrides.direct.extend(old.map(|old| (old, *new))),
             }
+        }
+
+        if proof.is_some() {
+            overrides.define_constants(program);
+            return overrides;
         }
 
         for declaration in &program.modules[program.root].declarations {
@@ -58,6 +73,21 @@ impl Overrides {
             out.push(error.help(format!("add {entry} to the configuration")));
         }
         overrides
+    }
+
+    /// Replaces each constant of the root module by a definition of its own.
+    fn define_constants(&mut self, program: &mut Program<'_>) {
+        for constant in program.modules[program.root].declarations.clone() {
+            let visible = program.lookup(program.root, &program.entity(constant).name);
+            if program.is_variable(constant) || visible != Some(constant) {
+                continue;
+            }
+
+            let sample = self.replacement(program, constant);
+            let definition = symbolic::define(program, constant, sample);
+            self.direct.insert(constant, definition);
+            self.symbolic.push(definition);
+        }
     }
 
     /// Returns the entity that a use of `entity` means instead, or `None` if it is not overridden.

@@ -1,9 +1,10 @@
 //! The sections of a configuration that name formulas, such as `SPECIFICATION` and `INVARIANT`.
 
-use mpcal_eval::spec::{Behaviour, LocalId, NamedTerm, Spec};
+use mpcal_eval::spec::{Behaviour, LocalId, NamedTerm, Spec, TermKind};
 
 use super::instantiate::Instantiator;
 use super::overrides::Overrides;
+use super::symbolic::Bindings;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
 use crate::front::configuration::{Configuration, SectionEntry};
@@ -19,6 +20,7 @@ pub(super) fn build(
     program: &Program<'_>,
     overrides: &Overrides,
     configuration: &Configuration,
+    proof: Option<&mut Bindings>,
     out: &mut Diagnostics,
 ) -> Spec {
     let module = &program.modules[program.root];
@@ -81,6 +83,16 @@ pub(super) fn build(
     }
     if let (Some(init), Some(next)) = (init, next) {
         spec.behaviour = Some(Behaviour::InitAndNext(init, next));
+    }
+
+    if let Some(proof) = proof {
+        for constant in &overrides.symbolic {
+            let span = program.entity(*constant).span;
+            let call = instantiator.lower(&term(ExprKind::Call(*constant, Vec::new()), span));
+            if let TermKind::Call(definition, _) = call.kind {
+                proof.constants.push((definition, span));
+            }
+        }
     }
 
     for (id, local) in (0..).map(LocalId).zip(&program.locals) {

@@ -14,13 +14,15 @@ use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{Block, End, Normal, Step};
 use crate::ir::resolved::{
-    Argument, Expr, ExprKind, Initial, Literal, Model, PathStep, VariableId, VariableKind,
+    Aliases, Argument, Expr, ExprKind, Initial, Literal, Model, PathStep, VariableId, VariableKind,
 };
 use crate::ir::types::{Tag, Type};
 
 /// The type in a `@type` annotation, with aliases expanded.
 #[derive(Clone, Debug)]
-enum AnnotatedType {
+#[allow(missing_docs, reason = "the variants are those of the notation")]
+#[cfg_attr(not(feature = "interpret"), allow(unreachable_pub))]
+pub enum AnnotatedType {
     Bool,
     Int,
     Str,
@@ -36,6 +38,12 @@ enum AnnotatedType {
 }
 
 impl AnnotatedType {
+    pub(crate) fn parse(text: &str, aliases: &Aliases) -> Result<Self, String> {
+        let mut solver = Solver::default();
+        let parsed = parse_type(text, aliases, &mut solver)?;
+        Ok(Self::of(&solver, parsed))
+    }
+
     fn of(solver: &Solver, t: TypeId) -> Self {
         let of = |t: TypeId| Self::of(solver, t);
         let boxed = |t: TypeId| Box::new(Self::of(solver, t));
@@ -86,14 +94,7 @@ impl AnnotationChecker<'_, '_> {
     /// Returns the annotated type of the declaration at `span`, or `None` if it has no annotation.
     fn annotation(&self, span: Span) -> Option<AnnotatedType> {
         let annotations = &self.model.annotations;
-        let mut solver = Solver::default();
-        let t = parse_type(
-            annotations.types.get(&span)?,
-            &annotations.aliases,
-            &mut solver,
-        )
-        .ok()?;
-        Some(AnnotatedType::of(&solver, t))
+        AnnotatedType::parse(annotations.types.get(&span)?, &annotations.aliases).ok()
     }
 
     /// Returns the type that a variable's `@type` annotation declares, or `None` if there is no usable annotation. For

@@ -34,6 +34,10 @@ impl CrashPrinter<'_> {
                     list(quoted)
                 )
             })),
+            None if self.crashes.is_unbounded => format!(
+                "{node} \\in SUBSET {processes} : {node} # {{}} /\\ \\A self \\in {processes} \\ {node} : ~({})",
+                self.define_sharing()
+            ),
             None => format!(
                 "{}({{self}}) : self \\in {processes}",
                 self.define_closure()
@@ -46,18 +50,12 @@ impl CrashPrinter<'_> {
         );
     }
 
-    /// Defines the operator that extends a set of processes to the smallest node with them, and returns its name.
-    fn define_closure(&mut self) -> String {
-        let [processes, stores, uses, shares, closure] = [
-            "NodeProcesses",
-            "NodeStores",
-            "NodeUses",
-            "NodeShares",
-            "NodeOf",
-        ]
-        .map(|wanted| self.name(wanted));
-        let [node, peer, stored, used, tied] =
-            ["node", "peer", "stored", "used", "tied"].map(|wanted| self.name(wanted));
+    /// Defines the operator for shared parts, and returns the condition that the process `self` must be on the node.
+    fn define_sharing(&mut self) -> String {
+        let [stores, uses, shares] =
+            ["NodeStores", "NodeUses", "NodeShares"].map(|wanted| self.name(wanted));
+        let [node, peer, stored, used] =
+            ["node", "peer", "stored", "used"].map(|wanted| self.name(wanted));
 
         let parts = self.claimed_parts(|_| true);
         self.define(
@@ -76,7 +74,15 @@ impl CrashPrinter<'_> {
             overlap,
         );
 
-        let is_tied = format!("{shares}({node}, {{self}}) \\/ {shares}({{self}}, {node})");
+        format!("{shares}({node}, {{self}}) \\/ {shares}({{self}}, {node})")
+    }
+
+    /// Defines the operator that extends a set of processes to the smallest node with them, and returns its name.
+    fn define_closure(&mut self) -> String {
+        let [processes, closure, node, tied] =
+            ["NodeProcesses", "NodeOf", "node", "tied"].map(|wanted| self.name(wanted));
+
+        let is_tied = self.define_sharing();
         let body = group(format!(
             "LET {tied} == {{self \\in {processes} \\ {node} :{FILL}{is_tied}}}{LINE}\
              IN IF {tied} = {{}} THEN {node} ELSE {closure}({node} \\cup {tied})"

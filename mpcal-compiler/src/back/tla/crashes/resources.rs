@@ -291,15 +291,25 @@ impl<'a> CrashPrinter<'a> {
         );
         let [other, exited, layout] =
             ["other", "exited", "NodeLayout"].map(|wanted| self.name(wanted));
-        let may_exit = format!("{watchers} # {{}} /\\ \\A self \\in {other} : pc[self] = \"Done\"");
-        let finished = hang(&format!("{other} \\in {layout} :"), &may_exit);
+
+        // A proof lets single processes exit, which avoids a set of sets.
+        let (finished, suspected) = if self.crashes.is_unbounded {
+            let may_exit = format!("{watchers} # {{}} /\\ pc[self] = \"Done\"");
+            let binding = format!("self \\in {} :", self.name("NodeProcesses"));
+            (hang(&binding, &may_exit), exited.clone())
+        } else {
+            let may_exit =
+                format!("{watchers} # {{}} /\\ \\A self \\in {other} : pc[self] = \"Done\"");
+            let binding = format!("{other} \\in {layout} :");
+            (hang(&binding, &may_exit), format!("UNION {exited}"))
+        };
 
         let name = self.variable(global);
         let entries = self.entries(&name, 1);
         let id = &entries.indices[0];
         let arms = [
             (format!("{id} \\in {restarted}"), "FALSE".into()),
-            (format!("{id} \\in UNION {exited}"), "TRUE".into()),
+            (format!("{id} \\in {suspected}"), "TRUE".into()),
         ];
         let update = TlaFormula::plain(hang(
             &format!("{name}' ="),

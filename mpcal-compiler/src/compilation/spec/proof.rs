@@ -1,0 +1,59 @@
+//! The part of [`SpecCompilation`] that only `mpcal-prove` uses.
+
+use std::sync::Arc;
+
+use mpcal_eval::spec::Spec;
+
+use super::SpecCompilation;
+use crate::base::source::{Source, Span};
+pub use crate::front::spec::symbolic::{Bindings, Entry};
+pub use crate::middle::infer::AnnotatedType;
+
+/// The options for compiling a specification without the checker's bounds.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct ProofOptions {
+    /// The overridden definitions and the variables of standard mapping macros that keep their bounds.
+    pub pins: Vec<String>,
+    /// A second configuration, whose constants and list of invariants replace those of the first.
+    pub amendments: Option<Source>,
+}
+
+#[doc(hidden)]
+impl SpecCompilation {
+    /// Returns the constants and overrides of a compilation for a proof.
+    #[must_use]
+    pub fn bindings(&self) -> &Bindings {
+        &self.bindings
+    }
+
+    /// Returns a sentence for each bound of a standard mapping macro that a proof inherits.
+    #[must_use]
+    pub fn remaining_bounds(&self) -> &[String] {
+        &self.remaining_bounds
+    }
+
+    /// Returns the type in the `@type` annotation of `declaration`, if it has one.
+    ///
+    /// # Errors
+    /// Returns a message if the annotation is malformed.
+    pub fn annotated_type(&self, declaration: Span) -> Result<Option<AnnotatedType>, String> {
+        crate::middle::annotations::type_of(&self.sources, declaration)
+    }
+
+    /// Returns a compilation of the same sources whose result is `spec`.
+    #[must_use]
+    pub fn with_spec(&self, spec: Spec) -> Self {
+        Self {
+            spec: Some(Arc::new(spec)),
+            ..self.clone()
+        }
+    }
+}
+
+/// Returns the offset of the `====` that closes the module in `source`.
+#[must_use]
+pub fn body_end(source: &Source) -> usize {
+    let module = &source.text[..crate::syntax::verbatim::module_end(source)];
+    module.trim_end_matches('=').len()
+}
