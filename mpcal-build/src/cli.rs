@@ -32,6 +32,8 @@ mod manual;
 mod origin;
 mod page;
 mod pluscal;
+#[cfg(feature = "prove")]
+mod prove;
 mod replay;
 mod report;
 mod route;
@@ -65,6 +67,7 @@ Examples:
   mpcal-build init counter               create a crate with an example model
   mpcal-build check lock.tla             report errors and warnings
   mpcal-build verify lock.tla            model-check the properties in lock.cfg
+  mpcal-build prove lock.tla             prove the invariants for all sizes
   mpcal-build explore lock.tla           step through the model in the browser
   mpcal-build run lock.tla               run the model as a local cluster
   mpcal-build tlc lock.tla               model-check with TLC instead
@@ -129,6 +132,8 @@ enum Command {
     Check(check::Check),
     Watch(watch::Watch),
     Verify(Box<verify::Verify>),
+    #[cfg(feature = "prove")]
+    Prove(Box<prove::Prove>),
     Walk(walk::Walk),
     #[cfg(feature = "explore")]
     Explore(explore::Explore),
@@ -216,6 +221,8 @@ fn run(linked: Option<&Linked>) -> ExitCode {
         Command::Check(c) => c.run(&config, cli.message_format),
         Command::Watch(c) => c.run(&config, cli.message_format),
         Command::Verify(c) => c.run(&config, linked, cli.message_format),
+        #[cfg(feature = "prove")]
+        Command::Prove(c) => c.run(&config, cli.message_format),
         Command::Walk(c) => c.run(&config, cli.message_format),
         #[cfg(feature = "explore")]
         Command::Explore(c) => c.run(&config, cli.message_format),

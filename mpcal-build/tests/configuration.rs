@@ -6,6 +6,8 @@ mod crashes;
 mod libraries;
 mod mistakes;
 mod project;
+#[cfg(feature = "prove")]
+mod proofs;
 
 use project::Project;
 

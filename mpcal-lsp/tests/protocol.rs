@@ -484,7 +484,10 @@ fn a_plain_specification_has_diagnostics_and_lenses() {
         .unwrap()
         .iter()
         .map(|l| l["command"]["title"].as_str().unwrap().to_owned());
-    assert_eq!(titles.collect::<Vec<_>>(), ["check", "check with TLC"]);
+    assert_eq!(
+        titles.collect::<Vec<_>>(),
+        ["check", "check with TLC", "prove"]
+    );
 }
 
 #[test]
@@ -627,7 +630,13 @@ fn a_model_has_inlay_hints_lenses_and_output() {
         .map(|l| l["command"]["title"].as_str().unwrap().to_owned());
     assert_eq!(
         titles.collect::<Vec<_>>(),
-        ["check", "check with TLC", "show PlusCal", "show Rust"]
+        [
+            "check",
+            "check with TLC",
+            "prove",
+            "show PlusCal",
+            "show Rust"
+        ]
     );
     let rust = editor.request("mpcal/output", json!({ "uri": MODEL, "language": "rust" }));
     assert!(rust.as_str().unwrap().contains("pub struct Client"));

@@ -39,6 +39,8 @@ pub enum Origin {
     Trace,
     /// The simulator. Messages are inferred as for a step log.
     Simulation,
+    /// The prover. The first state need not be an initial state.
+    Prove,
 }
 
 /// The kind of a step that is not an ordinary step of the model.

@@ -106,6 +106,7 @@ fn run_in_shell(calls: &[ConsoleCommand<'_>], programs: &Path, working_directory
     shell.env("PATH", format!("{}:{path}", programs.display()));
     shell
         .env("CARGO", programs.join("cargo"))
+        .env("XDG_CACHE_HOME", programs)
         .env("TMPDIR", programs);
     shell.env(
         "REPOSITORY",
@@ -117,7 +118,7 @@ fn run_in_shell(calls: &[ConsoleCommand<'_>], programs: &Path, working_directory
 /// Returns `true` if the test runs this command.
 ///
 /// Cargo commands other than a plain `cargo run` are skipped, because they install or build what is already built.
-/// `mpcal-build tlc` is skipped without TLC.
+/// `mpcal-build tlc` is skipped without TLC, and `mpcal-build prove` without `MPCAL_Z3`.
 fn should_run(call: &ConsoleCommand<'_>, with_tlc: bool) -> bool {
     let mut words = call
         .command
@@ -127,6 +128,7 @@ fn should_run(call: &ConsoleCommand<'_>, with_tlc: bool) -> bool {
         (Some("cargo"), Some("run")) => words.next() != Some("-p"),
         (Some("cargo"), _) => false,
         (Some("mpcal-build"), Some("tlc")) => with_tlc,
+        (Some("mpcal-build"), Some("prove")) => std::env::var_os("MPCAL_Z3").is_some(),
         _ => true,
     }
 }

@@ -4,6 +4,7 @@ mod build;
 mod jobs;
 
 use std::ffi::{OsStr, OsString};
+use std::path::Path;
 use std::process::Command;
 
 use anyhow::{ensure, Context, Result};
@@ -36,10 +37,16 @@ const PARSER_TEST: &str = "syntax::a_corpus_is_parsed_as_sany_parses_it";
 /// The ignored test that runs the `etcdctl` session of raftkv's manual.
 const ETCDCTL_TEST: &str = "session::etcdctl_session_matches_the_documentation";
 
+/// The tests that are ignored because they need a solver: the start of an executable's source path, and its filter.
+const SOLVER_TESTS: [(&str, &str); 2] = [
+    ("mpcal-prove/", "--skip=corpus"),
+    ("mpcal-build/tests/configuration.rs", "proofs::"),
+];
+
 /// The arguments of `cargo xtask test`.
 #[derive(clap::Args)]
 pub(crate) struct Suite {
-    /// Fail if TLC is not available
+    /// Fail if TLC or z3 is not available
     #[arg(long)]
     pub(crate) require_tlc: bool,
     /// Also run the steps `lints`, `docs` and `compat` of `ci`, which is faster than running them separately
@@ -60,6 +67,15 @@ impl Suite {
         };
         let jar = jar.as_deref();
 
+        let z3 = match tools::z3() {
+            Ok(z3) => Some(z3),
+            Err(error) if self.require_tlc => return Err(error),
+            Err(error) => {
+                println!("the tests that need a solver will be ignored: {error:#}");
+                None
+            }
+        };
+
         let build = if self.lint {
             Build::run(self.cargo(jar, BUILD_ALL))?
         } else {
@@ -67,7 +83,7 @@ impl Suite {
         };
         build.warn_of_duplicates();
 
-        let mut jobs = self.regular_jobs(jar, &build)?;
+        let mut jobs = self.regular_jobs(jar, z3.as_deref(), &build)?;
         if let Some(jar) = jar {
             jobs.extend(self.tool_jobs(jar)?);
         }
@@ -93,8 +109,14 @@ impl Suite {
         cargo
     }
 
-    /// Returns the jobs that together run what `cargo test --workspace` runs, and the API check of `--lint`.
-    fn regular_jobs(&self, jar: Option<&OsStr>, build: &Build) -> Result<Vec<Job>> {
+    /// Returns the jobs that together run what `cargo test --workspace` runs, the [`SOLVER_TESTS`], and the API
+    /// check of `--lint`.
+    fn regular_jobs(
+        &self,
+        jar: Option<&OsStr>,
+        z3: Option<&Path>,
+        build: &Build,
+    ) -> Result<Vec<Job>> {
         let mut executables = build.executables();
         executables.sort_by_key(|test| {
             (
@@ -110,7 +132,21 @@ impl Suite {
         let cargo = self.cargo(jar, "");
         let mut jobs = vec![Job::command("doctests", doctests)];
         for test in executables {
-            jobs.push(Job::command(&test.source, test.command(&cargo)));
+            let command = || {
+                let mut command = test.command(&cargo);
+                command.envs(z3.map(|path| ("MPCAL_Z3", path)));
+                command
+            };
+            jobs.push(Job::command(&test.source, command()));
+
+            let selection = SOLVER_TESTS
+                .iter()
+                .find(|(start, _)| test.source.starts_with(start));
+            if let Some((_, filter)) = z3.and(selection) {
+                let mut ignored = command();
+                ignored.args(["--ignored", filter]);
+                jobs.push(Job::command(&format!("{} with z3", test.source), ignored));
+            }
         }
 
         if self.lint {

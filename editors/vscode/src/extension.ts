@@ -32,6 +32,7 @@ export async function activate(context: vscode.ExtensionContext): Promise<void> 
         explorer,
         vscode.workspace.registerTextDocumentContentProvider(OutputProvider.scheme, new OutputProvider(client)),
         on('mpcal.verify', (uri) => verifier.verify(uri)),
+        on('mpcal.prove', (uri) => verifier.verify(uri, 'prove')),
         on('mpcal.explore', (uri) => explorer.explore(uri)),
         on('mpcal.stop', () => verifier.stop()),
         on('mpcal.tlc', (uri) => checkWithTlc(uri)),

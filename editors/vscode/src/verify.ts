@@ -1,4 +1,4 @@
-// Runs `mpcal-build verify`: progress in the status bar, what it finds in the view of counterexamples.
+// Runs `mpcal-build verify` or `prove`: progress in the status bar, what it finds in the view of counterexamples.
 
 import { ChildProcess, spawn } from 'node:child_process';
 import * as path from 'node:path';
@@ -15,16 +15,27 @@ interface Progress {
     left: number;
 }
 
+interface Proof extends Found {
+    result: string;
+    assumptions: string[];
+    diagnostics: {
+        severity: string;
+        message: string;
+        primary: { path: string; line: number; column: number; end_line: number; end_column: number };
+    }[];
+}
+
 export class Verifier implements vscode.Disposable {
     private readonly status = vscode.window.createStatusBarItem('mpcal.verify', vscode.StatusBarAlignment.Left);
     private readonly panel = new RunPanel();
+    private readonly obligations = vscode.languages.createDiagnosticCollection('mpcal.prove');
     private running?: ChildProcess;
 
     constructor(private readonly counterexample: Counterexample) {
         this.status.name = 'MPCal checker';
     }
 
-    async verify(uri?: string): Promise<void> {
+    async verify(uri?: string, tool: 'verify' | 'prove' = 'verify'): Promise<void> {
         const model = await modelOf(uri);
         if (!model) {
             return;
@@ -32,7 +43,7 @@ export class Verifier implements vscode.Disposable {
         this.stop();
         const name = path.basename(model.fileName);
         const page = this.panel.newFile();
-        const args = [...includes(), '--message-format', 'json', 'verify', '--html', page, model.fileName];
+        const args = [...includes(), '--message-format', 'json', tool, '--html', page, model.fileName];
         const checker = spawn(command(), args, { cwd: path.dirname(model.fileName) });
         this.running = checker;
         this.show(`$(loading~spin) ${name}`, 'Click to stop', 'mpcal.stop');
@@ -62,6 +73,9 @@ export class Verifier implements vscode.Disposable {
             void vscode.window.showErrorMessage(failed?.message ?? problems[0] ?? `${name} cannot be checked.`);
             return;
         }
+        if (tool === 'prove') {
+            return this.showProof(model.uri, page, found as Proof);
+        }
         const states = `${found.distinct.toLocaleString()} states in ${found.seconds.toFixed(1)} s`;
         await this.counterexample.show(model.uri, found);
         this.panel.show(model.uri, page, found.error !== null);
@@ -72,7 +86,24 @@ export class Verifier implements vscode.Disposable {
         }
     }
 
+    private async showProof(model: vscode.Uri, page: string, proof: Proof): Promise<void> {
+        for (const { severity, message, primary } of proof.diagnostics) {
+            const file = vscode.Uri.file(path.resolve(path.dirname(model.fsPath), primary.path));
+            const range = new vscode.Range(primary.line - 1, primary.column - 1, primary.end_line - 1, primary.end_column - 1);
+            const level = severity === 'error' ? vscode.DiagnosticSeverity.Error : vscode.DiagnosticSeverity.Warning;
+            this.obligations.set(file, [...(this.obligations.get(file) ?? []), new vscode.Diagnostic(range, message, level)]);
+        }
+
+        const error = proof.behaviour.length > 0 ? `${proof.result}: ${proof.error}` : null;
+        await this.counterexample.show(model, { ...proof, error, back_to: null });
+        this.panel.show(model, page, error !== null);
+
+        const text = `$(${proof.error ? 'error' : 'pass'}) ${path.basename(model.fsPath)}: ${proof.result}`;
+        this.show(text, proof.error ?? ['Assumptions:', ...proof.assumptions].join('\n'), 'workbench.actions.view.problems');
+    }
+
     stop(): void {
+        this.obligations.clear();
         this.running?.kill();
         this.running = undefined;
         this.status.hide();
@@ -82,6 +113,7 @@ export class Verifier implements vscode.Disposable {
         this.stop();
         this.status.dispose();
         this.panel.dispose();
+        this.obligations.dispose();
     }
 
     private show(text: string, tooltip: string, click: string): void {

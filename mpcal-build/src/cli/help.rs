@@ -15,6 +15,7 @@ const GROUPS: [(&str, &[&str]); 5] = [
         "Checking commands",
         &[
             "verify",
+            "prove",
             "walk",
             "explore",
             "tlc",

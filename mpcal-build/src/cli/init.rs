@@ -95,6 +95,7 @@ fn crate_name(directory: &Path) -> Result<&str, PathError> {
         "mpcal-eval",
         "mpcal-lsp",
         "mpcal-macros",
+        "mpcal-prove",
         "mpcal-raft",
         "mpcal-runtime",
         "mpcal-schema",

@@ -142,18 +142,23 @@ impl Origin {
         if let Self::Checkout(root) = self {
             return Ok(root.join("target"));
         }
-        let mut caches = ["XDG_CACHE_HOME", "LOCALAPPDATA"]
-            .into_iter()
-            .filter_map(variable)
-            .map(PathBuf::from);
-        let cache = caches
-            .find(|path| path.is_absolute())
-            .or_else(|| Some(env::home_dir()?.join(".cache")));
-        cache.map(|cache| cache.join("mpcal")).ok_or_else(|| {
+        cache_directory().ok_or_else(|| {
             path_error(Path::new("~/.cache"), "the home directory is unknown")
                 .with_help("set CARGO_TARGET_DIR to a directory for the build")
         })
     }
+}
+
+/// Returns this tool's directory in the user's cache, or `None` if the home directory is unknown.
+pub(super) fn cache_directory() -> Option<PathBuf> {
+    let mut caches = ["XDG_CACHE_HOME", "LOCALAPPDATA"]
+        .into_iter()
+        .filter_map(variable)
+        .map(PathBuf::from);
+    let cache = caches
+        .find(|path| path.is_absolute())
+        .or_else(|| Some(env::home_dir()?.join(".cache")))?;
+    Some(cache.join("mpcal"))
 }
 
 /// Returns the value of an environment variable, unless it is unset or empty.

@@ -256,12 +256,18 @@ pub(super) fn compile_checkable(
     if let Some(configuration) = configuration {
         return compile(configuration.clone());
     }
+    with_default_behaviour(&compile)
+}
+
+/// Compiles a module without a configuration. `compile` receives each candidate for one.
+pub(super) fn with_default_behaviour(
+    compile: &dyn Fn(Source) -> SpecCompilation,
+) -> SpecCompilation {
     let compile = |entries| compile(Source::new("the default configuration", entries));
     let bare = compile("");
-    if !bare
-        .spec()
-        .is_some_and(|spec| spec.behaviour.is_none() && !spec.variables.is_empty())
-    {
+    let lacks_behaviour =
+        |own: &Diagnostic| own.message == "the configuration names no specification";
+    if !bare.diagnostics().iter().any(lacks_behaviour) {
         return bare;
     }
     let by_spec = compile("SPECIFICATION Spec");

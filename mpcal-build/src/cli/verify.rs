@@ -26,6 +26,11 @@ use mpcal_check::{Checkpoint, Interpreted, Limits, SearchOptions, Spill, Strateg
 use self::cluster::ClusterFlags;
 #[cfg(not(feature = "distributed"))]
 use self::single::ClusterFlags;
+#[cfg(feature = "prove")]
+pub(super) use self::{
+    diagnosis::{explanation_json, named as named_json},
+    findings::states_json,
+};
 use super::compiled::{self, Linked};
 use super::crashes::CrashFlag;
 use super::route::{self, Engine};
@@ -457,8 +462,8 @@ impl Verify {
     }
 }
 
-/// Parses the value of `--max-time`: a number of seconds, or a duration with a unit.
-fn parse_duration(text: &str) -> Result<Duration, humantime::DurationError> {
+/// Parses a time limit: a number of seconds, or a duration with a unit.
+pub(super) fn parse_duration(text: &str) -> Result<Duration, humantime::DurationError> {
     text.parse()
         .map(Duration::from_secs)
         .or_else(|_| humantime::parse_duration(text))

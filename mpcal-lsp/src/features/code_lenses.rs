@@ -8,16 +8,17 @@ use crate::position;
 
 /// The code lenses (clickable actions) that the editor shows above a model. Each entry is a title and the id of the
 /// command to run. The editor's MPCal extension implements the commands.
-const COMMANDS: [(&str, &str); 5] = [
+const COMMANDS: [(&str, &str); 6] = [
     ("check", "mpcal.verify"),
     ("check with TLC", "mpcal.tlc"),
+    ("prove", "mpcal.prove"),
     (RUN, "mpcal.run"),
     ("show PlusCal", "mpcal.showPlusCal"),
     ("show Rust", "mpcal.showRust"),
 ];
 
-/// The number of entries at the start of [`COMMANDS`] that run a model checker, and so apply to any specification.
-const CHECK_COUNT: usize = 2;
+/// The number of entries at the start of [`COMMANDS`] that check or prove, and so apply to any specification.
+const CHECK_COUNT: usize = 3;
 
 /// The title of the code lens that runs the model's program. This lens is shown only if the model's crate has a binary
 /// target.

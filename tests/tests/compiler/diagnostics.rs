@@ -128,10 +128,11 @@ fn each_code_has_a_fixture_and_an_explanation() {
         .into_iter()
         .map(|fixture| fixture.name)
         .collect();
-    // An internal compiler error has no fixture.
+    // An internal compiler error has no fixture, and the tests of mpcal-prove cover the prover's codes.
+    let exempt = ["internal-error", "ghost", "not-proved", "vacuous-proof"];
     let missing: Vec<_> = codes
         .iter()
-        .filter(|c| *c != "internal-error" && !covered.contains(*c))
+        .filter(|c| !exempt.contains(&c.as_str()) && !covered.contains(*c))
         .collect();
     assert!(missing.is_empty(), "no fixture for {missing:?}");
     for code in codes {

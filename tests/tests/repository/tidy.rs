@@ -146,6 +146,7 @@ fn dependencies_are_confined_to_wrapper_modules() {
         ("serde_ignored::", &["mpcal-raft/src/codec.rs"]),
         ("mpcal_sim::", &["mpcal-raft/src/simulation.rs"]),
         ("sha2::", &["mpcal-view/src/html.rs"]),
+        ("sha2::", &["mpcal-prove/src/smt/term.rs"]),
     ];
     for allowed in wrappers.iter().flat_map(|(_, allowed)| *allowed) {
         assert!(
@@ -154,7 +155,7 @@ fn dependencies_are_confined_to_wrapper_modules() {
         );
     }
     let crates = [
-        "build", "check", "compiler", "eval", "raft", "runtime", "sim", "values", "view",
+        "build", "check", "compiler", "eval", "prove", "raft", "runtime", "sim", "values", "view",
     ];
     for krate in crates.map(|name| format!("mpcal-{name}/src")) {
         for path in rust_files(&root().join(&krate)) {
@@ -343,6 +344,7 @@ fn files_have_a_module_comment() {
         "mpcal-eval",
         "mpcal-lsp",
         "mpcal-macros",
+        "mpcal-prove",
         "mpcal-raft",
         "mpcal-runtime",
         "mpcal-schema",

@@ -54,7 +54,7 @@ pub(super) fn vacuity_json(
     json!({ "findings": findings.iter().map(finding).collect::<Json>(), "undecided": undecided })
 }
 
-pub(super) fn explanation_json(Explanation { steps, values, .. }: &Explanation) -> Json {
+pub(in crate::cli) fn explanation_json(Explanation { steps, values, .. }: &Explanation) -> Json {
     let step = |step: &ExplanationStep| {
         json!({
             "kind": step.kind,
@@ -80,7 +80,7 @@ fn source(
     json!({ "path": file, "line": line, "column": column, "text": text })
 }
 
-fn named(values: &[(String, Value)]) -> Json {
+pub(in crate::cli) fn named(values: &[(String, Value)]) -> Json {
     values
         .iter()
         .map(|(name, value)| json!({ "name": name, "value": value.to_string() }))

@@ -233,30 +233,32 @@ fn caveat(warning_count: usize) -> String {
     }
 }
 
+/// Returns the states of a counterexample as JSON objects.
+pub(in crate::cli) fn states_json(states: &[State]) -> Vec<serde_json::Value> {
+    let state = |state: &State| {
+        let step = state
+            .step
+            .as_ref()
+            .map(|(process, label)| json!({ "process": process, "label": label }));
+        let components: Vec<_> = state.components.iter().map(ToString::to_string).collect();
+        json!({ "step": step, "state": components })
+    };
+    states.iter().map(state).collect::<Vec<_>>()
+}
+
 /// Returns the verdict and the statistics as a JSON object.
 fn as_json(report: &Report, not_checked: &[String]) -> serde_json::Value {
-    let states = |states: &[State]| {
-        let state = |state: &State| {
-            let step = state
-                .step
-                .as_ref()
-                .map(|(process, label)| json!({ "process": process, "label": label }));
-            let components: Vec<_> = state.components.iter().map(ToString::to_string).collect();
-            json!({ "step": step, "state": components })
-        };
-        states.iter().map(state).collect::<Vec<_>>()
-    };
     let (verdict, behaviour, back_to) = match &report.verdict {
         Verdict::Holds => (None, Vec::new(), None),
         Verdict::Violated(None, behaviour) => {
-            (Some("deadlock".to_owned()), states(behaviour), None)
+            (Some("deadlock".to_owned()), states_json(behaviour), None)
         }
         Verdict::Violated(Some(failure), behaviour) => {
-            (Some(failure.to_string()), states(behaviour), None)
+            (Some(failure.to_string()), states_json(behaviour), None)
         }
         Verdict::Unmet(name, behaviour, back_to) => (
             Some(format!("property {name} is violated")),
-            states(behaviour),
+            states_json(behaviour),
             *back_to,
         ),
     };

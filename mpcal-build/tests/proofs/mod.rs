@@ -1,0 +1,87 @@
+//! Tests of the command `prove`: its exit codes, outputs and cache.
+
+use std::fs;
+use std::process::Command;
+
+use serde_json::Value as Json;
+
+use crate::project::Project;
+
+const MODULE: &str = r"---- MODULE M ----
+EXTENDS Integers
+CONSTANT Start
+ASSUME Start >= 0
+VARIABLES x, y
+Init == x = Start /\ y = 0
+Add == x' = x + 1 /\ y' = y + (x - Start)
+Next == Add
+X == x >= Start
+Y == y >= 0
+Small == y < 5
+====";
+
+fn project() -> Project {
+    Project::new(&[("M.tla", MODULE)])
+}
+
+fn json(project: &Project, flags: &str, code: i32) -> Json {
+    let command = format!("prove M.tla --message-format json --cache cache {flags}");
+    let text = project.expect(&command, code, "\"result\"");
+    serde_json::from_str(text.lines().next().unwrap()).unwrap()
+}
+
+#[test]
+fn a_missing_solver_names_its_package() {
+    let project = project();
+    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal-build"));
+    command.arg("prove").arg(project.path("M.tla"));
+    let output = command
+        .env("MPCAL_Z3", "")
+        .env("MPCAL_CVC5", "")
+        .output()
+        .unwrap();
+
+    assert_eq!(output.status.code(), Some(2));
+    assert!(String::from_utf8_lossy(&output.stderr).contains("pip install z3-solver"));
+}
+
+#[test]
+fn mistakes_in_flags_are_errors() {
+    let project = project();
+    project.expect("prove M.tla --pin Stat", 2, "did you mean `Start`?");
+    project.expect("prove M.tla --pin Start", 1, "has no value");
+    project.expect("prove M.tla --invariant Smal", 1, "did you mean `Small`?");
+    project.expect("prove M.tla --crashes", 2, "needs an MPCal block");
+    project.expect("prove M.tla --html M.tla", 2, "must not replace");
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn only_a_complete_proof_succeeds() {
+    let project = project();
+    let first = json(&project, "--invariant X --invariant Y", 0);
+    assert_eq!(first["result"], "proved");
+    assert_eq!(first["assumptions"][1], "ASSUME Start >= 0");
+    assert_eq!(first["cached"], 0);
+
+    let partial = json(&project, "--invariant X --invariant Y --lemma Y", 1);
+    assert_eq!(partial["result"], "unknown");
+    assert_ne!(partial["cached"], 0);
+
+    let wrong = json(&project, "--invariant Small --search-time 60", 1);
+    assert_eq!(wrong["result"], "false");
+    assert_eq!(wrong["constants"][0]["name"], "Start");
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn a_weak_invariant_has_a_step_a_line_and_a_page() {
+    let project = project();
+    let report = json(&project, "--invariant Y --search-time 0 --html M.html", 1);
+    assert_eq!(report["result"], "not inductive");
+    assert_eq!(report["behaviour"][1]["step"]["label"], "Add");
+    assert_eq!(report["diagnostics"][0]["primary"]["line"], 10);
+
+    let page = fs::read_to_string(project.path("M.html")).unwrap();
+    assert!(page.contains("not inductive: Add does not preserve Y"));
+}

@@ -1,0 +1,52 @@
+//! Evaluation of the initial states of a specification, under limits of time and memory.
+
+use std::ops::ControlFlow;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use mpcal_eval::spec::Spec;
+use mpcal_eval::{Error, Evaluator, Program};
+use mpcal_values::Value;
+
+/// The time limit for all evaluations of one program.
+const EVALUATION_TIME: Duration = Duration::from_secs(5);
+
+/// The memory limit for the values of one program.
+pub(crate) const MEMORY_BYTES: u64 = 1 << 30;
+
+/// A function that inspects the state that an evaluator has loaded.
+pub(crate) type Visitor<'f, T> = dyn FnMut(&Program, &mut Evaluator, &[u32]) -> Option<T> + 'f;
+
+/// Loads each initial state of `spec` until `visit` returns a result. A specification with a false assumption has none.
+pub(crate) fn find_initial<T>(spec: &Spec, visit: &mut Visitor<'_, T>) -> Result<Option<T>, Error> {
+    let mut options = mpcal_eval::Options::default();
+    options.deadline = Some(Instant::now() + EVALUATION_TIME);
+    options.memory = Some(MEMORY_BYTES);
+    let Ok(program) = Program::new(spec, options).map(Arc::new) else {
+        return Ok(None);
+    };
+
+    let mut result = None;
+    let mut evaluator = Evaluator::new(program.clone());
+    let mut load = |state: &[u32]| {
+        evaluator.load(state);
+        result = visit(&program, &mut evaluator, state);
+        match result {
+            Some(_) => ControlFlow::Break(()),
+            None => ControlFlow::Continue(()),
+        }
+    };
+    Evaluator::new(program.clone()).each_initial(&mut load)?;
+    Ok(result)
+}
+
+/// Returns the value of each variable in the evaluator's current state.
+pub(crate) fn values(evaluator: &mut Evaluator) -> Vec<Value> {
+    let variables = evaluator.variables().into_iter();
+    variables.map(|(_, value)| value).collect()
+}
+
+/// Returns the first initial state of `spec`, if it has one that can be evaluated.
+pub(crate) fn initial_state(spec: &Spec) -> Option<Vec<Value>> {
+    find_initial(spec, &mut |_, evaluator, _| Some(values(evaluator))).ok()?
+}

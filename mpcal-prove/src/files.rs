@@ -1,0 +1,61 @@
+//! [`prove`], which reads a module, its configuration and the modules that it needs.
+
+use std::path::{Path, PathBuf};
+
+use mpcal_compiler::{Source, SpecCompilation};
+
+use crate::options::Options;
+use crate::prover::prove_compilation;
+use crate::report::{Error, Report};
+use crate::suggest::Suggestion;
+
+/// Tries to prove the invariants of the module at `path`. Blocks until the solvers have answered.
+///
+/// # Errors
+///
+/// Fails if a file cannot be read, if the model or the options have errors, or if no solver is installed. A failed
+/// proof is not an error: it is reported in [`Report::verdict`].
+pub fn prove(path: impl AsRef<Path>, options: &Options) -> Result<Report, Error> {
+    let path = path.as_ref();
+    let beside = path.with_extension("cfg");
+    let source = read(path).map_err(Error::new)?;
+    let configuration =
+        read(options.configuration.as_ref().unwrap_or(&beside)).map_err(Error::new)?;
+
+    let read_module = |name: &str| {
+        if name.contains("::") {
+            let directory = path.parent().unwrap_or(Path::new(""));
+            return read(&mpcal_cargo::locate(directory, name).file?).map(Some);
+        }
+
+        let included = options.include.iter().map(PathBuf::as_path);
+        let directories = path.parent().into_iter().chain(included);
+        let mut candidates = directories.map(|directory| directory.join(format!("{name}.tla")));
+        candidates
+            .find(|file| file.exists())
+            .map(|file| read(&file))
+            .transpose()
+    };
+    let compile = |source, options: &Options| {
+        let own = options.for_compiler(configuration.clone());
+        SpecCompilation::new(source, &read_module, own)
+    };
+
+    let configuration = Some(&configuration);
+    let compilation = compile(source.clone(), options);
+    let Some(suggestion) = Suggestion::find(&compilation, configuration, options)? else {
+        return prove_compilation(&compilation, configuration, options, &mut |_, _| {});
+    };
+
+    let mut options = options.clone();
+    let compilation = compile(suggestion.apply(&source, &mut options), &options);
+    let mut report = prove_compilation(&compilation, configuration, &options, &mut |_, _| {})?;
+    suggestion.annotate(&mut report);
+    Ok(report)
+}
+
+fn read(path: &Path) -> Result<Source, String> {
+    let name = path.display().to_string();
+    let bytes = std::fs::read(path).map_err(|error| format!("{name}: {error}"))?;
+    Source::decode(&name, &bytes).map_err(|error| format!("{name}: {error}"))
+}

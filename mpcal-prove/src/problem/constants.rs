@@ -1,0 +1,425 @@
+//! The choice of the symbolic constants and of their types.
+//!
+//! A type comes from the `@type` annotation, the configured value, the `ASSUME` statements, the invariants and the
+//! behaviour, in this order. It is then widened until it has the configured value, and every value that an assumption
+//! `C \in S` allows.
+
+use mpcal_compiler::diagnostic::Diagnostic;
+use mpcal_compiler::proof::AnnotatedType;
+use mpcal_compiler::SpecCompilation;
+use mpcal_eval::spec::{Behaviour, Builtin, DefinitionId, Spec, Term, TermKind};
+use mpcal_values::Value;
+
+use super::inference::Inference;
+use super::types::{list, Type};
+use super::{Checked, Constant, Problem};
+use crate::evaluation::initial_state;
+use crate::terms::{
+    apply, behaviour, call, conjuncts, is_infinite, is_temporal, literal, named, reachable, span,
+    term, MAX_EXPANSIONS,
+};
+
+/// PlusCal's value of an uninitialized variable.
+const UNSET: &str = "defaultInitValue";
+
+/// Adds the symbolic constants to `problem`, and an assumption for each type and each pin.
+pub(super) fn declare(
+    problem: &mut Problem,
+    compilation: &SpecCompilation,
+    pins: &[String],
+) -> Checked<()> {
+    let bindings = compilation.bindings();
+    let spec = &problem.spec;
+    let mut fixed = Vec::new();
+    let mut has_unset = false;
+
+    for &(definition, declaration) in &bindings.constants {
+        let own = &spec.definitions[definition.0 as usize];
+        let name = own.name.to_string();
+        let entry = bindings
+            .entries
+            .iter()
+            .find(|entry| entry.is_constant && entry.name == name);
+
+        let is_special = !can_generalize(spec, &own.body);
+        match entry {
+            Some(entry) if entry.is_model_value && name == UNSET => has_unset = true,
+            Some(entry) if entry.is_model_value => {
+                fixed.push(format!("{name} is a model value of its own"))
+            }
+            Some(entry) if is_special || pins.contains(&name) => {
+                fixed.push(format!("{} (pinned)", entry.text))
+            }
+            None if pins.contains(&name) => {
+                let error = Diagnostic::error(
+                    "configuration",
+                    declaration,
+                    format!("the pinned constant `{name}` has no value"),
+                );
+                return Err(error
+                    .help(format!(
+                        "give it one in the configuration, or write `--pin {name}=VALUE`"
+                    ))
+                    .into());
+            }
+            Some(_) | None => problem.constants.push(Constant {
+                definition,
+                parameters: vec![Type::Model; own.parameters.len()],
+                result: Type::Model,
+                declaration,
+                sample: entry
+                    .filter(|_| own.parameters.is_empty())
+                    .and_then(|_| evaluate(spec, definition)),
+            }),
+        }
+    }
+
+    assign_types(spec, &mut problem.constants, compilation)?;
+    problem.assumptions = problem
+        .constants
+        .iter()
+        .map(|own| describe(problem.name_of(own), own))
+        .collect();
+    problem.assumptions.extend(fixed);
+
+    let may_have_model_value =
+        |own: &Constant| !matches!(own.result, Type::Bool | Type::Int | Type::Str);
+    if has_unset && problem.constants.iter().any(may_have_model_value) {
+        problem
+            .assumptions
+            .push(format!("no symbolic constant contains {UNSET}"));
+    }
+    Ok(())
+}
+
+/// Returns `true` if a symbolic constant covers `sample`. Such a constant is finite, ignores the state, and does not
+/// contain `defaultInitValue`.
+fn can_generalize(spec: &Spec, sample: &Term) -> bool {
+    let is_special = |part: &Term| match &part.kind {
+        TermKind::Variable(_)
+        | TermKind::Builtin(Builtin::Prime | Builtin::Unchanged | Builtin::Enabled, _) => true,
+        TermKind::Literal(value) => value.to_string().contains(UNSET),
+        _ => false,
+    };
+
+    let definitions = &spec.definitions;
+    !(is_infinite(definitions, sample)
+        || is_temporal(definitions, sample)
+        || reachable(definitions, sample).any(is_special))
+}
+
+fn describe(name: &str, constant: &Constant) -> String {
+    let kind = match &constant.result {
+        result if !constant.parameters.is_empty() => format!(
+            "an operator of type ({}) => {result}",
+            list(&constant.parameters, ", ")
+        ),
+        Type::Bool => "a Boolean".to_owned(),
+        Type::Int => "an integer".to_owned(),
+        Type::Str => "a string".to_owned(),
+        Type::Model => "a model value".to_owned(),
+        Type::Set(element) if **element == Type::Model => "a finite set of model values".to_owned(),
+        result @ (Type::Set(_)
+        | Type::Seq(_)
+        | Type::Tuple(_)
+        | Type::Record(_)
+        | Type::Function(..)
+        | Type::Union(_)) => {
+            format!("a finite value of type {result}")
+        }
+    };
+    format!("{name} is {kind}")
+}
+
+/// Returns the configured value of a constant, or `None` if it cannot be evaluated.
+fn evaluate(spec: &Spec, constant: DefinitionId) -> Option<Value> {
+    let mut body = &spec.definitions[constant.0 as usize].body;
+    if let TermKind::Call(sample, _) = body.kind {
+        body = &spec.definitions[sample.0 as usize].body;
+    }
+    if let TermKind::Literal(value) = &body.kind {
+        return Some(value.clone());
+    }
+
+    let assign = |index| {
+        apply(
+            Builtin::Equal,
+            vec![term(TermKind::Variable(index)), call(constant)],
+        )
+    };
+    let init = apply(
+        Builtin::And,
+        (0..spec.variables.len()).map(assign).collect(),
+    );
+    let single = Spec {
+        assumptions: Vec::new(),
+        invariants: Vec::new(),
+        behaviour: behaviour(init, literal(Value::Bool(false))),
+        ..spec.clone()
+    };
+    initial_state(&single)?.pop()
+}
+
+fn assign_types(
+    spec: &Spec,
+    constants: &mut [Constant],
+    compilation: &SpecCompilation,
+) -> Checked<()> {
+    let mut inference = Inference::new(spec);
+    let mut is_declared = Vec::new();
+    for constant in constants.iter() {
+        let annotation = compilation
+            .annotated_type(constant.declaration)
+            .map_err(|problem| {
+                Diagnostic::error(
+                    "type-annotation",
+                    constant.declaration,
+                    "the type of this constant is malformed",
+                )
+                .because(problem)
+            })?;
+        seed(&mut inference, constant, annotation.as_ref())?;
+        is_declared.push(annotation.is_some() || constant.sample.is_some());
+    }
+
+    let mut formulas: Vec<_> = spec.assumptions.iter().chain(&spec.invariants).collect();
+    match &spec.behaviour {
+        Some(Behaviour::Specification(formula)) => formulas.push(formula),
+        Some(Behaviour::InitAndNext(init, next)) => formulas.extend([init, next]),
+        None => {}
+    }
+    for formula in formulas {
+        inference.formula(&formula.term);
+    }
+
+    for constant in constants.iter().filter(|own| own.sample.is_none()) {
+        let (parameters, result) = inference.constants[&constant.definition].clone();
+        let sample = inference.expand(
+            &spec.definitions[constant.definition.0 as usize],
+            &parameters,
+        );
+        inference.types.unify(result, sample);
+    }
+
+    for (constant, is_declared) in constants.iter_mut().zip(is_declared) {
+        let (parameters, result) = &inference.constants[&constant.definition];
+        constant.parameters = parameters
+            .iter()
+            .map(|id| inference.types.resolve(*id))
+            .collect();
+        constant.result = constant
+            .sample
+            .iter()
+            .fold(inference.types.resolve(*result), Type::widen);
+        cover_assumptions(spec, &mut inference, constant, is_declared)?;
+    }
+    Ok(())
+}
+
+/// Gives `constant` the types of its annotation and its sample.
+fn seed(
+    inference: &mut Inference<'_>,
+    constant: &Constant,
+    annotation: Option<&AnnotatedType>,
+) -> Checked<()> {
+    let types = &mut inference.types;
+    let result = types.of_annotation(annotation.unwrap_or(&AnnotatedType::Any));
+    let parameters: Vec<_> = match annotation {
+        Some(AnnotatedType::Operator(parameters, _)) => parameters
+            .iter()
+            .map(|own| types.of_annotation(own))
+            .collect(),
+        Some(_) => Vec::new(),
+        None => constant
+            .parameters
+            .iter()
+            .map(|_| types.unknown())
+            .collect(),
+    };
+
+    let mismatch = |message: String| {
+        Diagnostic::error("annotation-mismatch", constant.declaration, message)
+            .help("change the `@type` comment above the declaration")
+    };
+    if parameters.len() != constant.parameters.len() {
+        return Err(
+            mismatch("the annotated type has the wrong number of parameters".to_owned()).into(),
+        );
+    }
+
+    if let Some(sample) = &constant.sample {
+        let own = types.of_value(sample);
+        types.unify(result, own);
+
+        // Apalache's specifications use strings where their configurations for TLC use model values, and conversely.
+        let annotated = types.resolve(result);
+        if annotation.is_some()
+            && !annotated.admits(sample)
+            && conflicts(&annotated, &Type::of(sample))
+        {
+            return Err(mismatch(format!(
+                "the configured value {sample} does not have the type {annotated}"
+            ))
+            .into());
+        }
+    }
+    inference
+        .constants
+        .insert(constant.definition, (parameters, result));
+    Ok(())
+}
+
+/// Returns `true` if two types have different forms, other than strings and model values.
+fn conflicts(left: &Type, right: &Type) -> bool {
+    match (left, right) {
+        (Type::Str | Type::Model, Type::Str | Type::Model) => false,
+        (
+            Type::Seq(_) | Type::Tuple(_) | Type::Record(_) | Type::Function(..),
+            Type::Seq(_) | Type::Tuple(_) | Type::Record(_) | Type::Function(..),
+        ) => false,
+        (Type::Set(left), Type::Set(right)) => conflicts(left, right),
+        (Type::Union(alternatives), other) | (other, Type::Union(alternatives)) => {
+            alternatives.iter().all(|own| conflicts(own, other))
+        }
+        _ => std::mem::discriminant(left) != std::mem::discriminant(right),
+    }
+}
+
+/// Widens the type of `constant` by each assumption `C \in S` or `C \subseteq S`.
+fn cover_assumptions<'s>(
+    spec: &'s Spec,
+    inference: &mut Inference<'s>,
+    constant: &mut Constant,
+    is_declared: bool,
+) -> Checked<()> {
+    let assumptions = spec.assumptions.iter();
+    for part in assumptions.flat_map(|own| conjuncts(&spec.definitions, &own.term, &|_| true)) {
+        let TermKind::Builtin(relation @ (Builtin::In | Builtin::SubsetOrEqual), operands) =
+            &part.kind
+        else {
+            continue;
+        };
+        if !is_call(&operands[0], constant.definition) {
+            continue;
+        }
+
+        let mut allowed = element_type(spec, inference, &operands[1], 0);
+        if *relation == Builtin::SubsetOrEqual {
+            allowed = Type::Set(allowed.into());
+        }
+
+        if is_declared && conflicts(&constant.result, &allowed) {
+            let error = Diagnostic::error(
+                "configuration",
+                span(part.location),
+                format!("this assumption needs the type {allowed}"),
+            )
+            .and(
+                constant.declaration,
+                format!("its value or annotation has the type {}", constant.result),
+            )
+            .help("change the configured value or the `@type` comment");
+            return Err(error.into());
+        }
+        constant.result = constant.result.clone().join(allowed);
+    }
+    Ok(())
+}
+
+/// Returns the type of the elements of `set`, which may mix types.
+fn element_type<'s>(
+    spec: &'s Spec,
+    inference: &mut Inference<'s>,
+    set: &'s Term,
+    depth: usize,
+) -> Type {
+    let is_symbolic =
+        matches!(set.kind, TermKind::Call(id, _) if inference.constants.contains_key(&id));
+    let mut of = |part| element_type(spec, inference, part, depth + 1);
+
+    match &set.kind {
+        TermKind::Builtin(Builtin::Union, parts) => of(&parts[0]).join(of(&parts[1])),
+        TermKind::Builtin(Builtin::Difference, parts) => of(&parts[0]),
+        TermKind::Builtin(Builtin::PowerSet, parts) => Type::Set(of(&parts[0]).into()),
+        TermKind::Call(id, arguments)
+            if arguments.is_empty() && !is_symbolic && depth < MAX_EXPANSIONS =>
+        {
+            of(&spec.definitions[id.0 as usize].body)
+        }
+        TermKind::Builtin(Builtin::FunctionSet, parts) => {
+            Type::Function(of(&parts[0]).into(), of(&parts[1]).into())
+        }
+        TermKind::Builtin(Builtin::Sequences, parts) => Type::Seq(of(&parts[0]).into()),
+        TermKind::Builtin(Builtin::Set, items) => {
+            let types = items.iter().map(|item| {
+                let own = inference.infer(item);
+                inference.types.resolve(own)
+            });
+            types.reduce(Type::join).unwrap_or(Type::Model)
+        }
+        _ => {
+            let element = inference.element(set);
+            inference.types.resolve(element)
+        }
+    }
+}
+
+fn is_call(term: &Term, definition: DefinitionId) -> bool {
+    matches!(term.kind, TermKind::Call(id, _) if id == definition)
+}
+
+/// Assumes that a model value such as `Nil = Nil` is in no symbolic set, which is the purpose of such an entry. A set
+/// is exempt if its sample has the value, or if an assumption relates the two.
+pub(super) fn separate_model_values(problem: &mut Problem, compilation: &SpecCompilation) {
+    let spec = &problem.spec;
+    let assumptions = spec.assumptions.iter();
+    let parts: Vec<_> = assumptions
+        .flat_map(|own| conjuncts(&spec.definitions, &own.term, &|_| true))
+        .collect();
+    let mut added = Vec::new();
+
+    for constant in problem
+        .constants
+        .iter()
+        .filter(|own| own.parameters.is_empty())
+    {
+        let mut names = Vec::new();
+        for entry in compilation
+            .bindings()
+            .entries
+            .iter()
+            .filter(|own| own.is_model_value && own.name != UNSET)
+        {
+            let value = Value::Model(entry.name.clone().into());
+            let is_related = |part: &&Term| {
+                let mentioned = || reachable(&spec.definitions, part);
+                mentioned().any(|own| is_call(own, constant.definition))
+                    && mentioned()
+                        .any(|own| matches!(&own.kind, TermKind::Literal(other) if *other == value))
+            };
+
+            let may_have = matches!(&constant.result, Type::Set(element) if element.admits(&value));
+            let has = matches!(&constant.sample, Some(Value::Set(items)) if items.contains(&value));
+            if may_have && !has && !parts.iter().any(is_related) {
+                added.push(named(
+                    "",
+                    apply(
+                        Builtin::NotIn,
+                        vec![literal(value), call(constant.definition)],
+                    ),
+                ));
+                names.push(entry.name.as_str());
+            }
+        }
+
+        if !names.is_empty() {
+            let text = format!(
+                "{} does not contain {}",
+                problem.name_of(constant),
+                names.join(" or ")
+            );
+            problem.assumptions.push(text);
+        }
+    }
+    problem.spec.assumptions.extend(added);
+}

@@ -1,0 +1,434 @@
+//! The order of a proof: the problem, its obligations, the replay of a witness, a search, and the check for vacuity.
+
+use std::sync::atomic::Ordering;
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use mpcal_check::Failure;
+use mpcal_compiler::diagnostic::{count_of, Diagnostic};
+use mpcal_compiler::{Source, Span, SpecCompilation};
+
+use crate::engine::{Engine, Goal, Open, Settings, Summary, Unsupported, Vacuity};
+use crate::evaluation::initial_state;
+use crate::options::Options;
+use crate::problem::Problem;
+use crate::replay::{search, Instance, Refutation};
+use crate::report::{Counterexample, Error, Report, Verdict};
+use crate::solver::Solvers;
+use crate::terms::span;
+
+const STACK_BYTES: usize = 256 << 20;
+
+/// The interval at which an interrupt is passed on to the engine.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// The time for which the checker tries to contradict a finished proof.
+const CROSS_CHECK_TIME: Duration = Duration::from_millis(400);
+
+/// Proves a module that was compiled with [`Options::for_compiler`]. `progress` receives the numbers of finished and
+/// of all obligations.
+///
+/// # Errors
+/// Fails in the same cases as [`prove`](crate::prove).
+pub fn prove_compilation(
+    compilation: &SpecCompilation,
+    configuration: Option<&Source>,
+    options: &Options,
+    progress: &mut (dyn FnMut(usize, usize) + Send),
+) -> Result<Report, Error> {
+    let start = Instant::now();
+    supervise(options, |settings| {
+        let problem = Problem::new(compilation, configuration, options)?;
+        let solvers = Solvers::find().map_err(Error::new)?;
+
+        let mut prover = Prover::new(&problem, compilation, options, &solvers);
+        match Engine::new(&problem, settings, &solvers) {
+            Ok(engine) => prover.run(engine, progress),
+            Err(unsupported) => prover.give_up(&[], &[unsupported]),
+        }
+        Ok(Report {
+            elapsed: start.elapsed(),
+            ..prover.report
+        })
+    })
+}
+
+/// Runs `work` on a large stack, and sets the `stop` flag of its settings after an interrupt.
+pub(crate) fn supervise<T: Send>(
+    options: &Options,
+    work: impl FnOnce(&Settings) -> Result<T, Error> + Send,
+) -> Result<T, Error> {
+    let settings = &Settings {
+        timeout: options.timeout,
+        memory_mib: (options.memory >> 20).max(1),
+        threads: options.threads.max(1),
+        seed: options.seed,
+        cache: options.cache.clone(),
+        assumes_no_failures: options.assumes_no_failures,
+        only_lemmas: options.only_lemmas.clone(),
+        only_steps: options.only_steps.clone(),
+        dump: options.dump.clone(),
+        stop: Arc::default(),
+    };
+
+    std::thread::scope(|scope| {
+        // The channel closes when the worker ends, even by a panic.
+        let (running, ended) = mpsc::channel::<()>();
+        let worker = std::thread::Builder::new()
+            .stack_size(STACK_BYTES)
+            .spawn_scoped(scope, move || {
+                let _running = running;
+                work(settings)
+            });
+        let worker =
+            worker.map_err(|error| Error::new(format!("cannot start a thread: {error}")))?;
+
+        while ended.recv_timeout(POLL_INTERVAL) == Err(RecvTimeoutError::Timeout) {
+            settings
+                .stop
+                .fetch_or(is_interrupted(options), Ordering::Relaxed);
+        }
+        worker
+            .join()
+            .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+    })
+}
+
+fn is_interrupted(options: &Options) -> bool {
+    options
+        .interrupt
+        .is_some_and(|flag| flag.load(Ordering::Relaxed))
+}
+
+/// A report under construction, whose verdict is "unknown" until a method finds another.
+struct Prover<'p> {
+    problem: &'p Problem,
+    compilation: &'p SpecCompilation,
+    options: &'p Options,
+    report: Report,
+}
+
+impl<'p> Prover<'p> {
+    fn new(
+        problem: &'p Problem,
+        compilation: &'p SpecCompilation,
+        options: &'p Options,
+        solvers: &Solvers,
+    ) -> Self {
+        let report = Report {
+            verdict: Verdict::Unknown,
+            invariants: problem
+                .spec
+                .invariants
+                .iter()
+                .map(|own| own.name.to_string())
+                .collect(),
+            assumptions: problem.assumptions.clone(),
+            skipped_properties: problem.skipped_properties.clone(),
+            lemmas: Vec::new(),
+            summary: String::new(),
+            notes: problem.notes.clone(),
+            diagnostics: Vec::new(),
+            counterexample: None,
+            obligation_count: 0,
+            cached_count: 0,
+            solvers: solvers.names(),
+            elapsed: Duration::ZERO,
+            sources: compilation.sources().clone(),
+        };
+        Self {
+            problem,
+            compilation,
+            options,
+            report,
+        }
+    }
+
+    fn run(&mut self, mut engine: Engine<'_>, progress: &mut dyn FnMut(usize, usize)) {
+        let mut refutation = None;
+        let summary = engine.prove(progress, &mut |open, witness| {
+            refutation = Refutation::confirm(self.problem, self.options, open, witness);
+            refutation.is_some()
+        });
+
+        let Summary {
+            total,
+            open,
+            unsupported,
+            ..
+        } = &summary;
+        self.report.obligation_count = *total;
+        self.report.cached_count = summary.cached;
+        self.report
+            .assumptions
+            .extend_from_slice(&summary.assumptions);
+
+        if let Some(refutation) = refutation {
+            self.refute(refutation);
+        } else if is_interrupted(self.options) {
+            self.report.summary = "the proof was interrupted".to_owned();
+        } else if !open.is_empty() || !unsupported.is_empty() {
+            self.give_up(open, unsupported);
+        } else if summary.is_complete {
+            self.conclude(&engine.vacuity());
+        } else if *total == 0 {
+            self.report.summary = "`--lemma` and `--step` select no obligation".to_owned();
+        } else {
+            self.report.summary =
+                "the selected obligations hold, and the others were not tried".to_owned();
+        }
+    }
+
+    /// Searches `suggested`, the configured instance and larger ones. Returns `true` if the verdict is now "false".
+    fn search(&mut self, suggested: Option<&Instance>, time: Duration) -> bool {
+        let configured = Instance::of_samples(self.problem);
+        let instances: Vec<_> = suggested.into_iter().chain(&configured).collect();
+
+        // A witness is as small as a single step allows, and a whole behaviour may need more nodes.
+        let problem = self.problem;
+        let larger = (1..=2).flat_map(|amount| {
+            instances
+                .iter()
+                .flat_map(move |own| own.enlarged(problem, amount))
+        });
+
+        let start = Instant::now();
+        for instance in instances.iter().copied().cloned().chain(larger) {
+            let share = time.saturating_sub(start.elapsed()).min(time / 3);
+            if share.is_zero() || is_interrupted(self.options) {
+                break;
+            }
+
+            if let Some(found) = search(&instance, self.compilation, self.options, share) {
+                self.report_false(found, None);
+                return true;
+            }
+        }
+        false
+    }
+
+    fn report_false(&mut self, found: Counterexample, failing: Option<Span>) {
+        self.report.verdict = Verdict::False;
+        self.report.summary = found.failure.to_string();
+
+        let error = Diagnostic::error(
+            "not-proved",
+            self.culprit(&found, failing),
+            &self.report.summary,
+        )
+        .because(format!(
+            "a behaviour of {} leads here",
+            count_of(found.states.len().saturating_sub(1), "step")
+        ))
+        .help("fix the model, or exclude these constants with an `ASSUME` or `--pin`");
+        self.report.diagnostics.push(error);
+        self.report.counterexample = Some(found);
+    }
+
+    /// Returns the failing term, the false part of the invariant, or the line that the failure names.
+    fn culprit(&self, found: &Counterexample, failing: Option<Span>) -> Span {
+        let innermost = found.explanation.as_ref().and_then(|own| own.steps.last());
+        let mut invariants = self.problem.spec.invariants.iter();
+        let invariant = invariants.find(|own| matches!(&found.failure, Failure::Invariant(name) | Failure::Evaluation(name, _) if *name == own.name));
+
+        failing
+            .or(innermost.map(|step| step.excerpt.span))
+            .or(invariant.map(|own| span(own.term.location)))
+            .or_else(|| self.position_in(&found.failure.to_string()))
+            .unwrap_or_default()
+    }
+
+    /// Returns the position that `message` names as `FILE:LINE:COLUMN`.
+    fn position_in(&self, message: &str) -> Option<Span> {
+        self.compilation.sources().files().find_map(|file| {
+            let (_, rest) = message.split_once(&format!("{}:", file.path))?;
+            let mut numbers = rest
+                .split(|c: char| !c.is_ascii_digit())
+                .map_while(|own| own.parse::<usize>().ok()?.checked_sub(1));
+            let line = numbers.next()?;
+            let start = file.from_utf16(line, numbers.next().unwrap_or(0));
+            Some(Span {
+                start,
+                end: file.from_utf16(line, usize::MAX),
+            })
+        })
+    }
+
+    fn refute(&mut self, mut refutation: Refutation) {
+        let sources = self.compilation.sources();
+        let failing = refutation.violation.location.map(span);
+        if refutation.before.is_none() && refutation.instance.is_sound {
+            return self.report_false(refutation.counterexample(sources), failing);
+        }
+        if self.search(Some(&refutation.instance), self.options.search_time) {
+            return;
+        }
+
+        refutation.shrink();
+        let found = refutation.counterexample(sources);
+        let step = &refutation.violation.step;
+        self.report.verdict = Verdict::NotInductive;
+        self.report.summary = match &found.failure {
+            Failure::Invariant(name) => format!("{step} does not preserve {name}"),
+            failure @ (Failure::Property(..) | Failure::Step(_) | Failure::Evaluation(..)) => {
+                format!("{step} can fail: {failure}")
+            }
+        };
+        if !refutation.instance.is_exact {
+            self.report
+                .notes
+                .push("the replay has tried only some elements of infinite sets".to_owned());
+        }
+
+        let error = Diagnostic::error(
+            "not-proved",
+            self.culprit(&found, failing),
+            &self.report.summary,
+        )
+        .and(self.first_line(span(refutation.step_location)), "the step")
+        .help("if the first state is unreachable, add an invariant that excludes it");
+        self.report.diagnostics.push(error);
+        self.report.counterexample = Some(found);
+    }
+
+    /// Returns the first line of `whole`, so that a diagnostic does not quote an entire step.
+    fn first_line(&self, whole: Span) -> Span {
+        let sources = self.compilation.sources();
+        let Span { start, end } = sources.file(whole).origin(whole);
+        let line = sources
+            .slice(Span { start, end })
+            .lines()
+            .next()
+            .unwrap_or_default();
+        Span {
+            start,
+            end: start + line.len() as u32,
+        }
+    }
+
+    fn give_up(&mut self, open: &[Open], unsupported: &[Unsupported]) {
+        if self.search(None, self.options.search_time) {
+            return;
+        }
+
+        for own in unsupported {
+            let error = Diagnostic::error(
+                "not-proved",
+                self.first_line(span(own.location)),
+                &own.message,
+            )
+            .help(own.help);
+            self.report.diagnostics.push(error);
+        }
+        for own in open {
+            let message = match &own.goal {
+                Goal::Lemma(name) if own.step == "Init" => {
+                    format!("cannot show that {name} holds initially")
+                }
+                Goal::Lemma(name) => format!("cannot show that {} preserves {name}", own.step),
+                Goal::NoFailure(condition) => {
+                    format!("cannot show that {condition}, in {}", own.step)
+                }
+            };
+            let error = Diagnostic::error(
+                "not-proved",
+                self.first_line(span(own.location)),
+                message,
+            )
+            .because(&own.reason)
+            .and(self.first_line(span(own.step_location)), "the step")
+            .help("add a lemma, pin a constant, or try a longer `--timeout` or another `--seed`");
+            self.report.diagnostics.push(error);
+        }
+
+        let counts = [
+            (open.len(), "open obligation"),
+            (unsupported.len(), "unsupported construct"),
+        ];
+        let texts: Vec<_> = counts
+            .iter()
+            .filter(|(count, _)| *count > 0)
+            .map(|(count, noun)| count_of(*count, noun))
+            .collect();
+        self.report.summary = texts.join(" and ");
+    }
+
+    /// Accepts the proof, unless it is vacuous or the checker contradicts it.
+    fn conclude(&mut self, vacuity: &Vacuity) {
+        let assumption = self.problem.spec.assumptions.first();
+        let at = self.first_line(
+            assumption
+                .map(|own| span(own.term.location))
+                .unwrap_or_default(),
+        );
+        let help = "check the `ASSUME` statements, the pins and the initial predicate";
+        if vacuity.is_contradictory {
+            self.report.summary =
+                "the assumptions are contradictory, or allow no initial state".to_owned();
+            let error = Diagnostic::error("vacuous-proof", at, &self.report.summary).help(help);
+            return self.report.diagnostics.push(error);
+        }
+
+        let suggested = vacuity
+            .instance
+            .as_ref()
+            .and_then(|own| Instance::of_witness(self.problem, own));
+        if self.search(
+            suggested.as_ref(),
+            CROSS_CHECK_TIME.min(self.options.search_time),
+        ) {
+            let note =
+                "internal error: the solvers accepted every obligation; please report this model";
+            return self.report.notes.push(note.to_owned());
+        }
+        if is_interrupted(self.options) {
+            self.report.summary = "the proof was interrupted".to_owned();
+            return;
+        }
+
+        let mut instances = suggested
+            .into_iter()
+            .chain(Instance::of_samples(self.problem));
+        if !instances.any(|own| initial_state(&own.spec).is_some()) {
+            let help =
+                "give the constants values in the configuration that satisfy the assumptions";
+            self.warn(
+                at,
+                "no constants with an initial state were found".to_owned(),
+                help,
+            );
+        }
+        for (step, location) in &vacuity.dead_steps {
+            let message = format!("the step {step} is never enabled");
+            self.warn(
+                self.first_line(span(*location)),
+                message,
+                "check its guards",
+            );
+        }
+        for constant in vacuity
+            .tiny_constants
+            .iter()
+            .map(|index| &self.problem.constants[*index])
+        {
+            let message = format!(
+                "the assumptions limit `{}` to a size of at most 1",
+                self.problem.name_of(constant)
+            );
+            self.warn(constant.declaration, message, help);
+        }
+
+        self.report.verdict = Verdict::Proved;
+        self.report.summary = match &self.report.invariants[..] {
+            [] => "no step fails (the configuration lists no invariant)".to_owned(),
+            names => names.join(", "),
+        };
+    }
+
+    fn warn(&mut self, at: Span, message: String, help: &str) {
+        self.report
+            .diagnostics
+            .push(Diagnostic::warning("vacuous-proof", at, message).help(help));
+    }
+}

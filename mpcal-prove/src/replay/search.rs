@@ -1,0 +1,74 @@
+//! A short search of an instance for a real counterexample: breadth-first, and then by random walks.
+
+use std::time::Duration;
+
+use mpcal_check::{
+    Failure, Limits, SearchOptions, Specification, SpecificationOptions, Strategy, Verdict, Walks,
+};
+use mpcal_compiler::SpecCompilation;
+
+use super::{is_limitation, Instance};
+use crate::evaluation::MEMORY_BYTES;
+use crate::options::Options;
+use crate::report::Counterexample;
+
+/// Returns a behaviour of `instance` that violates an invariant or fails, if the checker finds one within `time`.
+pub(crate) fn search(
+    instance: &Instance,
+    compilation: &SpecCompilation,
+    options: &Options,
+    time: Duration,
+) -> Option<Counterexample> {
+    if !instance.is_sound || time.is_zero() {
+        return None;
+    }
+
+    let compilation = compilation.with_spec(instance.spec.clone());
+    let limits = Limits {
+        time: Some(time / 2),
+        deadlock: false,
+        interrupt: options.interrupt,
+        ..Limits::default()
+    };
+    let walks = Walks {
+        seed: options.seed,
+        count: u64::MAX,
+        ..Walks::default()
+    };
+
+    for way in [Strategy::BreadthFirst, Strategy::Walks(walks)] {
+        let mut own = SpecificationOptions::default();
+        own.limits = limits;
+        own.memory = Some(MEMORY_BYTES);
+        own.is_simulation = matches!(way, Strategy::Walks(_));
+
+        let system = Specification::new(&compilation, own).ok()?;
+        let report = system
+            .check(
+                &SearchOptions {
+                    limits,
+                    way,
+                    ..SearchOptions::default()
+                },
+                &|_| {},
+            )
+            .ok()?;
+        let is_exhaustive = report.is_exhaustive();
+
+        if let Verdict::Violated(Some(failure), states) = report.verdict {
+            let is_real = matches!(failure, Failure::Invariant(_))
+                || !(options.assumes_no_failures || is_limitation(&failure.to_string()));
+            return is_real.then(|| Counterexample {
+                constants: instance.constants.clone(),
+                states,
+                failure,
+                explanation: system.explanation(),
+                spec: instance.spec.clone(),
+            });
+        }
+        if is_exhaustive {
+            break;
+        }
+    }
+    None
+}

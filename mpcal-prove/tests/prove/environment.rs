@@ -1,0 +1,113 @@
+//! Tests that a proof inherits no bound from a standard mapping macro or from `@crashes`.
+
+use std::time::Duration;
+
+use mpcal_prove::Verdict::{self, False, Proved};
+
+use crate::harness::{assert_contains, options, try_prove};
+
+/// Returns a model that repeats `step`, with the parameter `r` mapped as in `mapping`.
+fn model(mapping: &str, globals: &str, step: &str, claim: &str) -> String {
+    let name = mapping.split('(').next().unwrap();
+    let index = if name.ends_with("Link") { "[_]" } else { "" };
+    format!(
+        "(* --mpcal M {{
+           import {name};
+           archetype A(ref r{index}) variables n = 0; {{ a: while (TRUE) {{ {step} }} }}
+           variables {globals};
+           process (p = 1) == instance A(ref v{index}) mapping v{index} via {mapping};
+         }} *)
+         \\* BEGIN PLUSCAL TRANSLATION
+         \\* END PLUSCAL TRANSLATION
+         Inv == {claim}"
+    )
+}
+
+#[track_caller]
+fn check(body: &str, annotation: &str, expected: Verdict) -> String {
+    let mut options = options();
+    if expected == False {
+        options.search_time = Duration::from_secs(120);
+    }
+
+    let report = try_prove(body, &format!("INVARIANT Inv \\* {annotation}"), &options).unwrap();
+    assert_eq!(report.verdict, expected, "{report}");
+    report.to_string()
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn a_bound_holds_only_if_its_variable_is_pinned() {
+    let count = "await r; n := n + 1;";
+    let short = "\\A s \\in DOMAIN v[1] : Len(v[1][s]) <= 1";
+    for (mapping, globals, step, claim, pin, assumption) in [
+        (
+            "Timeout(ref b, FALSE)",
+            "v = FALSE; b = 1",
+            count,
+            "n + b <= 1",
+            "b",
+            "`b` starts at `1`",
+        ),
+        (
+            "Requests({TRUE})",
+            "v = 1",
+            "if (r) { n := n + 1; };",
+            "n + v <= 1",
+            "v",
+            "`v` starts at `1`",
+        ),
+        (
+            "Requests({0}, Nat)",
+            "v = 1",
+            "n := r;",
+            "n = 0",
+            "v",
+            "a choice of `Requests({0}, Nat)`",
+        ),
+        (
+            "BoundedLink(1)",
+            "v = [i \\in {1} |-> <<>>]",
+            "r[1] := 0;",
+            short,
+            "v",
+            "capacity of `BoundedLink(1)`",
+        ),
+    ] {
+        let body = model(mapping, globals, step, claim);
+        check(&body, "", False);
+        assert_contains(&check(&body, &format!("@pin: {pin};"), Proved), assumption);
+    }
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn crashes_are_unlimited_and_may_share_a_node() {
+    let body = |claim: &str| {
+        format!(
+            "(* --mpcal M {{
+               archetype A() variables
+                 \\* @durable
+                 starts = 0;
+               {{ a: starts := starts + 1; }}
+               process (p \\in 1..2) == instance A();
+             }} *)
+             \\* BEGIN PLUSCAL TRANSLATION
+             \\* END PLUSCAL TRANSLATION
+             Inv == {claim}"
+        )
+    };
+
+    let once = body("starts[1] = IF pc[1] = \"a\" THEN 0 ELSE 1");
+    assert_contains(&check(&once, "", Proved), "nodes crash only where");
+
+    check(&body("starts[1] < 5"), "@crashes: 1;", False);
+    check(&body("starts[1] >= 0"), "@crashes: 1;", Proved);
+
+    let both = check(
+        &body("starts[1] < 2 \\/ starts[2] < 2"),
+        "@crashes: 1;",
+        False,
+    );
+    assert_contains(&both, "NodeCrash({1, 2})");
+}
