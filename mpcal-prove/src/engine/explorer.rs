@@ -1,0 +1,271 @@
+//! The queries of the search for lemmas. Their answers only guide that search, and prove nothing.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use foldhash::{HashMap, HashSet};
+use mpcal_eval::spec::Term;
+
+use super::obligations::Obligation;
+use super::observation::{Assignment, Observer};
+use super::portfolio::{self, Portfolio};
+use super::{Engine, Settings, Witness};
+use crate::encode::System;
+use crate::problem::Problem;
+use crate::smt::cardinality::Strength;
+use crate::smt::print::Script;
+use crate::smt::Formula;
+use crate::solver::{Answer, Solvers, Tactic};
+
+/// The time limit of one query.
+const SECONDS: u64 = 3;
+
+/// The index of a lemma, or `None` for the claim that no step fails.
+pub(crate) type Target = Option<usize>;
+
+/// The question whether a target holds in all instances within a bound.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) struct Query {
+    pub(crate) target: Target,
+    pub(crate) bound: usize,
+    /// `true` to ask about the initial states instead of the steps.
+    pub(crate) is_initial: bool,
+}
+
+/// The answer to a [`Query`].
+pub(crate) enum Reply {
+    /// The target follows from these lemmas.
+    Holds(BTreeSet<usize>),
+    /// A counterexample, with the variables on which the violation depends.
+    Fails(Witness, BTreeSet<usize>),
+    Unknown,
+}
+
+/// The bounded encodings of a problem with a growing list of lemmas.
+pub(crate) struct Explorer<'p> {
+    problem: &'p Problem,
+    portfolio: Portfolio<'p>,
+    /// The invariants of the problem, followed by the candidates.
+    pub(crate) lemmas: Vec<&'p Term>,
+    systems: BTreeMap<usize, Option<System<'p>>>,
+    /// The clauses of a lemma before the step, by bound and lemma.
+    clauses: HashMap<(usize, usize), Vec<Formula>>,
+    violations: HashMap<Query, Vec<Formula>>,
+}
+
+impl<'p> Explorer<'p> {
+    pub(crate) fn new(problem: &'p Problem, settings: &'p Settings, solvers: &'p Solvers) -> Self {
+        Self {
+            problem,
+            portfolio: Portfolio { settings, solvers },
+            lemmas: problem
+                .spec
+                .invariants
+                .iter()
+                .map(|own| &own.term)
+                .collect(),
+            systems: BTreeMap::new(),
+            clauses: HashMap::default(),
+            violations: HashMap::default(),
+        }
+    }
+
+    fn system(&mut self, bound: usize) -> Option<&mut System<'p>> {
+        let encode = || {
+            System::new(self.problem, Some(bound))
+                .ok()
+                .filter(|own| !own.state.is_empty())
+        };
+        self.systems.entry(bound).or_insert_with(encode).as_mut()
+    }
+
+    fn clauses(&mut self, bound: usize, lemma: usize) -> Option<Vec<Formula>> {
+        if !self.clauses.contains_key(&(bound, lemma)) {
+            let term = self.lemmas[lemma];
+            let system = self.system(bound)?;
+            let claim = system.claim(term, &system.state.clone()).ok()?;
+            self.clauses.insert(
+                (bound, lemma),
+                claim.clauses.iter().map(|own| own.0).collect(),
+            );
+        }
+        self.clauses.get(&(bound, lemma)).cloned()
+    }
+
+    /// Returns the condition under which each path violates the target.
+    fn encode_violations(&mut self, query: Query) -> Option<Vec<Formula>> {
+        let assumes_checks = self.portfolio.settings.assumes_no_failures;
+        let term = query.target.map(|lemma| self.lemmas[lemma]);
+        let assumed: HashSet<_> = match query.target {
+            Some(lemma) if !query.is_initial => {
+                self.clauses(query.bound, lemma)?.into_iter().collect()
+            }
+            Some(_) | None => HashSet::default(),
+        };
+
+        let system = self.system(query.bound)?;
+        let relation = if query.is_initial {
+            &system.initial
+        } else {
+            &system.next
+        };
+        let Some(term) = term else {
+            return Some(
+                relation
+                    .failures
+                    .iter()
+                    .map(|own| own.guard & !own.check.condition)
+                    .collect(),
+            );
+        };
+
+        let mut violations = Vec::new();
+        for (path, after) in relation.paths.clone() {
+            let clauses = system
+                .claim(term, &after)
+                .ok()?
+                .clauses
+                .into_iter()
+                .map(|own| own.0);
+            let conclusion = Formula::all(clauses.filter(|own| !assumed.contains(own)));
+            let passed = Formula::all(path.passed.iter().copied().filter(|_| assumes_checks));
+            violations.push(path.guard() & passed & !conclusion);
+        }
+        Some(violations)
+    }
+
+    /// Answers `query`, assuming that `lemmas` hold before the step.
+    pub(crate) fn ask(&mut self, query: Query, lemmas: &BTreeSet<usize>) -> Reply {
+        self.try_ask(query, lemmas).unwrap_or(Reply::Unknown)
+    }
+
+    fn try_ask(&mut self, query: Query, lemmas: &BTreeSet<usize>) -> Option<Reply> {
+        if !self.violations.contains_key(&query) {
+            let violations = self.encode_violations(query)?;
+            self.violations.insert(query, violations);
+        }
+        let violations = self.violations[&query].clone();
+        let denial = Formula::any(violations.iter().copied());
+        if denial.is_false() {
+            return Some(Reply::Holds(BTreeSet::new()));
+        }
+
+        let hypothesis =
+            |lemma: &usize| Formula::all(self.clauses(query.bound, *lemma).unwrap_or_default());
+        let tracked: Vec<_> = lemmas.iter().map(hypothesis).collect();
+        let system = self.systems[&query.bound].as_ref()?;
+        let cx = &system.cx;
+
+        let mut observer = Observer::default();
+        let constants: Vec<_> = system
+            .constants()
+            .iter()
+            .map(|own| observer.layout(cx, own))
+            .collect();
+        let variables = system.state.iter().filter(|_| !query.is_initial);
+        let state: Vec<_> = variables.map(|own| observer.layout(cx, own)).collect();
+        let selectors: Vec<_> = violations
+            .iter()
+            .map(|own| observer.observe(*own))
+            .collect();
+
+        let mut assertions = [
+            &[denial],
+            &system.assumptions[..],
+            &observer.fits,
+            &cx.constant_fits.borrow(),
+        ]
+        .concat();
+        let formulas = [&assertions[..], &tracked, &observer.terms].concat();
+        assertions.extend(cx.theory.axioms(&formulas, Strength::Basic));
+        observer.observe_literals(&formulas);
+
+        // The script asks for both a model and a core, and the solver declines one of them.
+        let script = Script {
+            assertions: &assertions,
+            tracked: &tracked,
+            observed: &observer.terms,
+        };
+        let text = format!(
+            "(set-option :produce-unsat-cores true)\n{}(get-unsat-core)\n",
+            script.text()
+        );
+        let output = match self.portfolio.solve(&text, Tactic::Default, SECONDS) {
+            Answer::Satisfiable(output) => output,
+            Answer::Unsatisfiable(output) => {
+                return Some(Reply::Holds(
+                    core(&output, lemmas).unwrap_or_else(|| lemmas.clone()),
+                ))
+            }
+            Answer::Unknown(_) => return None,
+        };
+
+        let mut assignment = Assignment::parse(&observer, output.split("(error").next()?)?;
+        let violated = selectors.iter().position(|own| assignment.holds(*own))?;
+        let mut values = |layouts: &[_]| {
+            layouts
+                .iter()
+                .map(|own| assignment.value(own, "element"))
+                .collect::<Option<Vec<_>>>()
+        };
+        let witness = Witness {
+            constants: values(&constants)?,
+            state: Some(values(&state)?).filter(|_| !query.is_initial),
+        };
+        Some(Reply::Fails(
+            witness,
+            variables_in(system, violations[violated]),
+        ))
+    }
+}
+
+/// Returns the members of `lemmas` that the unsatisfiable core at the end of `output` lists.
+fn core(output: &str, lemmas: &BTreeSet<usize>) -> Option<BTreeSet<usize>> {
+    let (_, names) = output.trim().strip_suffix(')')?.rsplit_once('(')?;
+    let lemma = |name: &str| {
+        lemmas
+            .iter()
+            .nth(name.strip_prefix('h')?.parse().ok()?)
+            .copied()
+    };
+    names.split_whitespace().map(lemma).collect()
+}
+
+/// Returns the state variables on which `formula` depends.
+fn variables_in(system: &System<'_>, formula: Formula) -> BTreeSet<usize> {
+    let theory = &system.cx.theory;
+    let support = theory.support(formula);
+    let occurs = |index: &usize| {
+        let mut observer = Observer::default();
+        observer.layout(&system.cx, &system.state[*index]);
+        observer
+            .terms
+            .iter()
+            .any(|term| !theory.support(*term).is_disjoint(&support))
+    };
+    (0..system.state.len()).filter(occurs).collect()
+}
+
+impl Engine<'_> {
+    /// Returns the targets with an obligation that resists short attempts, without trying those in `skipped`.
+    pub(crate) fn resisting_targets(&mut self, skipped: &BTreeSet<Target>) -> BTreeSet<Target> {
+        let mut targets = BTreeSet::new();
+        for obligation in self.exact.obligations(self.settings).unwrap_or_default() {
+            let target = obligation.lemma;
+            if skipped.contains(&target) || targets.contains(&target) || self.is_cached(&obligation)
+            {
+                continue;
+            }
+
+            let resists = |part| !self.discharge(vec![part], portfolio::SECOND).is_empty();
+            let is_open = |own: &Obligation| own.is_doubtful || own.split().any(resists);
+            if self
+                .discharge(vec![obligation], portfolio::FIRST)
+                .iter()
+                .any(is_open)
+            {
+                targets.insert(target);
+            }
+        }
+        targets
+    }
+}

@@ -1,0 +1,88 @@
+//! The search for lemmas.
+
+use std::time::Duration;
+
+use mpcal_prove::{prove, Options, Verdict};
+
+use crate::harness::{assert_contains, check, options, root, try_prove};
+
+/// The unused definitions take the names that lemmas would otherwise get.
+const ELECTION: &str = r"
+CONSTANTS Nodes, Quorums
+ASSUME Quorums \subseteq SUBSET Nodes /\ \A a, b \in Quorums : a \cap b # {}
+VARIABLES ballots, winners
+Init == ballots = {} /\ winners = {}
+Next == \E c \in Nodes :
+  \/ \E v \in Nodes : /\ \A b \in ballots : b.from # v
+                      /\ ballots' = ballots \cup {[from |-> v, to |-> c]}
+                      /\ UNCHANGED winners
+  \/ \E q \in Quorums : /\ \A v \in q : [from |-> v, to |-> c] \in ballots
+                        /\ winners' = winners \cup {c}
+                        /\ UNCHANGED ballots
+Safe == \A a, b \in winners : a = b
+n(x) == x
+Lemma1 == FALSE";
+
+const COUNTER: &str = r"
+CONSTANT N
+ASSUME N \in Nat
+VARIABLE x
+Init == x = 0
+Next == x < N /\ x' = x + 1
+Safe == x # 7";
+
+fn configuration(constants: &str) -> String {
+    format!("INIT Init NEXT Next CONSTANTS {constants} INVARIANTS Safe")
+}
+
+fn suggesting() -> Options {
+    let mut options = options();
+    options.suggest_time = Some(Duration::MAX);
+    options
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn pasted_lemmas_complete_a_proof() {
+    let configuration =
+        configuration("Nodes = {n1, n2, n3} Quorums = {{n1, n2}, {n1, n3}, {n2, n3}}");
+    let report = try_prove(ELECTION, &configuration, &suggesting()).unwrap();
+    report.expect_proved();
+    assert_contains(&report.to_string(), r"\E q \in Quorums");
+    assert!(report.lemmas.len() <= 5, "{report}");
+
+    let (names, definitions): (Vec<_>, Vec<_>) = report.lemmas.into_iter().unzip();
+    let module = format!("{ELECTION}\n{}", definitions.join("\n"));
+    check(
+        &module,
+        &format!("{configuration} {}", names.join(" ")),
+        Verdict::Proved,
+    );
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn a_failed_search_gives_its_reason() {
+    let cases = [
+        ("N = 2", Duration::MAX, "no candidate excludes"),
+        ("N = 9", Duration::MAX, "violates an invariant"),
+        ("N = 2", Duration::ZERO, "cut short"),
+    ];
+    for (constants, time, reason) in cases {
+        let mut options = options();
+        options.suggest_time = Some(time);
+
+        let report = try_prove(COUNTER, &configuration(constants), &options).unwrap();
+        assert_eq!(report.verdict, Verdict::NotInductive, "{report}");
+        assert_contains(&report.to_string(), reason);
+    }
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn the_lock_service_is_proved_from_mutual_exclusion_nightly() {
+    if std::env::var_os("MPCAL_NIGHTLY").is_some() {
+        let model = root().join("examples/locksvc/locksvc.tla");
+        prove(model, &suggesting()).unwrap().expect_proved();
+    }
+}
