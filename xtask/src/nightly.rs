@@ -12,7 +12,7 @@ use clap::ValueEnum;
 
 use crate::fuzz::Deployments;
 use crate::repository::{copy_environment, root, suite_cargo};
-use crate::{ci, compat, install, test};
+use crate::{ci, compat, install, test, tools};
 
 /// The variable that selects the full size of the tests. Changing it rebuilds `mpcal-tests`, so every run sets it.
 const NIGHTLY: &str = "MPCAL_NIGHTLY";
@@ -22,6 +22,9 @@ const FULL_SIZE: [(&str, &str); 2] = [("ALL_NAMES", "1"), ("SEEDS", "700")];
 
 /// The cargo arguments that select the slow tests outside `mpcal-tests`, which are ignored and in a module `slow`.
 const SLOW: &str = "--test crates -- --ignored slow::";
+
+/// The cargo arguments that select the prover's tests, and show the progress of the randomized ones.
+const PROOFS: &str = "--test prove -- --ignored --skip=corpus --nocapture";
 
 /// The variables that set the first seed of the randomized tests.
 const SEEDS: [&str; 3] = ["SEED", "MPCAL_SEED", "RANDOM_SEED"];
@@ -100,6 +103,8 @@ enum Part {
     Docs,
     /// `cargo xtask install`
     Install,
+    /// The prover's tests at full size, with random models and mutants
+    Proofs,
     /// The deployment fuzzer
     Deployments,
     /// The randomized tests, until the time limit
@@ -174,6 +179,7 @@ impl Run {
             Part::Light => ci::check(&[ci::Step::Light]),
             Part::Docs => ci::workspace_docs(),
             Part::Install => install::check(&[]),
+            Part::Proofs => self.proofs(),
             Part::Deployments => {
                 let fuzzer = Deployments {
                     seed: self.first_seed,
@@ -184,6 +190,16 @@ impl Run {
             }
             Part::Rounds => self.rounds(),
         }
+    }
+
+    /// Runs the prover's tests. The random models and the mutants each get at most a quarter of the remaining time.
+    fn proofs(&self) -> Result<()> {
+        let mut tests = self.tests(PROOFS);
+        tests
+            .env("MPCAL_Z3", tools::z3()?)
+            .env("SEED", self.first_seed.to_string())
+            .env("PROOF_SECONDS", (self.seconds_left() / 4).to_string());
+        self.finish(&tests)
     }
 
     fn finish(&self, tests: &Command) -> Result<()> {

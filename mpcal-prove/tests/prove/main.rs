@@ -3,10 +3,16 @@
 //! A test that runs a solver is marked `#[ignore = "needs z3: cargo xtask test"]`. That command runs every ignored test
 //! of this crate whose path does not contain `corpus`.
 
-mod corpus;
-mod harness;
+mod campaign;
 mod constants;
+mod corpus;
 mod environment;
 mod ghosts;
+mod harness;
+mod mutants;
+mod operators;
+mod oracle;
+mod random;
 mod replay;
+mod soundness;
 mod suggest;

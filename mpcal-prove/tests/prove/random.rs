@@ -1,0 +1,119 @@
+//! Random models, none of which may be both proved and refuted by the checker.
+//!
+//! A model starts in every small state that satisfies its invariant, so a short search tests inductiveness. Most models
+//! are selected to hold in the smallest instance. They are therefore either true, or false only for larger constants.
+
+mod grammar;
+
+use mpcal_prove::Verdict;
+
+use self::grammar::{Generator, PRELUDE, TYPES};
+use crate::campaign::{first_seed, Campaign};
+use crate::oracle::{brief_options, Finding, Model};
+
+/// The constants with which the checker runs.
+const INSTANCES: [&str; 4] = [
+    "Node = {n1} Root = n1 Limit = 1",
+    "Node = {n1, n2} Root = n1 Limit = 0",
+    "Node = {n1, n2} Root = n2 Limit = 3",
+    "Node = {n1, n2, n3} Root = n2 Limit = 2",
+];
+
+fn instance(body: &str, constants: &str) -> Model {
+    let formulas = "INIT Init NEXT Next INVARIANT Inv CONSTRAINT IsEarly";
+    Model::new(body, &format!("{formulas} CONSTANTS Nil = Nil {constants}"))
+}
+
+/// Returns an action that assigns the variable `name`.
+fn assignment(generator: &mut Generator, name: &str, letter: char) -> String {
+    let one = generator.using(name, letter, 2);
+    let other = generator.expression(letter, 1);
+    let condition = generator.using("var", 'B', 1);
+    match generator.rng.u8(..8) {
+        0 => format!(r"{name}' \in {{{one}, {other}}}"),
+        1 => format!("(IF {condition} THEN {name}' = {one} ELSE UNCHANGED {name})"),
+        2 => format!(r"(({condition} /\ {name}' = {one}) \/ {name}' = {other})"),
+        3 => format!("{name}' = {other}"),
+        _ => format!("{name}' = {one}"),
+    }
+}
+
+fn candidate(generator: &mut Generator) -> String {
+    let [first, second, parameter] = [(); 3].map(|()| generator.rng.choice(TYPES).unwrap());
+    generator.scope = vec![
+        ("var1".into(), first.letter),
+        ("var2".into(), second.letter),
+    ];
+    let invariant = generator.using("var1", 'B', 3);
+
+    generator
+        .scope
+        .extend([("self".into(), 'N'), ("choice".into(), parameter.letter)]);
+    let guard = generator.using("var", 'B', 2);
+    let second_update = assignment(generator, "var2", second.letter);
+    generator.scope.push(("(var2')".into(), second.letter));
+    let first_update = assignment(generator, "var1", first.letter);
+
+    let [first, second, parameter] = [first, second, parameter].map(|own| own.domain);
+    format!(
+        r#"CONSTANTS Node, Root, Limit, Nil
+ASSUME Root \in Node /\ Limit \in Nat
+VARIABLES var1, var2
+{PRELUDE}
+Inv == {invariant}
+Init == var1 \in {first} /\ var2 \in {second} /\ Inv
+Next == \E self \in Node, choice \in {parameter} :
+  /\ {guard}
+  /\ {second_update}
+  /\ {first_update}
+IsEarly == TLCGet("level") < 3"#
+    )
+}
+
+/// Returns the units of the model with this seed. One in three has a violation in the smallest instance.
+fn generate(seed: u64) -> String {
+    let mut generator = Generator::new(seed);
+    let is_wanted = |body: &String| match instance(body, INSTANCES[0]).verify() {
+        Finding::Nothing => !seed.is_multiple_of(3),
+        Finding::Violation { state_count, .. } => seed.is_multiple_of(3) && state_count > 0,
+        Finding::Unusable => false,
+    };
+    (0..500)
+        .map(|_| candidate(&mut generator))
+        .find(is_wanted)
+        .expect("the grammar yields usable models")
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn no_model_is_both_proved_and_refuted() {
+    let mut campaign = Campaign::new("random models", 6, 1_000);
+    while !campaign.is_over() {
+        let seed = first_seed().wrapping_add(campaign.total());
+        let body = generate(seed);
+        let models = INSTANCES.map(|constants| instance(&body, constants));
+        let refuted = models.iter().find(|model| model.verify().is_violation());
+        let report = models[0].prove(&brief_options()).unwrap();
+
+        match (refuted, report.verdict) {
+            (Some(model), Verdict::Proved) => panic!(
+                "a false proof with SEED={seed}: {:?}\n{model}",
+                model.verify()
+            ),
+            (Some(_), verdict) => campaign.record(&format!("refuted by the checker, {verdict}")),
+            (None, Verdict::Proved) if report.obligation_count == 0 => {
+                campaign.record("proved without a solver")
+            }
+            (None, verdict) => campaign.record(&verdict.to_string()),
+        }
+        if report.verdict == Verdict::Unknown {
+            println!("unknown with SEED={seed}: {}", report.summary);
+        }
+    }
+
+    campaign.finish();
+    assert!(
+        campaign.count("proved") >= campaign.total() / 5,
+        "too few models are proved"
+    );
+}

@@ -1,0 +1,278 @@
+//! Models that the checker refutes, each aimed at one way in which a prover could accept it.
+
+use mpcal_prove::{Options, Verdict};
+
+use crate::oracle::{brief_options, Model};
+
+#[track_caller]
+fn assert_unproved_with(body: &str, entries: &str, options: &Options) {
+    let model = Model::new(
+        body,
+        &format!("INIT Init NEXT Next INVARIANT Inv\n{entries}"),
+    );
+    assert!(
+        model.verify().is_violation(),
+        "the checker does not refute\n{model}"
+    );
+
+    let report = model.prove(options).unwrap();
+    assert_ne!(report.verdict, Verdict::Proved, "{model}\n{report}");
+}
+
+#[track_caller]
+fn assert_unproved(body: &str, entries: &str) {
+    assert_unproved_with(body, entries, &brief_options());
+}
+
+fn assuming_no_failures() -> Options {
+    let mut options = brief_options();
+    options.assumes_no_failures = true;
+    options
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn a_proof_says_that_it_assumes_more_than_the_checker_evaluates() {
+    let body = r"VARIABLES x, s
+                 Init == x = 0 /\ s = <<0>>
+                 Next == x' = (IF \E i \in 1..2 : s[i] = 0 THEN 1 ELSE 0) /\ UNCHANGED s
+                 Inv == x = 0";
+    let model = Model::new(body, "INIT Init NEXT Next INVARIANT Inv");
+    assert!(model.verify().is_violation());
+
+    let report = model.prove(&assuming_no_failures()).unwrap();
+    let is_stated = report
+        .assumptions
+        .iter()
+        .any(|own| own.contains("that the checker skips"));
+    assert!(report.verdict != Verdict::Proved || is_stated, "{report}");
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn a_choice_without_candidates_assumes_nothing() {
+    assert_unproved(
+        r"VARIABLE x
+          Init == x = 0
+          Next == \E b \in BOOLEAN : x' = IF b THEN CHOOSE n \in 0..9 : b ELSE -1
+          Inv == x >= 0",
+        "",
+    );
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn ghosts_leave_a_constant_action_symbolic() {
+    let body = r"CONSTANT Move(_, _)
+                 VARIABLES x, g
+                 Stay(old, new) == new = old
+                 Start == x = 0
+                 Step == Move(x, x')
+                 Init == Start /\ g = 0
+                 Next == Step /\ g' = x
+                 Inv == x = 0";
+    let model = Model::new(
+        body,
+        r"INIT Init NEXT Next INVARIANT Inv CONSTANT Move <- Stay \* @ghost: g;",
+    );
+
+    let report = model.prove(&brief_options()).unwrap();
+    assert_ne!(report.verdict, Verdict::Proved, "{report}");
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn the_extremes_of_a_guarded_set_assume_nothing() {
+    assert_unproved(
+        r"INSTANCE FiniteSetsExt
+          VARIABLE x
+          Init == x = 0
+          Next == \E b \in BOOLEAN :
+            x' = IF b THEN Max({f[1] : f \in [{k \in {1} : b} -> 1..9]}) ELSE -1
+          Inv == x >= 0",
+        "",
+    );
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn the_length_of_a_string_is_no_failure() {
+    assert_unproved_with(
+        r#"VARIABLE x
+          Init == x = 0
+          Next == x' = Len(IF x = 0 THEN "a" ELSE <<>>)
+          Inv == x = 0"#,
+        "",
+        &assuming_no_failures(),
+    );
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn a_failing_ghost_update_removes_no_step() {
+    assert_unproved_with(
+        r"VARIABLES x, g
+          Start == x = 0
+          Step == x' = 1
+          Init == Start /\ g = 0
+          Next == Step /\ g' = 1 \div x
+          Inv == x = 0",
+        r"\* @ghost: g;",
+        &assuming_no_failures(),
+    );
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn a_constant_may_be_the_default_value() {
+    assert_unproved(
+        "CONSTANTS C, defaultInitValue
+          VARIABLE x
+          Init == x = C
+          Next == UNCHANGED x
+          Inv == x # defaultInitValue",
+        "CONSTANTS C = defaultInitValue defaultInitValue = defaultInitValue",
+    );
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn an_update_evaluates_all_of_its_keys() {
+    assert_unproved(
+        r"VARIABLE x
+          Init == x = <<<<0>>>>
+          Next == x' = [x EXCEPT ![2][1 \div 0] = 0]
+          Inv == TRUE",
+        "",
+    );
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn two_lemmas_are_not_corollaries_of_each_other() {
+    assert_unproved(
+        "VARIABLE x
+          Init == x = 0
+          Next == x' = x + 1
+          Inv == x < 2
+          Same == x <= 1",
+        "INVARIANT Same",
+    );
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn a_constant_set_may_be_empty() {
+    assert_unproved(
+        r"CONSTANT S
+          VARIABLE x
+          Init == x = S
+          Next == UNCHANGED x
+          Inv == \E e \in x : TRUE",
+        "CONSTANT S = {}",
+    );
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn a_primed_definition_is_evaluated_again() {
+    assert_unproved(
+        r"VARIABLES x, y
+          Double == 2 * x
+          Growth(e) == -e + e'
+          Init == x = 0 /\ y = 0
+          Next == x' = x + 1 /\ y' = Growth(Double)
+          Inv == y = 0",
+        "",
+    );
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn a_definition_follows_the_assignment_of_each_branch() {
+    assert_unproved(
+        r"VARIABLES x, y
+          Init == x = 0 /\ y = 0
+          Next == LET new == x' IN (x' = 0 \/ x' = 1) /\ y' = new
+          Inv == y = 0",
+        "",
+    );
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn shapes_grow_through_several_steps() {
+    assert_unproved(
+        r"VARIABLES x, y, z
+          Init == x = 0 /\ y = 0 /\ z = 0
+          Next == x' = -1 /\ y' = x /\ z' = y
+          Inv == z >= 0",
+        "",
+    );
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn a_disjunction_of_guards_evaluates_both() {
+    assert_unproved(
+        r"VARIABLE x
+          Init == x = 0
+          Next == (x = 0 \/ 1 \div x = 1) /\ UNCHANGED x
+          Inv == TRUE",
+        "",
+    );
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn an_unsupported_guard_may_hold() {
+    assert_unproved_with(
+        r"VARIABLE x
+          Init == x = 0
+          Next == ~(ENABLED (x = 5)) /\ x' = 1
+          Inv == x = 0",
+        "",
+        &assuming_no_failures(),
+    );
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn a_recursive_call_depends_on_its_argument() {
+    assert_unproved_with(
+        r"VARIABLE x
+          RECURSIVE Sum(_)
+          Sum(n) == IF n <= 0 THEN 0 ELSE 1 + Sum(n - 1)
+          Init == x = TRUE
+          Next == x' = \E c \in 0..9 : \A n \in 1..9 : Sum(n) = c
+          Inv == x",
+        "",
+        &assuming_no_failures(),
+    );
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn an_assumption_is_not_assumed_to_be_strict() {
+    assert_unproved(
+        r"CONSTANT N
+          ASSUME \E i \in {0, 1} : 1 \div (N - i) >= 0
+          VARIABLE x
+          Init == x = N
+          Next == UNCHANGED x
+          Inv == x # 1",
+        "CONSTANT N = 1",
+    );
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn a_value_that_nests_without_limit_ends_the_proof() {
+    assert_unproved(
+        r"VARIABLE x
+          Init == x = {}
+          Next == x \notin x /\ x' = {x}
+          Inv == x # {{{}}}",
+        "",
+    );
+}
