@@ -29,6 +29,7 @@ pub(crate) struct Problem {
     pub(crate) notes: Vec<String>,
     /// The properties that are not invariants.
     pub(crate) skipped_properties: Vec<String>,
+    pub(crate) warnings: Vec<Diagnostic>,
 }
 
 /// A symbolic constant. The body of its definition is the configured value, which the engine ignores.

@@ -129,7 +129,7 @@ impl<'p> Prover<'p> {
             lemmas: Vec::new(),
             summary: String::new(),
             notes: problem.notes.clone(),
-            diagnostics: Vec::new(),
+            diagnostics: problem.warnings.clone(),
             counterexample: None,
             obligation_count: 0,
             cached_count: 0,
@@ -147,7 +147,12 @@ impl<'p> Prover<'p> {
 
     fn run(&mut self, mut engine: Engine<'_>, progress: &mut dyn FnMut(usize, usize)) {
         let mut refutation = None;
-        let summary = engine.prove(progress, &mut |open, witness| {
+        let mut done_count = 0;
+        let mut record = |done, total| {
+            done_count = done;
+            progress(done, total);
+        };
+        let summary = engine.prove(&mut record, &mut |open, witness| {
             refutation = Refutation::confirm(self.problem, self.options, open, witness);
             refutation.is_some()
         });
@@ -167,7 +172,9 @@ impl<'p> Prover<'p> {
         if let Some(refutation) = refutation {
             self.refute(refutation);
         } else if is_interrupted(self.options) {
-            self.report.summary = "the proof was interrupted".to_owned();
+            self.give_up(open, unsupported);
+            self.report.summary =
+                format!("the proof was interrupted after {done_count} of {total} obligations");
         } else if !open.is_empty() || !unsupported.is_empty() {
             self.give_up(open, unsupported);
         } else if summary.is_complete {
@@ -421,6 +428,9 @@ impl<'p> Prover<'p> {
 
         self.report.verdict = Verdict::Proved;
         self.report.summary = match &self.report.invariants[..] {
+            [] if self.options.assumes_no_failures => {
+                "nothing (the configuration lists no invariant)".to_owned()
+            }
             [] => "no step fails (the configuration lists no invariant)".to_owned(),
             names => names.join(", "),
         };

@@ -92,6 +92,8 @@ pub(crate) struct Statement {
     pub body: Option<Expr>,
     /// `true` for `ASSUME` and `ASSUMPTION`, which a model checker evaluates.
     pub is_assumption: bool,
+    /// `true` for an `AXIOM`, which a proof assumes and a search ignores.
+    pub is_axiom: bool,
 }
 
 /// A module instantiation: `I(a) == INSTANCE M WITH x <- e`.

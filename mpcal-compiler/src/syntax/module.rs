@@ -174,6 +174,7 @@ fn unit(i: Tokens<'_>) -> Res<'_, Unit> {
                     name,
                     body: Some(body),
                     is_assumption: keyword != "AXIOM",
+                    is_axiom: keyword == "AXIOM",
                 }),
             ))
         }

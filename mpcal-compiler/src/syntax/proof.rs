@@ -31,6 +31,7 @@ pub(super) fn theorem(i: Tokens<'_>) -> Res<'_, Unit> {
             name,
             body,
             is_assumption: false,
+            is_axiom: false,
         })
     } else {
         Unit::Opaque

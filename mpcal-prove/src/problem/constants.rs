@@ -74,7 +74,8 @@ pub(super) fn declare(
         }
     }
 
-    assign_types(spec, &mut problem.constants, compilation)?;
+    let annotations = annotations(spec, &problem.constants, compilation, &mut problem.warnings);
+    assign_types(spec, &mut problem.constants, &annotations)?;
     problem.assumptions = problem
         .constants
         .iter()
@@ -119,6 +120,8 @@ fn describe(name: &str, constant: &Constant) -> String {
         Type::Str => "a string".to_owned(),
         Type::Model => "a model value".to_owned(),
         Type::Set(element) if **element == Type::Model => "a finite set of model values".to_owned(),
+        Type::Set(element) if **element == Type::Int => "a finite set of integers".to_owned(),
+        Type::Set(element) if **element == Type::Str => "a finite set of strings".to_owned(),
         result @ (Type::Set(_)
         | Type::Seq(_)
         | Type::Tuple(_)
@@ -160,28 +163,74 @@ fn evaluate(spec: &Spec, constant: DefinitionId) -> Option<Value> {
     initial_state(&single)?.pop()
 }
 
-fn assign_types(
+/// Returns the annotated type of each constant. TLC ignores annotations, so they may be outdated: if the uses
+/// contradict one, none is trusted.
+fn annotations(
     spec: &Spec,
-    constants: &mut [Constant],
+    constants: &[Constant],
     compilation: &SpecCompilation,
-) -> Checked<()> {
+    warnings: &mut Vec<Diagnostic>,
+) -> Vec<Option<AnnotatedType>> {
     let mut inference = Inference::new(spec);
-    let mut is_declared = Vec::new();
-    for constant in constants.iter() {
-        let annotation = compilation
-            .annotated_type(constant.declaration)
-            .map_err(|problem| {
-                Diagnostic::error(
-                    "type-annotation",
-                    constant.declaration,
-                    "the type of this constant is malformed",
-                )
-                .because(problem)
-            })?;
-        seed(&mut inference, constant, annotation.as_ref())?;
-        is_declared.push(annotation.is_some() || constant.sample.is_some());
+    for constant in constants {
+        let parameters = constant
+            .parameters
+            .iter()
+            .map(|_| inference.types.unknown())
+            .collect();
+        inference
+            .constants
+            .insert(constant.definition, (parameters, inference.types.unknown()));
     }
+    visit_formulas(spec, &mut inference);
 
+    let mut found = Vec::new();
+    for constant in constants {
+        let used = inference
+            .types
+            .resolve(inference.constants[&constant.definition].1);
+        let annotation =
+            compilation
+                .annotated_type(constant.declaration)
+                .and_then(|own| match own {
+                    Some(own) if is_too_shallow(&own, &used) => {
+                        Err(format!("it is used as {used}"))
+                    }
+                    own => Ok(own),
+                });
+
+        match annotation {
+            Ok(annotation) => found.push(annotation),
+            Err(reason) => {
+                let warning = Diagnostic::warning(
+                    "ignored-annotation",
+                    constant.declaration,
+                    "the constants' `@type` annotations are ignored",
+                );
+                warnings.push(
+                    warning
+                        .because(reason)
+                        .help("correct the annotation of this constant"),
+                );
+                return vec![None; constants.len()];
+            }
+        }
+    }
+    found
+}
+
+/// Returns `true` if `annotation` has a scalar where the uses need a collection.
+fn is_too_shallow(annotation: &AnnotatedType, used: &Type) -> bool {
+    if let (AnnotatedType::Set(element), Type::Set(used)) = (annotation, used) {
+        return is_too_shallow(element, used);
+    }
+    matches!(
+        annotation,
+        AnnotatedType::Bool | AnnotatedType::Int | AnnotatedType::Str | AnnotatedType::Model
+    ) && !matches!(used, Type::Bool | Type::Int | Type::Str | Type::Model)
+}
+
+fn visit_formulas<'s>(spec: &'s Spec, inference: &mut Inference<'s>) {
     let mut formulas: Vec<_> = spec.assumptions.iter().chain(&spec.invariants).collect();
     match &spec.behaviour {
         Some(Behaviour::Specification(formula)) => formulas.push(formula),
@@ -191,6 +240,18 @@ fn assign_types(
     for formula in formulas {
         inference.formula(&formula.term);
     }
+}
+
+fn assign_types(
+    spec: &Spec,
+    constants: &mut [Constant],
+    annotations: &[Option<AnnotatedType>],
+) -> Checked<()> {
+    let mut inference = Inference::new(spec);
+    for (constant, annotation) in constants.iter().zip(annotations) {
+        seed(&mut inference, constant, annotation.as_ref())?;
+    }
+    visit_formulas(spec, &mut inference);
 
     for constant in constants.iter().filter(|own| own.sample.is_none()) {
         let (parameters, result) = inference.constants[&constant.definition].clone();
@@ -201,7 +262,7 @@ fn assign_types(
         inference.types.unify(result, sample);
     }
 
-    for (constant, is_declared) in constants.iter_mut().zip(is_declared) {
+    for (constant, annotation) in constants.iter_mut().zip(annotations) {
         let (parameters, result) = &inference.constants[&constant.definition];
         constant.parameters = parameters
             .iter()
@@ -211,6 +272,8 @@ fn assign_types(
             .sample
             .iter()
             .fold(inference.types.resolve(*result), Type::widen);
+
+        let is_declared = annotation.is_some() || constant.sample.is_some();
         cover_assumptions(spec, &mut inference, constant, is_declared)?;
     }
     Ok(())

@@ -42,9 +42,14 @@ fn types_are_inferred_and_printed() {
             "CONSTANT S",
             "\\A n \\in S : n + 1 > n",
             "CONSTANT S = {}",
-            "Set(Int)",
+            "set of integers",
         ),
-        ("\\* @type: Set(Str);\nCONSTANT S", "TRUE", "", "Set(Str)"),
+        (
+            "\\* @type: Set(Str);\nCONSTANT S",
+            "TRUE",
+            "",
+            "set of strings",
+        ),
         (
             "CONSTANT S\nPairs == {<<1, TRUE>>}",
             "TRUE",
@@ -57,6 +62,13 @@ fn types_are_inferred_and_printed() {
             "CONSTANT S = {1, a}",
             "Set(MODEL_VALUE | Int)",
         ),
+        (
+            "\\* @type: Str;\nCONSTANT S",
+            "S \\subseteq S",
+            "",
+            "annotations are ignored",
+        ),
+        ("CONSTANT N\nAXIOM N > 1", "N > 0", "", "ASSUME N > 1"),
         ("CONSTANT F(_)", "F(1) \\/ ~F(1)", "", "(Int) => Bool"),
     ] {
         let text = check(

@@ -168,6 +168,8 @@ pub(crate) struct Module<'a> {
     pub declarations: Vec<EntityId>,
     /// The assumptions in the order in which TLC checks them, including those of extended modules.
     pub assumptions: Vec<(Symbol, Expr)>,
+    /// The module's own axioms about constants.
+    pub axioms: Vec<Expr>,
     /// The module's own assumptions under the lenient rules, which leave them to the block.
     pub unresolved_assumptions: Vec<&'a ast::Expr>,
     /// The modules that this one extends, directly or indirectly, each after those that it extends.

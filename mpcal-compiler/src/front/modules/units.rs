@@ -422,6 +422,10 @@ impl<'a> Resolver<'a> {
             self.program.modules[self.site.module]
                 .assumptions
                 .push((name, body.clone()));
+        } else if statement.is_axiom && level == Level::Constant {
+            self.program.modules[self.site.module]
+                .axioms
+                .push(body.clone());
         }
         if let Some(name) = &statement.name {
             let entity = self.declare(name.text, name.span, Vec::new(), EntityKind::Pending, false);

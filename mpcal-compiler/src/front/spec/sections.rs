@@ -86,6 +86,22 @@ pub(super) fn build(
     }
 
     if let Some(proof) = proof {
+        // The axioms of a module without constants are general facts, which the prover does not need.
+        let modules = module
+            .extended
+            .iter()
+            .map(|id| &program.modules[*id])
+            .chain([module]);
+        for axiom in modules
+            .filter(|own| !own.declarations.is_empty())
+            .flat_map(|own| &own.axioms)
+        {
+            spec.assumptions.push(NamedTerm {
+                name: "".into(),
+                term: instantiator.lower(axiom),
+            });
+        }
+
         for constant in &overrides.symbolic {
             let span = program.entity(*constant).span;
             let call = instantiator.lower(&term(ExprKind::Call(*constant, Vec::new()), span));

@@ -84,7 +84,8 @@ impl BoundRemover<'_> {
     /// anyway. Returns `false` if the form of its declaration allows neither.
     fn widen_counter(&mut self, model: &mut Model, counter: VariableId) -> bool {
         let variable = model.variable(counter).clone();
-        let is_symbolic = matches!(&variable.initial, Initial::Value(value) if is_constant(value));
+        let is_symbolic =
+            matches!(&variable.initial, Initial::Value(value) if is_free_constant(model, value));
         if is_symbolic || self.is_pinned(model, counter) {
             self.keep_counter(model, counter);
             return true;
@@ -106,6 +107,10 @@ impl BoundRemover<'_> {
     fn keep_counter(&mut self, model: &Model, counter: VariableId) {
         let variable = model.variable(counter);
         let start = match &variable.initial {
+            Initial::Value(value) if is_free_constant(model, value) => format!(
+                "at `{}`, for every value that these assumptions allow",
+                self.text(value.span)
+            ),
             Initial::Value(value) => format!("at `{}`", self.text(value.span)),
             Initial::Element(set) => format!("in `{}`", self.text(set.span)),
             Initial::None => "at its given value".to_owned(),
@@ -152,12 +157,39 @@ fn uses(model: &Model, standard: Standard) -> BTreeMap<MappingMacroId, VariableI
     found
 }
 
-/// Returns `true` for a declared constant, and for a function that maps every key to one.
-fn is_constant(value: &Expr) -> bool {
+/// Returns `true` for a declared constant that does not also determine the processes, and for a function that maps
+/// every key to one.
+fn is_free_constant(model: &Model, value: &Expr) -> bool {
     if let ExprKind::Function(_, entry) = &value.kind {
-        return is_constant(entry);
+        return is_free_constant(model, entry);
     }
-    matches!(value.kind, ExprKind::Constant(_))
+    let ExprKind::Constant(constant) = value.kind else {
+        return false;
+    };
+
+    let ids = model.processes.iter().filter_map(|own| match &own.selves {
+        Initial::Value(ids) | Initial::Element(ids) => Some(ids),
+        Initial::None => None,
+    });
+    let mut pending: Vec<_> = ids.collect();
+    let mut visited = BTreeSet::new();
+
+    while let Some(next) = pending.pop() {
+        let is_mentioned = next.any(&mut |part| {
+            if let ExprKind::Call(id, _) = part.kind {
+                pending.extend(
+                    visited
+                        .insert(id)
+                        .then(|| &model.operators[id.index()].body),
+                );
+            }
+            matches!(part.kind, ExprKind::Constant(own) if own == constant)
+        });
+        if is_mentioned {
+            return false;
+        }
+    }
+    true
 }
 
 /// Returns a set that has `value`, and every value that differs from it only by other natural numbers.
