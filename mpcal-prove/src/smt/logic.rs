@@ -1,0 +1,268 @@
+//! The simplifying constructors of Boolean terms, conditionals and quantifiers.
+
+use std::ops::{BitAnd, BitOr, Not};
+
+use foldhash::HashSet;
+
+use super::{Formula, Op, Sort};
+
+/// The largest number of Boolean variables for which a quantifier is expanded into a conjunction.
+const MAX_EXPANDED: usize = 5;
+
+impl From<bool> for Formula {
+    fn from(value: bool) -> Self {
+        Self::new(Op::Bool(value), Vec::new(), Sort::Bool)
+    }
+}
+
+impl Not for Formula {
+    type Output = Self;
+
+    fn not(self) -> Self {
+        if let Some(value) = self.as_bool() {
+            return Self::from(!value);
+        }
+        self.negated()
+            .unwrap_or_else(|| Self::new(Op::Not, vec![self], Sort::Bool))
+    }
+}
+
+impl BitAnd for Formula {
+    type Output = Self;
+
+    fn bitand(self, other: Self) -> Self {
+        Self::all([self, other])
+    }
+}
+
+impl BitOr for Formula {
+    type Output = Self;
+
+    fn bitor(self, other: Self) -> Self {
+        Self::any([self, other])
+    }
+}
+
+impl Formula {
+    pub(crate) fn as_bool(self) -> Option<bool> {
+        let Op::Bool(value) = self.node().op else {
+            return None;
+        };
+        Some(value)
+    }
+
+    pub(crate) fn is_true(self) -> bool {
+        self.as_bool() == Some(true)
+    }
+
+    pub(crate) fn is_false(self) -> bool {
+        self.as_bool() == Some(false)
+    }
+
+    fn is_literal(self) -> bool {
+        self.as_int().is_some() || self.as_text().is_some()
+    }
+
+    /// Returns `a` if the term is `!a`.
+    pub(super) fn negated(self) -> Option<Self> {
+        let node = self.node();
+        (node.op == Op::Not).then(|| node.operands[0])
+    }
+
+    /// Returns the operands of a conjunction, or else the term itself.
+    pub(crate) fn conjuncts(self) -> Vec<Self> {
+        let node = self.node();
+        if node.op == Op::And {
+            node.operands.clone()
+        } else {
+            vec![self]
+        }
+    }
+
+    /// Returns the conjunction of `terms`. Stops consuming them at the first that is `false`.
+    pub(crate) fn all(terms: impl IntoIterator<Item = Self>) -> Self {
+        let mut seen = HashSet::default();
+        let mut operands = Vec::new();
+        for term in terms.into_iter().flat_map(Self::conjuncts) {
+            if term.is_false() {
+                return term;
+            }
+            if !term.is_true() && seen.insert(term) {
+                operands.push(term);
+            }
+        }
+
+        let mut denied = operands.iter().filter_map(|operand| operand.negated());
+        if denied.any(|term| term.conjuncts().iter().all(|part| seen.contains(part))) {
+            return false.into();
+        }
+
+        match operands[..] {
+            [] => true.into(),
+            [only] => only,
+            _ => Self::new(Op::And, operands, Sort::Bool),
+        }
+    }
+
+    pub(crate) fn any(terms: impl IntoIterator<Item = Self>) -> Self {
+        !Self::all(terms.into_iter().map(Not::not))
+    }
+
+    pub(crate) fn implies(self, conclusion: Self) -> Self {
+        !self | conclusion
+    }
+
+    /// Returns `IF self THEN then ELSE otherwise`.
+    pub(crate) fn select(self, then: Self, otherwise: Self) -> Self {
+        if let Some(condition) = self.negated() {
+            return condition.select(otherwise, then);
+        }
+
+        let branch = |term: Self, index: usize| {
+            let node = term.node();
+            let repeats_test = node.op == Op::If && node.operands[0] == self;
+            if repeats_test {
+                node.operands[index]
+            } else {
+                term
+            }
+        };
+        let then = branch(then, 1);
+        let otherwise = branch(otherwise, 2);
+
+        match (self.as_bool(), then.as_bool(), otherwise.as_bool()) {
+            _ if then == otherwise => then,
+            (Some(true), ..) => then,
+            (Some(false), ..) => otherwise,
+            (_, Some(true), _) => self | otherwise,
+            (_, Some(false), _) => !self & otherwise,
+            (.., Some(true)) => !self | then,
+            (.., Some(false)) => self & then,
+            (None, None, None) => Self::new(Op::If, vec![self, then, otherwise], then.sort()),
+        }
+    }
+
+    /// Applies `test`, a comparison with `literal`, to each branch of a conditional if that decides one of them.
+    pub(super) fn test_branches(self, literal: Self, test: impl Fn(Self) -> Self) -> Option<Self> {
+        let node = self.node();
+        let (Op::If, &[condition, then, otherwise]) = (&node.op, &node.operands[..]) else {
+            return None;
+        };
+        let is_decisive = literal.is_literal() && (then.is_literal() || otherwise.is_literal());
+        is_decisive.then(|| condition.select(test(then), test(otherwise)))
+    }
+
+    /// Returns `self = other`, for two terms of one sort.
+    pub(crate) fn equals(self, other: Self) -> Self {
+        if self == other {
+            return true.into();
+        }
+        if self.is_literal() {
+            return if other.is_literal() {
+                false.into()
+            } else {
+                other.equals(self)
+            };
+        }
+
+        for (literal, term) in [(self, other), (other, self)] {
+            if let Some(value) = literal.as_bool() {
+                return if value { term } else { !term };
+            }
+        }
+        if self.sort() == Sort::Int {
+            if let Some(difference) = (self - other).as_int() {
+                return (difference == 0).into();
+            }
+        }
+
+        self.test_branches(other, |branch| branch.equals(other))
+            .unwrap_or_else(|| Self::new(Op::Equal, vec![self, other], Sort::Bool))
+    }
+
+    /// Returns the pairwise equality of two lists.
+    pub(crate) fn all_equal(left: &[Self], right: &[Self]) -> Self {
+        Self::all(
+            left.iter()
+                .zip(right)
+                .map(|(one, other)| one.equals(*other)),
+        )
+    }
+
+    /// Returns the value that this conjunct forces on `variable`.
+    fn solution(self, variable: Self) -> Option<Self> {
+        if self == variable || self.negated() == Some(variable) {
+            return Some((self == variable).into());
+        }
+
+        let node = self.node();
+        let (Op::Equal, &[left, right]) = (&node.op, &node.operands[..]) else {
+            return None;
+        };
+        [(left, right), (right, left)]
+            .into_iter()
+            .find(|(side, value)| *side == variable && !value.mentions(variable))
+            .map(|(_, value)| value)
+    }
+
+    /// Quantifies universally over `variables`, and eliminates those that an equation determines (the one-point rule).
+    pub(crate) fn for_all(self, variables: &[Self]) -> Self {
+        let mut body = self;
+        for &variable in variables {
+            let premises = (!body).conjuncts();
+            if let Some(value) = premises
+                .iter()
+                .find_map(|premise| premise.solution(variable))
+            {
+                body = body.replace(&[variable], &[value]);
+            }
+        }
+
+        let mut flags = variables.to_vec();
+        flags.retain(|variable| variable.sort() == Sort::Bool && body.mentions(*variable));
+        if flags.len() <= MAX_EXPANDED {
+            for flag in flags {
+                body = Self::all([true, false].map(|value| body.replace(&[flag], &[value.into()])));
+            }
+        }
+
+        let remaining: Vec<_> = variables
+            .iter()
+            .rev()
+            .copied()
+            .filter(|variable| body.mentions(*variable))
+            .collect();
+        let bound: Vec<_> = remaining
+            .iter()
+            .zip(body.node().height + 1..)
+            .map(|(variable, number)| Self::new(Op::Bound(number), Vec::new(), variable.sort()))
+            .collect();
+        bound
+            .iter()
+            .fold(body.replace(&remaining, &bound), |inner, variable| {
+                inner.bind(*variable)
+            })
+    }
+
+    pub(crate) fn exists(self, variables: &[Self]) -> Self {
+        !(!self).for_all(variables)
+    }
+
+    /// Puts the quantifier for the `Bound` term `variable` around the term.
+    pub(super) fn bind(self, variable: Self) -> Self {
+        if !self.mentions(variable) {
+            return self;
+        }
+        Self::new(Op::ForAll, vec![variable, self], Sort::Bool)
+    }
+
+    /// Returns the body of a quantifier, in terms of a fresh variable, and that variable.
+    pub(super) fn open(self) -> Option<(Self, Self)> {
+        let node = self.node();
+        let (Op::ForAll, &[bound, body]) = (&node.op, &node.operands[..]) else {
+            return None;
+        };
+        let variable = Self::fresh(bound.sort());
+        Some((body.replace(&[bound], &[variable]), variable))
+    }
+}

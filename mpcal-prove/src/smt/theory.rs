@@ -1,0 +1,354 @@
+//! Functions that are defined by a formula, such as the result of a `CHOOSE`, and the axioms that a query needs for them.
+//!
+//! Formulas that differ only in the subterms without the described variables share one function, which takes those
+//! subterms as arguments. Axioms are stated only for the arguments that occur in a query.
+
+use std::cell::RefCell;
+use std::rc::Rc;
+
+use foldhash::{HashMap, HashSet};
+
+use super::cardinality::{self, CountedSet, Strength};
+use super::{digest, Formula, Op, Range, Sort, Symbol};
+
+/// The relation of a defined function to the tuples that satisfy its formula.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Meaning {
+    /// The number of the tuples, which the caller knows to be finite.
+    Count,
+    /// One of the tuples if there is any. It depends only on the set of them and on the number, which identifies the
+    /// type of the values that they encode.
+    Choice(u64),
+    /// The only tuple, which the caller knows to exist.
+    Unique,
+    /// The only tuple if it exists. The caller knows that there is no second one.
+    AtMostOne,
+    /// A finite set of integers in ascending order: function 0 is its size, 1 maps a position to the element, and 2 is
+    /// the inverse of 1.
+    Enumeration,
+    /// The least and the greatest of a finite set of integers, if it is not empty.
+    Extremes,
+}
+
+struct Definition {
+    key: u128,
+    meaning: Meaning,
+    template: Formula,
+    /// The parameters of `template`: first the described variables, then the arguments.
+    parameters: Vec<Formula>,
+    described_count: usize,
+}
+
+/// A definition with values for its arguments.
+#[derive(Clone)]
+pub(crate) struct Description {
+    definition: Rc<Definition>,
+    pub(super) arguments: Vec<Formula>,
+}
+
+impl Description {
+    /// Applies the definition's function number `index` to the arguments and to `more`.
+    pub(crate) fn function(&self, index: usize, more: &[Formula], sort: Sort) -> Formula {
+        let Definition {
+            key,
+            meaning,
+            template,
+            ..
+        } = *self.definition;
+        let is_size = index == 0 && matches!(meaning, Meaning::Count | Meaning::Enumeration);
+        let symbol = Symbol {
+            name: format!("{meaning:?}{index}"),
+            range: if is_size { Range::Natural } else { Range::Any },
+            is_rigid: template.node().is_rigid,
+            definition: Some(key),
+        };
+        Formula::apply(symbol, &[&self.arguments, more].concat(), sort)
+    }
+
+    /// Returns the described tuple.
+    pub(crate) fn result(&self) -> Vec<Formula> {
+        let described = self.described().iter().enumerate();
+        described
+            .map(|(index, own)| self.function(index, &[], own.sort()))
+            .collect()
+    }
+
+    pub(crate) fn size(&self) -> Formula {
+        self.function(0, &[], Sort::Int)
+    }
+
+    fn described(&self) -> &[Formula] {
+        &self.definition.parameters[..self.definition.described_count]
+    }
+
+    fn holds(&self, tuple: &[Formula]) -> Formula {
+        let values = [tuple, &self.arguments].concat();
+        self.definition
+            .template
+            .replace(&self.definition.parameters, &values)
+    }
+
+    fn counted(&self, indices: Vec<Formula>) -> CountedSet {
+        let element = Formula::fresh_like(self.described());
+        CountedSet {
+            member: self.holds(&element),
+            element,
+            size: self.size(),
+            indices,
+            elements: None,
+        }
+    }
+
+    fn axioms(&self) -> Vec<Formula> {
+        let tuple = Formula::fresh_like(self.described());
+        let member = self.holds(&tuple);
+        let for_members = |conclusion: Formula| member.implies(conclusion).for_all(&tuple);
+        let uniqueness = || for_members(Formula::all_equal(&tuple, &self.result()));
+
+        match self.definition.meaning {
+            Meaning::Count => Vec::new(),
+            Meaning::Choice(_) => vec![member.exists(&tuple).implies(self.holds(&self.result()))],
+            Meaning::Unique => vec![self.holds(&self.result()), uniqueness()],
+            Meaning::AtMostOne => vec![uniqueness()],
+            Meaning::Extremes => {
+                let [least, greatest] = [0, 1].map(|index| self.function(index, &[], Sort::Int));
+                let are_members = self.holds(&[least]) & self.holds(&[greatest]);
+                vec![
+                    member.exists(&tuple).implies(are_members),
+                    for_members(tuple[0].between(least, greatest)),
+                ]
+            }
+            Meaning::Enumeration => {
+                let is_position =
+                    |position: Formula| position.between(Formula::int(1), self.size());
+                let element = |position| self.function(1, &[position], Sort::Int);
+                let position = |element| self.function(2, &[element], Sort::Int);
+                let [first, second] = [Sort::Int; 2].map(Formula::fresh);
+
+                let is_listed =
+                    self.holds(&[element(first)]) & position(element(first)).equals(first);
+                let is_listed = is_position(first).implies(is_listed);
+                let are_ordered =
+                    is_position(first) & is_position(second) & first.less_than(second);
+                vec![
+                    is_listed.for_all(&[first]),
+                    is_listed.replace(&[first], &[self.size()]),
+                    are_ordered
+                        .implies(element(first).less_than(element(second)))
+                        .for_all(&[first, second]),
+                    for_members(
+                        is_position(position(tuple[0]))
+                            & element(position(tuple[0])).equals(tuple[0]),
+                    ),
+                ]
+            }
+        }
+    }
+}
+
+/// The definitions of one encoding.
+#[derive(Default)]
+pub(crate) struct Theory {
+    definitions: RefCell<HashMap<u128, Rc<Definition>>>,
+    /// The constant sets of known size, with which other sets are compared.
+    universes: RefCell<Vec<CountedSet>>,
+}
+
+/// The conversion of a formula to a template.
+struct Generalizer {
+    /// The terms that parameters stand for, starting with the described variables.
+    values: Vec<Formula>,
+    described_count: usize,
+    results: HashMap<Formula, Formula>,
+}
+
+impl Generalizer {
+    fn template(&mut self, term: Formula) -> Formula {
+        if let Some(known) = self.results.get(&term) {
+            return *known;
+        }
+
+        let node = term.node();
+        let is_inner = self.values[..self.described_count]
+            .iter()
+            .any(|own| term.mentions(*own))
+            || !term.bound_variables().is_empty();
+        let is_compound_test = node.sort == Sort::Bool && !matches!(node.op, Op::Free(_));
+
+        let result = if term.is_constant() {
+            term
+        } else if is_inner || is_compound_test {
+            term.map_operands(|operand| self.template(operand))
+        } else {
+            self.values.push(term);
+            Formula::parameter(self.values.len() - 1, node.sort)
+        };
+        self.results.insert(term, result);
+        result
+    }
+}
+
+impl Theory {
+    /// Defines functions by the values of `variables` that satisfy `formula`.
+    ///
+    /// The conditions of `meaning` must hold for all values of the other variables.
+    pub(crate) fn describe(
+        &self,
+        meaning: Meaning,
+        variables: &[Formula],
+        formula: Formula,
+    ) -> Description {
+        let described_count = variables.len();
+        let mut generalizer = Generalizer {
+            values: variables.to_vec(),
+            described_count,
+            results: variables
+                .iter()
+                .copied()
+                .zip(Formula::parameters_like(variables))
+                .collect(),
+        };
+        let template = generalizer.template(formula);
+        let parameters = Formula::parameters_like(&generalizer.values);
+
+        let sorts: Vec<_> = parameters.iter().map(|own| own.sort()).collect();
+        let key = digest(format!(
+            "{meaning:?} {described_count} {sorts:?} {}",
+            template.digest()
+        ));
+        let definition = Rc::new(Definition {
+            key,
+            meaning,
+            template,
+            parameters,
+            described_count,
+        });
+        self.definitions
+            .borrow_mut()
+            .insert(key, Rc::clone(&definition));
+
+        Description {
+            definition,
+            arguments: generalizer.values.split_off(described_count),
+        }
+    }
+
+    fn description(&self, term: Formula) -> Option<Description> {
+        let key = term.symbol()?.definition?;
+        let definition = Rc::clone(&self.definitions.borrow()[&key]);
+        let count = definition.parameters.len() - definition.described_count;
+        Some(Description {
+            definition,
+            arguments: term.node().operands[..count].to_vec(),
+        })
+    }
+
+    /// Returns the set whose size `term` is.
+    pub(crate) fn counted(&self, term: Formula) -> Option<CountedSet> {
+        let description = self.description(term)?;
+        (description.definition.meaning == Meaning::Count).then(|| description.counted(Vec::new()))
+    }
+
+    pub(crate) fn add_universe(&self, set: CountedSet) {
+        let mut universes = self.universes.borrow_mut();
+        if !universes
+            .iter()
+            .any(|known| known.member.canonical() == set.member.canonical())
+        {
+            universes.push(set);
+        }
+    }
+
+    /// Returns the state's symbols on which `formula` depends, also through definitions.
+    pub(crate) fn support(&self, formula: Formula) -> HashSet<Rc<Symbol>> {
+        let mut symbols = HashSet::default();
+        let mut seen = HashSet::default();
+        let mut pending = vec![formula];
+        while let Some(next) = pending.pop() {
+            next.walk(&mut seen, &mut |term| match self.description(term) {
+                Some(description) => pending.push(description.definition.template),
+                None => symbols.extend(term.symbol().filter(|symbol| !symbol.is_rigid)),
+            });
+        }
+        symbols
+    }
+
+    /// Returns the axioms for the defined functions in `formulas`. The first formula is the most relevant.
+    pub(crate) fn axioms(&self, formulas: &[Formula], strength: Strength) -> Vec<Formula> {
+        let mut axioms = Vec::new();
+        let mut sets = Vec::new();
+        let mut choices = Vec::new();
+
+        let mut seen = HashSet::default();
+        let mut known = HashSet::default();
+        let mut pending: Vec<_> = formulas.iter().rev().copied().collect();
+        let mut quantified = HashSet::default();
+        while let Some(next) = pending.pop() {
+            let mut found = Vec::new();
+            next.walk(&mut seen, &mut |term| found.extend(self.description(term)));
+
+            for mut description in found {
+                let call = description.size();
+                let mut bound = call.node().variables.clone();
+                bound.retain(|own| {
+                    matches!(own.node().op, Op::Bound(_)) || quantified.contains(own)
+                });
+                if !known.insert(call.replace(&bound, &Formula::parameters_like(&bound))) {
+                    continue;
+                }
+
+                let indices = Formula::fresh_like(&bound);
+                description.arguments = call.replace(&bound, &indices).node().operands.clone();
+                let own = Formula::all(description.axioms()).for_all(&indices);
+                axioms.extend(super::clauses::split(own));
+                pending.push(own);
+
+                let meaning = description.definition.meaning;
+                if meaning == Meaning::Count {
+                    let set = description.counted(indices);
+                    quantified.extend(set.indices.iter().chain(&set.element).copied());
+                    pending.push(set.member);
+                    sets.push(set);
+                } else if matches!(meaning, Meaning::Choice(_)) && indices.is_empty() {
+                    choices.push(description);
+                }
+            }
+        }
+
+        if strength != Strength::Basic {
+            axioms.extend(equal_choices(&choices));
+        }
+        let witnesses = formulas
+            .first()
+            .map(|goal| goal.node().variables.clone())
+            .unwrap_or_default();
+        axioms.extend(cardinality::facts(
+            &sets,
+            &self.universes.borrow(),
+            &witnesses,
+            strength,
+        ));
+        axioms
+    }
+}
+
+/// Returns the axioms that two choices among the same values are equal.
+fn equal_choices(choices: &[Description]) -> Vec<Formula> {
+    const MAX_CHOICES: usize = 8;
+
+    let mut axioms = Vec::new();
+    for (index, one) in choices.iter().enumerate().take(MAX_CHOICES) {
+        for other in choices[..index]
+            .iter()
+            .filter(|other| other.definition.meaning == one.definition.meaning)
+        {
+            let tuple = Formula::fresh_like(one.described());
+            let are_same = one
+                .holds(&tuple)
+                .equals(other.holds(&tuple))
+                .for_all(&tuple);
+            axioms.push(are_same.implies(Formula::all_equal(&one.result(), &other.result())));
+        }
+    }
+    axioms
+}

@@ -1,0 +1,215 @@
+//! z3 and cvc5 as child processes, one for each query.
+
+use std::env;
+use std::ffi::OsString;
+use std::io::{self, Read, Seek, Write};
+use std::process::{Command, Stdio};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread;
+use std::time::{Duration, Instant};
+
+/// The interval at which a running solver is checked for an interrupt.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// The ratio of elapsed time to the time limit at which a solver is killed. Unix limits its CPU time instead, so that
+/// the machine's load does not change results.
+const ELAPSED_FACTOR: u32 = if cfg!(unix) { 30 } else { 1 };
+
+/// A solver with its way of instantiating quantifiers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Tactic {
+    /// z3 with E-matching and model-based instantiation.
+    Default,
+    /// z3 with E-matching alone, which gives up early.
+    Matching,
+    /// z3 with model-based instantiation alone, which has no matching loops.
+    ModelBased,
+    /// cvc5 with enumerative instantiation.
+    Enumerative,
+}
+
+/// The limits and options of one run of a solver.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Run {
+    pub(crate) tactic: Tactic,
+    pub(crate) seconds: u64,
+    pub(crate) memory_mib: u64,
+    pub(crate) seed: u64,
+}
+
+/// A solver's verdict.
+#[derive(Clone, Debug)]
+pub(crate) enum Answer {
+    /// `unsat`, with the rest of the output.
+    Unsatisfiable(String),
+    /// `sat`, with the rest of the output.
+    Satisfiable(String),
+    /// Anything else, with the reason.
+    Unknown(String),
+}
+
+/// A solver's executable and the first line of its version.
+struct Program {
+    path: OsString,
+    version: String,
+}
+
+/// The installed solvers, of which there is at least one.
+pub(crate) struct Solvers {
+    z3: Option<Program>,
+    cvc5: Option<Program>,
+}
+
+/// Finds the program that `variable` names, or else `name` on the `PATH`. An empty variable disables the solver.
+fn locate(name: &str, variable: &str) -> Result<Option<Program>, String> {
+    let configured = env::var_os(variable);
+    let path = configured.clone().unwrap_or_else(|| name.into());
+    let output = Command::new(&path)
+        .arg("--version")
+        .stdin(Stdio::null())
+        .output();
+    let text = output
+        .map(|own| String::from_utf8_lossy(&own.stdout).into_owned())
+        .unwrap_or_default();
+
+    match text
+        .lines()
+        .next()
+        .filter(|line| line.to_lowercase().contains(name))
+    {
+        Some(line) => {
+            let number = line
+                .split(' ')
+                .find(|word| word.contains('.'))
+                .unwrap_or_default();
+            Ok(Some(Program {
+                path,
+                version: format!("{name} {number}"),
+            }))
+        }
+        None if configured.is_some() && !path.is_empty() => Err(format!(
+            "{variable} names `{}`, which does not run as {name}",
+            path.display()
+        )),
+        None => Ok(None),
+    }
+}
+
+impl Solvers {
+    /// Finds the solvers. The error says how to install one.
+    pub(crate) fn find() -> Result<Self, String> {
+        let solvers = Self {
+            z3: locate("z3", "MPCAL_Z3")?,
+            cvc5: locate("cvc5", "MPCAL_CVC5")?,
+        };
+        if solvers.names().is_empty() {
+            return Err("no SMT solver was found: install z3 with `pip install z3-solver`, or set MPCAL_Z3 to its path".into());
+        }
+        Ok(solvers)
+    }
+
+    /// Returns the name and version of each solver.
+    pub(crate) fn names(&self) -> Vec<String> {
+        self.z3
+            .iter()
+            .chain(&self.cvc5)
+            .map(|own| own.version.clone())
+            .collect()
+    }
+
+    /// Returns the command for `run`. If its solver is missing, the other one stands in.
+    fn command(&self, run: Run) -> Command {
+        let seed = run.seed % (1 << 31);
+        let (program, options) = match (&self.z3, &self.cvc5, run.tactic) {
+            (None, Some(cvc5), _) | (_, Some(cvc5), Tactic::Enumerative) => {
+                (cvc5, format!("--lang=smt2 --enum-inst --seed={seed}"))
+            }
+            (Some(z3), _, tactic) => {
+                let options = match tactic {
+                    Tactic::Default => "",
+                    Tactic::Matching => "auto_config=false smt.mbqi=false",
+                    Tactic::ModelBased => "smt.ematching=false",
+                    Tactic::Enumerative => {
+                        "auto_config=false smt.relevancy=0 smt.qi.eager_threshold=4"
+                    }
+                };
+                (
+                    z3,
+                    format!(
+                        "-in -memory:{} smt.random_seed={seed} {options}",
+                        run.memory_mib
+                    ),
+                )
+            }
+            (None, None, _) => unreachable!("`find` requires a solver"),
+        };
+
+        let mut command = Command::new(&program.path);
+        if cfg!(unix) {
+            // The limits also end a solver whose parent was killed. The address space includes the executable.
+            let kib = run.memory_mib.saturating_add(256).saturating_mul(1024);
+            let script = format!(
+                "ulimit -c 0; ulimit -t {}; ulimit -v {kib}; exec \"$0\" \"$@\"",
+                run.seconds
+            );
+            command = Command::new("/bin/sh");
+            command.arg("-c").arg(script).arg(&program.path);
+        }
+        command.args(options.split_whitespace());
+        command
+    }
+
+    /// Runs a solver on `script` until it answers, reaches a limit, or `stop` is set.
+    pub(crate) fn solve(&self, script: &str, run: Run, stop: &AtomicBool) -> Answer {
+        let output = match self.output(script, run, stop) {
+            Ok(output) => output,
+            Err(error) => return Answer::Unknown(format!("cannot run the solver: {error}")),
+        };
+
+        // Only the first line counts: after an error message, a solver has skipped part of the query.
+        let (verdict, rest) = output.split_once('\n').unwrap_or((&output, ""));
+        match verdict.trim() {
+            "unsat" => Answer::Unsatisfiable(rest.to_owned()),
+            "sat" => Answer::Satisfiable(rest.to_owned()),
+            "unknown" => Answer::Unknown("the solver gave up".into()),
+            "" => Answer::Unknown("the solver reached its time or memory limit".into()),
+            other => Answer::Unknown(format!("the solver failed: {other}")),
+        }
+    }
+
+    fn output(&self, script: &str, run: Run, stop: &AtomicBool) -> io::Result<String> {
+        let mut input = tempfile::tempfile()?;
+        input.write_all(script.as_bytes())?;
+        input.rewind()?;
+
+        let mut child = self
+            .command(run)
+            .stdin(input)
+            .stdout(Stdio::piped())
+            .stderr(Stdio::null())
+            .spawn()?;
+        let mut pipe = child.stdout.take().expect("standard output is piped");
+        let (sender, receiver) = mpsc::channel();
+        thread::spawn(move || {
+            let mut text = String::new();
+            sender
+                .send(pipe.read_to_string(&mut text).map(|_| text))
+                .ok();
+        });
+
+        let start = Instant::now();
+        let limit = Duration::from_secs(run.seconds).saturating_mul(ELAPSED_FACTOR);
+        let output = loop {
+            match receiver.recv_timeout(POLL_INTERVAL) {
+                Ok(output) => break output,
+                Err(RecvTimeoutError::Timeout)
+                    if start.elapsed() < limit && !stop.load(Ordering::Relaxed) => {}
+                Err(_) => break Ok(String::new()),
+            }
+        };
+
+        child.kill().ok();
+        child.wait()?;
+        output
+    }
+}
