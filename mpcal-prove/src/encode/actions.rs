@@ -1,0 +1,432 @@
+//! Symbolic execution of an action, from left to right as in TLC, into paths.
+//!
+//! A path's choices are free variables. Every step of the action is an instance of some path.
+
+use std::rc::Rc;
+use std::sync::Arc;
+
+use mpcal_eval::spec::{Binder, Builtin, Location, Term, TermKind};
+
+use super::binders::only_element;
+use super::scope::Scope;
+use super::{Check, Encoder};
+use crate::smt::{Formula, Sort};
+use crate::symbolic::{Part, Symbolic, Unsupported};
+
+/// The largest number of paths that stay apart when a later conjunct branches too.
+const MAX_SEPARATE: usize = 4;
+
+/// One way through an action.
+#[derive(Clone)]
+pub(crate) struct Path {
+    /// The name of the disjunct of the next-state relation.
+    pub(crate) step: Arc<str>,
+    /// The last branch that the path has taken.
+    pub(crate) location: Location,
+    pub(crate) guards: Vec<Formula>,
+    /// The checks that the path has passed.
+    pub(crate) passed: Vec<Formula>,
+    pub(super) next: Vec<Option<Symbolic>>,
+    /// `true` while the path has passed only disjunctions, existential quantifiers and calls.
+    is_naming: bool,
+}
+
+/// A check, with the path that reaches it.
+pub(crate) struct Failure {
+    pub(crate) step: Arc<str>,
+    pub(crate) location: Location,
+    pub(crate) guard: Formula,
+    pub(crate) check: Check,
+}
+
+impl Path {
+    pub(super) fn new(
+        step: Arc<str>,
+        location: Location,
+        variable_count: usize,
+        is_naming: bool,
+    ) -> Self {
+        Self {
+            step,
+            location,
+            guards: Vec::new(),
+            passed: Vec::new(),
+            next: vec![None; variable_count],
+            is_naming,
+        }
+    }
+
+    pub(crate) fn guard(&self) -> Formula {
+        Formula::all(self.guards.iter().copied())
+    }
+
+    /// Adds a guard. Returns `None` if that evidently disables the path.
+    fn with(mut self, guard: Formula) -> Option<Self> {
+        self.guards.push(guard);
+        (!self.guard().is_false()).then_some(self)
+    }
+
+    fn assigns_like(&self, other: &Self) -> bool {
+        self.next
+            .iter()
+            .zip(&other.next)
+            .all(|(one, other)| one.is_some() == other.is_some())
+    }
+}
+
+/// The state of the execution of one action.
+pub(super) struct Executor<'e, 'p> {
+    pub(super) encoder: &'e mut Encoder<'p>,
+    pub(super) failures: Vec<Failure>,
+    /// The named steps, including those without a path.
+    pub(super) steps: Vec<(Arc<str>, Location)>,
+}
+
+impl<'p> Executor<'_, 'p> {
+    /// Runs `work` with the assignments of `path`, and records its checks.
+    fn on<T>(
+        &mut self,
+        path: &mut Path,
+        location: Location,
+        work: impl FnOnce(&mut Encoder<'p>) -> T,
+    ) -> Result<T, Rc<Unsupported>> {
+        self.encoder.next.clone_from(&path.next);
+        let result = self.encoder.attempt(location, work);
+
+        let guard = path.guard();
+        for check in self.encoder.take_checks(0) {
+            if !path.passed.contains(&check.condition) {
+                path.passed.push(check.condition);
+                self.failures.push(Failure {
+                    step: Arc::clone(&path.step),
+                    location: path.location,
+                    guard,
+                    check,
+                });
+            }
+        }
+        result
+    }
+
+    /// Evaluates a condition. One that cannot be encoded may be either true or false.
+    fn truth(&mut self, term: &'p Term, scope: &Scope<'p>, path: &mut Path) -> Formula {
+        self.on(path, term.location, |encoder| encoder.truth(term, scope))
+            .unwrap_or_else(|_| Formula::fresh(Sort::Bool))
+    }
+
+    fn value(&mut self, term: &'p Term, scope: &Scope<'p>, path: &mut Path) -> Symbolic {
+        self.on(path, term.location, |encoder| encoder.value(term, scope))
+            .unwrap_or_else(|reason| Part::Opaque(reason).into())
+    }
+
+    /// Returns an arbitrary element of `set`, and the path on which it is one.
+    fn pick(
+        &mut self,
+        set: &'p Term,
+        scope: &Scope<'p>,
+        mut path: Path,
+    ) -> Option<(Symbolic, Path)> {
+        let chosen = self.on(&mut path, set.location, |encoder| {
+            let elements = encoder.set(set, scope);
+            encoder.cx.any_element(elements)
+        });
+        match chosen {
+            Ok(own) => Some((own.element, path.with(own.condition)?)),
+            Err(reason) => Some((Part::Opaque(reason).into(), path)),
+        }
+    }
+
+    /// Binds each of `binders` to an arbitrary element of its set.
+    fn bind(
+        &mut self,
+        binders: &'p [Binder],
+        scope: &Scope<'p>,
+        mut path: Path,
+    ) -> Option<(Scope<'p>, Path)> {
+        // The evaluator computes all of the sets, even if the first is empty.
+        for binder in binders.iter().skip(1) {
+            self.on(&mut path, binder.set.location, |encoder| {
+                encoder.set(&binder.set, scope)
+            })
+            .ok();
+        }
+
+        let mut inner = scope.clone();
+        for binder in binders {
+            let element;
+            (element, path) = match only_element(binder) {
+                Some(term) => (self.value(term, scope, &mut path), path),
+                None => self.pick(&binder.set, scope, path)?,
+            };
+
+            inner = match self.on(&mut path, binder.set.location, |encoder| {
+                encoder.bind(binder, &element, &inner)
+            }) {
+                Ok(bound) => bound,
+                Err(reason) => {
+                    let opaque = Part::Opaque(reason).into();
+                    binder
+                        .names
+                        .iter()
+                        .fold(inner, |scope, id| scope.with_value(*id, &opaque))
+                }
+            };
+        }
+        Some((inner, path))
+    }
+
+    /// Returns the continuations of `path` that satisfy `term`.
+    pub(super) fn execute(&mut self, term: &'p Term, scope: &Scope<'p>, path: Path) -> Vec<Path> {
+        if self.encoder.is_exhausted() {
+            return self.guard(term, scope, path);
+        }
+
+        let start = path.clone();
+        self.encoder.work += 1;
+        self.encoder.depth += 1;
+        let paths = self.dispatch(term, scope, path);
+        self.encoder.depth -= 1;
+
+        let is_guard = !start.is_naming && paths.iter().all(|own| own.assigns_like(&start));
+        if !is_guard || paths.len() < 2 {
+            return paths;
+        }
+        let added = paths
+            .iter()
+            .map(|own| Formula::all(own.guards[start.guards.len()..].iter().copied()));
+        let guard = Formula::any(added);
+        start.with(guard).into_iter().collect()
+    }
+
+    fn guard(&mut self, term: &'p Term, scope: &Scope<'p>, mut path: Path) -> Vec<Path> {
+        let guard = self.truth(term, scope, &mut path);
+        path.with(guard).into_iter().collect()
+    }
+
+    fn dispatch(&mut self, term: &'p Term, scope: &Scope<'p>, mut path: Path) -> Vec<Path> {
+        if let Some((body, inner)) = self.encoder.unfold(term, scope) {
+            if let (TermKind::Call(id, _), true) = (&term.kind, path.is_naming) {
+                path.step = Arc::clone(&self.encoder.problem.spec.definitions[id.0 as usize].name);
+                path.location = body.location;
+            }
+            return self.execute(body, &inner, path);
+        }
+
+        if let TermKind::Builtin(Builtin::Or, operands) = &term.kind {
+            return operands
+                .iter()
+                .flat_map(|own| self.branch(own, scope, Some(path.clone())))
+                .collect();
+        }
+        if let TermKind::Exists(binders, body) = &term.kind {
+            let Some((inner, path)) = self.bind(binders, scope, path.clone()) else {
+                self.name_step(&mut path);
+                return Vec::new();
+            };
+            return self.execute(body, &inner, path);
+        }
+        if let TermKind::Builtin(Builtin::And, operands) = &term.kind {
+            if operands.len() > 1 {
+                self.name_step(&mut path);
+            }
+            return self.conjunction(operands.iter().map(|own| (own, scope.clone())), path);
+        }
+
+        self.name_step(&mut path);
+        self.statement(term, scope, &path)
+            .unwrap_or_else(|| self.guard(term, scope, path))
+    }
+
+    fn name_step(&mut self, path: &mut Path) {
+        if std::mem::take(&mut path.is_naming)
+            && !self.steps.iter().any(|(name, _)| *name == path.step)
+        {
+            self.steps.push((Arc::clone(&path.step), path.location));
+        }
+    }
+
+    fn branch(&mut self, term: &'p Term, scope: &Scope<'p>, path: Option<Path>) -> Vec<Path> {
+        let Some(path) = path else {
+            return Vec::new();
+        };
+
+        self.encoder.guard_depth += 1;
+        let paths = self.execute(
+            term,
+            scope,
+            Path {
+                location: term.location,
+                ..path
+            },
+        );
+        self.encoder.guard_depth -= 1;
+        paths
+    }
+
+    /// Executes a conditional or an assignment. Returns `None` for a term that is only a guard.
+    fn statement(&mut self, term: &'p Term, scope: &Scope<'p>, path: &Path) -> Option<Vec<Path>> {
+        let mut path = path.clone();
+        if let TermKind::Case(arms, other) = &term.kind {
+            let (mut paths, rest) =
+                self.arms(arms.iter().map(|(guard, body)| (guard, body)), scope, path);
+            match (other, rest) {
+                (Some(body), rest) => paths.extend(self.branch(body, scope, rest)),
+                (None, Some(mut rest)) => {
+                    self.on(&mut rest, term.location, |encoder| {
+                        encoder.check(false.into(), "an arm of the `CASE` applies")
+                    })
+                    .ok();
+                }
+                (None, None) => {}
+            }
+            return Some(paths);
+        }
+        if let TermKind::ForAll(binders, body) = &term.kind {
+            // The evaluator treats the body as an action, whose disjunctions evaluate all of their operands.
+            let (inner, path) = self.bind(binders, scope, path)?;
+            self.branch(body, &inner, Some(path));
+            return None;
+        }
+
+        let TermKind::Builtin(operator, operands) = &term.kind else {
+            return None;
+        };
+        if matches!(operator, Builtin::If | Builtin::Implies) {
+            let (mut paths, rest) = self.arms([(&operands[0], &operands[1])], scope, path);
+            match operands.get(2) {
+                Some(otherwise) => paths.extend(self.branch(otherwise, scope, rest)),
+                None => paths.extend(rest),
+            }
+            Some(paths)
+        } else if matches!(operator, Builtin::Equal | Builtin::In) {
+            let variable = self
+                .target(&operands[0], scope)
+                .filter(|index| path.next[*index].is_none())?;
+            let assigned = if *operator == Builtin::In {
+                self.pick(&operands[1], scope, path)
+            } else {
+                Some((self.value(&operands[1], scope, &mut path), path))
+            };
+
+            // The evaluation of an undefined value always fails, so the path has no successor.
+            let Some((value, mut path)) = assigned.filter(|(value, _)| !value.is_undefined())
+            else {
+                return Some(Vec::new());
+            };
+            path.next[variable] = Some(value);
+            Some(vec![path])
+        } else if *operator == Builtin::ActionOrStutter {
+            let mut paths = self.branch(&operands[0], scope, Some(path.clone()));
+            paths.extend(self.unchanged(&operands[1], scope, path));
+            Some(paths)
+        } else {
+            (*operator == Builtin::Unchanged).then(|| {
+                self.unchanged(&operands[0], scope, path)
+                    .into_iter()
+                    .collect()
+            })
+        }
+    }
+
+    /// Returns the paths through the first arm that applies, and the path on which none does.
+    fn arms(
+        &mut self,
+        arms: impl IntoIterator<Item = (&'p Term, &'p Term)>,
+        scope: &Scope<'p>,
+        path: Path,
+    ) -> (Vec<Path>, Option<Path>) {
+        let mut paths = Vec::new();
+        let rest = arms.into_iter().try_fold(path, |mut path, (guard, body)| {
+            let condition = self.truth(guard, scope, &mut path);
+            paths.extend(self.branch(body, scope, path.clone().with(condition)));
+            path.with(!condition)
+        });
+        (paths, rest)
+    }
+
+    /// Returns the variable that `term` can assign: `x'` in an action, and `x` in the initial predicate.
+    fn target(&self, term: &'p Term, scope: &Scope<'p>) -> Option<usize> {
+        let (mut term, scope) = self.encoder.resolve(term, scope);
+        if self.encoder.current.is_some() {
+            let TermKind::Builtin(Builtin::Prime, operands) = &term.kind else {
+                return None;
+            };
+            term = self.encoder.resolve(&operands[0], &scope).0;
+        }
+
+        let TermKind::Variable(index) = term.kind else {
+            return None;
+        };
+        Some(index)
+    }
+
+    fn unchanged(&mut self, term: &'p Term, scope: &Scope<'p>, mut path: Path) -> Option<Path> {
+        let (term, scope) = self.encoder.resolve(term, scope);
+        if let TermKind::Builtin(Builtin::Tuple, items) = &term.kind {
+            return items
+                .iter()
+                .try_fold(path, |path, item| self.unchanged(item, &scope, path));
+        }
+
+        if let (TermKind::Variable(index), Some(current)) = (&term.kind, &self.encoder.current) {
+            if path.next[*index].is_none() {
+                path.next[*index] = Some(current[*index].clone());
+                return Some(path);
+            }
+        }
+
+        let guard = self.on(&mut path, term.location, |encoder| {
+            encoder.is_unchanged(term, &scope)
+        });
+        path.with(guard.unwrap_or(true.into()))
+    }
+
+    pub(super) fn conjunction(
+        &mut self,
+        conjuncts: impl Iterator<Item = (&'p Term, Scope<'p>)>,
+        start: Path,
+    ) -> Vec<Path> {
+        let mut paths = vec![start.clone()];
+        for (term, scope) in conjuncts {
+            let mut results = Vec::new();
+            let mut pending = paths.into_iter();
+            while let Some(path) = pending.next() {
+                let own = self.execute(term, &scope, path);
+                if own.len() > 1 && pending.len() >= MAX_SEPARATE {
+                    pending = self.merge(&start, pending).into_iter();
+                }
+                results.extend(own);
+            }
+            paths = results;
+        }
+        paths
+    }
+
+    /// Combines the continuations of `start` that assign the same variables, so that their number stays polynomial.
+    fn merge(&self, start: &Path, paths: impl Iterator<Item = Path>) -> Vec<Path> {
+        let mut merged: Vec<Path> = Vec::new();
+        for mut path in paths {
+            let Some(known) = merged.iter_mut().find(|known| known.assigns_like(&path)) else {
+                merged.push(path);
+                continue;
+            };
+
+            let selector = Formula::fresh(Sort::Bool);
+            let [one, other] = [&mut path, &mut *known]
+                .map(|own| Formula::all(own.guards.split_off(start.guards.len())));
+            known.guards.push(selector.select(one, other));
+            known.passed.retain(|check| path.passed.contains(check));
+            known.location = start.location;
+
+            for (one, other) in path
+                .next
+                .iter()
+                .flatten()
+                .zip(known.next.iter_mut().flatten())
+            {
+                *other = self.encoder.cx.merge(selector, one, other);
+            }
+        }
+        merged
+    }
+}

@@ -1,0 +1,178 @@
+//! The terms that bind names to the elements of sets.
+
+use std::rc::Rc;
+
+use mpcal_eval::spec::{Binder, Builtin, Term, TermKind};
+
+use super::scope::{Binding, Scope};
+use super::Encoder;
+use crate::smt::Formula;
+use crate::symbolic::{Set, Symbolic};
+
+/// Returns `e` if the binder has the form `x \in {e}`, as the translation of `with (x = e)` has.
+pub(super) fn only_element(binder: &Binder) -> Option<&Term> {
+    let TermKind::Builtin(Builtin::Set, elements) = &binder.set.kind else {
+        return None;
+    };
+    elements.first().filter(|_| elements.len() == 1)
+}
+
+impl<'p> Encoder<'p> {
+    /// Returns `scope` with the names of `binder` bound to `element` or to its components.
+    pub(super) fn bind(
+        &mut self,
+        binder: &Binder,
+        element: &Symbolic,
+        scope: &Scope<'p>,
+    ) -> Scope<'p> {
+        if !binder.is_tuple {
+            return scope.with_value(binder.names[0], element);
+        }
+
+        let (is_sequence, tuple) = self.cx.as_sequence(element);
+        let fits = is_sequence & tuple.length.equals(Formula::count(binder.names.len()));
+        self.check(fits, "the element is a tuple of the right length");
+
+        let components = (1..).map(|index| Binding::Value(tuple.at(Formula::int(index))));
+        scope.with(binder.names.iter().copied().zip(components))
+    }
+
+    fn domains(&mut self, binders: &'p [Binder], scope: &Scope<'p>) -> Vec<(&'p Binder, Set)> {
+        let mut domains = Vec::new();
+        for binder in binders {
+            let set = self.set(&binder.set, scope);
+            domains.push((binder, self.cx.compact(set)));
+        }
+        domains
+    }
+
+    /// Returns the formula that `body` has the value `expected` for all values of the binders.
+    pub(super) fn quantify(
+        &mut self,
+        binders: &'p [Binder],
+        body: &'p Term,
+        expected: bool,
+        scope: &Scope<'p>,
+    ) -> Formula {
+        let domains = self.domains(binders, scope);
+        self.quantify_over(&domains, body, expected, scope)
+    }
+
+    fn quantify_over(
+        &mut self,
+        domains: &[(&Binder, Set)],
+        body: &'p Term,
+        expected: bool,
+        scope: &Scope<'p>,
+    ) -> Formula {
+        let Some(((binder, set), rest)) = domains.split_first().filter(|_| !self.is_exhausted())
+        else {
+            return self.truth(body, scope).equals(expected.into());
+        };
+
+        // The evaluator may take the elements in another order, so each needs its checks.
+        let mut results = Vec::new();
+        for own in set.open() {
+            results.push(own.all(self.for_element(&own, |this| {
+                let inner = this.bind(binder, &own.element, scope);
+                this.quantify_over(rest, body, expected, &inner)
+            })));
+        }
+        Formula::all(results)
+    }
+
+    /// Returns the binder's set, and its elements that satisfy `body`.
+    pub(super) fn filter(
+        &mut self,
+        binder: &'p Binder,
+        body: &'p Term,
+        scope: &Scope<'p>,
+    ) -> (Set, Set) {
+        let cx = Rc::clone(&self.cx);
+        let set = cx.compact(self.set(&binder.set, scope));
+        let subset = cx.filter(&set, |own| {
+            self.for_element(own, |this| {
+                let inner = this.bind(binder, &own.element, scope);
+                this.truth(body, &inner)
+            })
+        });
+        (set, subset)
+    }
+
+    pub(super) fn choose(
+        &mut self,
+        binder: &'p Binder,
+        body: &'p Term,
+        scope: &Scope<'p>,
+    ) -> Symbolic {
+        let (set, candidates) = self.filter(binder, body, scope);
+        self.check(
+            self.cx.has_candidate(&set, &candidates),
+            "an element satisfies the `CHOOSE`",
+        );
+        self.cx.choose(&candidates)
+    }
+
+    pub(super) fn image(
+        &mut self,
+        binders: &'p [Binder],
+        body: &'p Term,
+        scope: &Scope<'p>,
+    ) -> Set {
+        let domains = self.domains(binders, scope);
+        self.image_over(&domains, body, scope)
+    }
+
+    fn image_over(&mut self, domains: &[(&Binder, Set)], body: &'p Term, scope: &Scope<'p>) -> Set {
+        let cx = Rc::clone(&self.cx);
+        let Some(((binder, set), rest)) = domains.split_first().filter(|_| !self.is_exhausted())
+        else {
+            return cx.enumeration([self.value(body, scope)]);
+        };
+
+        cx.flat_map(set, |own| {
+            self.for_element(own, |this| {
+                let inner = this.bind(binder, &own.element, scope);
+                this.image_over(rest, body, &inner)
+            })
+        })
+    }
+
+    /// Evaluates `[x \in S |-> body]`.
+    pub(super) fn tabulate(
+        &mut self,
+        binders: &'p [Binder],
+        body: &'p Term,
+        scope: &Scope<'p>,
+    ) -> Symbolic {
+        let cx = Rc::clone(&self.cx);
+        let mut sets: Vec<_> = self
+            .domains(binders, scope)
+            .into_iter()
+            .map(|(_, set)| set)
+            .collect();
+        let domain = if sets.len() == 1 {
+            sets.remove(0)
+        } else {
+            cx.product(sets, Symbolic::tuple)
+        };
+
+        let result = |this: &mut Self, key: &Symbolic| {
+            let mut inner = scope.clone();
+            for (binder, index) in binders.iter().zip(1..) {
+                let element = match binders {
+                    [_] => key.clone(),
+                    _ => cx.as_sequence(key).1.at(Formula::int(index)),
+                };
+                inner = this.bind(binder, &element, &inner);
+            }
+            this.value(body, &inner)
+        };
+        cx.function(domain.clone(), |variables, key| {
+            self.given(variables, cx.contains(&domain, key), |this| {
+                result(this, key)
+            })
+        })
+        .into()
+    }
+}

@@ -1,0 +1,124 @@
+//! Recursive calls that cannot be unrolled. The result is an unknown value of the right shape.
+//!
+//! An axiom for the definition could be contradictory. Nothing shows that the call terminates, so it leaves a gap.
+
+use std::rc::Rc;
+
+use mpcal_eval::spec::DefinitionId;
+
+use super::scope::{Binding, Scope};
+use super::Encoder;
+use crate::smt::{term_count, Formula, Sort};
+use crate::symbolic::{Origin, Shape, Symbolic, Unsupported};
+
+const HELP: &str = "state it with quantifiers, `CHOOSE` or `Cardinality`";
+/// The number of evaluations of a body within which its shapes must become stable.
+const MAX_ROUNDS: usize = 6;
+
+/// The shapes of the arguments and the result of an operator that is being summarized.
+#[derive(Clone, PartialEq)]
+pub(super) struct Summary {
+    id: DefinitionId,
+    arguments: Vec<Shape>,
+    result: Shape,
+}
+
+impl Encoder<'_> {
+    pub(super) fn is_summarizing(&self, id: DefinitionId) -> bool {
+        self.summaries.iter().any(|own| own.id == id)
+    }
+
+    pub(super) fn reject_recursion(&self, subject: &str) -> Symbolic {
+        if self.cx.bound.is_some() {
+            return Symbolic::default();
+        }
+        self.cx
+            .reject(format!("cannot reason about {subject}"), HELP)
+    }
+
+    /// Returns a value of `shape` that is unrelated to all others, and may depend on the variables in `arguments`.
+    fn unrelated(&self, shape: &Shape, arguments: &[Symbolic]) -> Symbolic {
+        let mut arguments: Vec<_> = arguments
+            .iter()
+            .flat_map(|own| own.dependencies().0)
+            .collect();
+        arguments.dedup();
+
+        // A new term makes the count, and so the name, unique.
+        Formula::fresh(Sort::Bool);
+        let origin = Origin {
+            name: format!("#call{}", term_count()),
+            arguments,
+            is_rigid: false,
+        };
+        self.cx.unknown(shape, &origin)
+    }
+
+    pub(super) fn summarize(&mut self, id: DefinitionId, arguments: &[Symbolic]) -> Symbolic {
+        let subject = format!(
+            "the recursion in `{}`",
+            self.problem.spec.definitions[id.0 as usize].name
+        );
+        let shapes: Vec<_> = arguments
+            .iter()
+            .map(|own| self.cx.shape(own).plain())
+            .collect();
+
+        let mut definition = self.problem.spec.definitions[id.0 as usize]
+            .parameters
+            .iter();
+        if self.cx.bound.is_some() || arguments.is_empty() || definition.any(|own| own.arity > 0) {
+            return self.reject_recursion(&subject);
+        }
+
+        let result = if let Some(summary) = self.summaries.iter_mut().find(|own| own.id == id) {
+            for (known, shape) in summary.arguments.iter_mut().zip(&shapes) {
+                *known = known.join(shape);
+            }
+            Some(summary.result.clone())
+        } else {
+            self.result_shape(Summary {
+                id,
+                arguments: shapes,
+                result: Shape::default(),
+            })
+        };
+        let Some(result) = result else {
+            return self.reject_recursion(&subject);
+        };
+
+        let message = format!("cannot show that {subject} ends without an error");
+        self.add_gap(&Rc::new(Unsupported {
+            location: self.cx.location.get(),
+            message,
+            help: HELP,
+        }));
+        self.unrelated(&result, arguments)
+    }
+
+    /// Returns the least fixed point of the result's shape, or `None` if it keeps growing.
+    ///
+    /// A part of the result that depends on an opaque part of an argument is opaque too.
+    fn result_shape(&mut self, mut summary: Summary) -> Option<Shape> {
+        let definition = &self.problem.spec.definitions[summary.id.0 as usize];
+        for _ in 0..MAX_ROUNDS {
+            let parameters = definition.parameters.iter().zip(&summary.arguments);
+            let scope = Scope::default().with(
+                parameters.map(|(own, shape)| (own.id, Binding::Value(self.unrelated(shape, &[])))),
+            );
+
+            let start = self.checks.len();
+            self.summaries.push(summary.clone());
+            let value = self.value(&definition.body, &scope);
+            let mut grown = self.summaries.pop()?;
+            self.checks.truncate(start);
+
+            grown.result = grown.result.join(&self.cx.shape(&value).plain());
+            if grown == summary {
+                return Some(grown.result);
+            }
+            summary = grown;
+        }
+        None
+    }
+}

@@ -1,0 +1,232 @@
+//! Names and calls. Arguments and `LET` definitions are evaluated where they are used, as in TLC.
+
+use std::cell::OnceCell;
+use std::iter::successors;
+use std::rc::Rc;
+
+use mpcal_eval::spec::{Definition, LocalId, Term, TermKind};
+
+use super::{Encoder, Evaluation};
+use crate::symbolic::Symbolic;
+
+/// The largest depth to which a recursion is unrolled while its conditions are decided.
+const MAX_UNROLLED: usize = 64;
+
+/// The local names around a term, and the calls that led to it.
+#[derive(Clone, Default)]
+pub(super) struct Scope<'p> {
+    frames: Option<Rc<Frame<'p>>>,
+    callers: Option<Rc<Caller<'p>>>,
+}
+
+struct Frame<'p> {
+    bindings: Vec<(LocalId, Binding<'p>, OnceCell<Evaluation>)>,
+    outer: Option<Rc<Frame<'p>>>,
+}
+
+pub(super) enum Binding<'p> {
+    Value(Symbolic),
+    Argument(&'p Term, Scope<'p>),
+    /// A `LET` definition, whose scope starts at its own frame.
+    Definition(&'p Definition),
+}
+
+struct Caller<'p> {
+    definition: &'p Definition,
+    guard_depth: usize,
+    outer: Option<Rc<Caller<'p>>>,
+}
+
+impl<'p> Scope<'p> {
+    pub(super) fn with(&self, bindings: impl IntoIterator<Item = (LocalId, Binding<'p>)>) -> Self {
+        let bindings = bindings
+            .into_iter()
+            .map(|(id, binding)| (id, binding, OnceCell::new()))
+            .collect();
+        Self {
+            frames: Some(Rc::new(Frame {
+                bindings,
+                outer: self.frames.clone(),
+            })),
+            callers: self.callers.clone(),
+        }
+    }
+
+    pub(super) fn with_value(&self, id: LocalId, value: &Symbolic) -> Self {
+        self.with([(id, Binding::Value(value.clone()))])
+    }
+
+    fn find(&self, id: LocalId) -> (&Rc<Frame<'p>>, &Binding<'p>, &OnceCell<Evaluation>) {
+        successors(self.frames.as_ref(), |frame| frame.outer.as_ref())
+            .find_map(|frame| {
+                let (_, binding, cache) = frame.bindings.iter().rfind(|(own, ..)| *own == id)?;
+                Some((frame, binding, cache))
+            })
+            .expect("the resolver has bound every local name")
+    }
+
+    fn pass(&self, arguments: &'p [Term]) -> Vec<Binding<'p>> {
+        arguments
+            .iter()
+            .map(|term| Binding::Argument(term, self.clone()))
+            .collect()
+    }
+}
+
+impl<'p> Encoder<'p> {
+    /// Returns the term that a call, a name or a `LET` stands for. Returns `None` for any other term, for a symbolic
+    /// constant, and for a recursive call that is not unrolled.
+    pub(super) fn unfold(
+        &self,
+        term: &'p Term,
+        scope: &Scope<'p>,
+    ) -> Option<(&'p Term, Scope<'p>)> {
+        if let TermKind::Let(definitions, body) = &term.kind {
+            let bindings = definitions
+                .iter()
+                .map(|(id, own)| (*id, Binding::Definition(own)));
+            return Some((body, scope.with(bindings)));
+        }
+
+        if let TermKind::Call(id, arguments) = &term.kind {
+            if self.constant(*id).is_some() || self.is_summarizing(*id) {
+                return None;
+            }
+            return self.enter(
+                &self.problem.spec.definitions[id.0 as usize],
+                None,
+                arguments,
+                scope,
+            );
+        }
+
+        let TermKind::Local(id, arguments) = &term.kind else {
+            return None;
+        };
+        match scope.find(*id) {
+            (_, Binding::Value(_), _) => None,
+            (frame, Binding::Definition(own), _) => {
+                self.enter(own, Some(Rc::clone(frame)), arguments, scope)
+            }
+            (_, Binding::Argument(argument, outer), _) if arguments.is_empty() => {
+                Some((argument, outer.clone()))
+            }
+            (_, Binding::Argument(operator, outer), _) => {
+                self.apply_operator(operator, outer, scope.pass(arguments))
+            }
+        }
+    }
+
+    /// Unfolds `term` as often as possible.
+    pub(super) fn resolve(&self, term: &'p Term, scope: &Scope<'p>) -> (&'p Term, Scope<'p>) {
+        let mut resolved = (term, scope.clone());
+        while let Some(next) = self.unfold(resolved.0, &resolved.1) {
+            resolved = next;
+        }
+        resolved
+    }
+
+    /// Returns the body of an operator argument, applied to `arguments`.
+    pub(super) fn apply_operator(
+        &self,
+        operator: &'p Term,
+        scope: &Scope<'p>,
+        arguments: Vec<Binding<'p>>,
+    ) -> Option<(&'p Term, Scope<'p>)> {
+        let TermKind::Lambda(names, body) = &operator.kind else {
+            return None;
+        };
+        Some((body, scope.with(names.iter().copied().zip(arguments))))
+    }
+
+    fn enter(
+        &self,
+        definition: &'p Definition,
+        frames: Option<Rc<Frame<'p>>>,
+        arguments: &'p [Term],
+        site: &Scope<'p>,
+    ) -> Option<(&'p Term, Scope<'p>)> {
+        let callers = successors(site.callers.as_ref(), |caller| caller.outer.as_ref());
+        let repeats: Vec<_> = callers
+            .filter(|caller| std::ptr::eq(caller.definition, definition))
+            .collect();
+        let undecided_count = repeats
+            .iter()
+            .filter(|caller| caller.guard_depth != self.guard_depth)
+            .count();
+        if repeats.len() > MAX_UNROLLED || undecided_count > self.cx.bound.unwrap_or(0) {
+            return None;
+        }
+
+        let caller = Caller {
+            definition,
+            guard_depth: self.guard_depth,
+            outer: site.callers.clone(),
+        };
+        let scope = Scope {
+            frames,
+            callers: Some(Rc::new(caller)),
+        };
+        let names = definition.parameters.iter().map(|parameter| parameter.id);
+        Some((
+            &definition.body,
+            scope.with(names.zip(site.pass(arguments))),
+        ))
+    }
+
+    /// Evaluates a call, a name or a `LET`. A name without arguments is evaluated once.
+    pub(super) fn reference(&mut self, term: &'p Term, scope: &Scope<'p>) -> Symbolic {
+        let mut local = None;
+        let mut global = None;
+        if let TermKind::Local(id, arguments) = &term.kind {
+            let (_, binding, cache) = scope.find(*id);
+            if let Binding::Value(value) = binding {
+                return value.clone();
+            }
+            local = arguments.is_empty().then_some(cache);
+        } else if let TermKind::Call(id, arguments) = &term.kind {
+            // A result inside a summary may depend on a shape that is still growing.
+            global = (arguments.is_empty() && self.summaries.is_empty()).then_some(*id);
+        }
+
+        let known = local
+            .and_then(OnceCell::get)
+            .or_else(|| self.definitions.get(&global?));
+        if let Some((value, checks)) = known.filter(|_| !self.is_primed) {
+            self.checks.extend(checks);
+            return value.clone();
+        }
+
+        let start = self.checks.len();
+        let next_read_count = self.next_read_count;
+        let value = self.expand(term, scope);
+        let checks = self.take_checks(start);
+        self.checks.extend(&checks);
+
+        let is_valid = self.cx.rejection.borrow().is_none();
+        if is_valid && !self.is_primed && next_read_count == self.next_read_count {
+            if let Some(cache) = local {
+                cache.get_or_init(|| (value.clone(), checks));
+            } else if let Some(id) = global {
+                self.cx.note_universe(&value);
+                self.definitions.insert(id, (value.clone(), checks));
+            }
+        }
+        value
+    }
+
+    fn expand(&mut self, term: &'p Term, scope: &Scope<'p>) -> Symbolic {
+        if let Some((body, inner)) = self.unfold(term, scope) {
+            return self.value(body, &inner);
+        }
+
+        let TermKind::Call(id, arguments) = &term.kind else {
+            return self.reject_recursion("a recursive `LET` definition");
+        };
+        let arguments = self.values(arguments, scope);
+        match self.constant(*id) {
+            Some(constant) => self.apply_constant(constant, arguments),
+            None => self.summarize(*id, &arguments),
+        }
+    }
+}

@@ -1,0 +1,338 @@
+//! [`System`], a specification as formulas over one symbolic state.
+
+use std::collections::BTreeSet;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use mpcal_eval::spec::{Behaviour, Builtin, Location, Term, TermKind};
+
+use super::actions::{Executor, Failure, Path};
+use super::scope::Scope;
+use super::Encoder;
+use crate::problem::Problem;
+use crate::smt::{clauses, Formula};
+use crate::symbolic::{Context, Kind, Origin, Shape, Symbolic, Unsupported};
+
+/// The largest number of kinds in the shape of a variable, and their largest nesting depth.
+const MAX_KINDS: usize = 4_000;
+const MAX_NESTING: usize = 20;
+
+/// The paths and checks of the initial predicate or of the next-state relation.
+#[derive(Default)]
+pub(crate) struct Relation {
+    /// Each path, with the state that it leads to.
+    pub(crate) paths: Vec<(Path, Vec<Symbolic>)>,
+    pub(crate) failures: Vec<Failure>,
+    pub(crate) steps: Vec<(Arc<str>, Location)>,
+}
+
+/// The claim that a state predicate evaluates to `TRUE`.
+pub(crate) struct Claim {
+    /// The closed conjuncts, each with the term that it comes from.
+    pub(crate) clauses: Vec<(Formula, Location)>,
+    /// The variables that the claim depends on.
+    pub(crate) reads: BTreeSet<usize>,
+}
+
+/// An encoded specification.
+pub(crate) struct System<'p> {
+    encoder: Encoder<'p>,
+    pub(crate) cx: Rc<Context>,
+    /// The clauses of the `ASSUME` statements.
+    pub(crate) assumptions: Vec<Formula>,
+    /// An arbitrary state whose variables have their inferred shapes.
+    pub(crate) state: Vec<Symbolic>,
+    pub(crate) initial: Relation,
+    pub(crate) next: Relation,
+}
+
+fn unsupported(location: Location, message: impl Into<String>, help: &'static str) -> Unsupported {
+    Unsupported {
+        location,
+        message: message.into(),
+        help,
+    }
+}
+
+impl<'p> System<'p> {
+    /// Encodes `problem`: exactly, or with `bound` slots for each collection.
+    pub(crate) fn new(problem: &'p Problem, bound: Option<usize>) -> Result<Self, Unsupported> {
+        let mut system = Self::initial(problem, bound)?;
+        if !system.initial.paths.is_empty() {
+            system.infer_shapes()?;
+        }
+        Ok(system)
+    }
+
+    /// Encodes only the assumptions and the initial predicate.
+    pub(crate) fn initial(problem: &'p Problem, bound: Option<usize>) -> Result<Self, Unsupported> {
+        let cx = Rc::new(Context {
+            bound,
+            ..Context::default()
+        });
+        let mut system = Self {
+            encoder: Encoder::new(problem, Rc::clone(&cx)),
+            cx,
+            assumptions: Vec::new(),
+            state: Vec::new(),
+            initial: Relation::default(),
+            next: Relation::default(),
+        };
+
+        // An assumption that cannot be encoded is left out, which only makes a proof harder.
+        system.encoder.reset(None);
+        for assumption in &problem.spec.assumptions {
+            for (term, scope) in system
+                .encoder
+                .conjuncts(&assumption.term, &Scope::default())
+            {
+                let truth = system
+                    .encoder
+                    .attempt(term.location, |this| this.truth(term, &scope));
+                system
+                    .assumptions
+                    .extend(truth.into_iter().flat_map(clauses::split));
+            }
+        }
+        system.encoder.gaps.clear();
+
+        system.initial = system.encoder.relation(None)?;
+        Ok(system)
+    }
+
+    /// Widens the shapes of the initial states until the next-state relation preserves them.
+    fn infer_shapes(&mut self) -> Result<(), Unsupported> {
+        let names = &self.encoder.problem.spec.variables;
+        let gap_count = self.encoder.gaps.len();
+        let mut shapes = self.widen(vec![Shape::default(); names.len()], &self.initial);
+        loop {
+            let variable = |(name, shape): (&Arc<str>, _)| {
+                self.cx.unknown(
+                    shape,
+                    &Origin {
+                        name: name.to_string(),
+                        arguments: Vec::new(),
+                        is_rigid: false,
+                    },
+                )
+            };
+            self.state = names.iter().zip(&shapes).map(variable).collect();
+            self.encoder.gaps.truncate(gap_count);
+            self.next = self.encoder.relation(Some(&self.state))?;
+
+            let wider = self.widen(shapes.clone(), &self.next);
+            if wider == shapes {
+                return Ok(());
+            }
+            shapes = wider;
+        }
+    }
+
+    fn widen(&self, mut shapes: Vec<Shape>, relation: &Relation) -> Vec<Shape> {
+        for (path, values) in &relation.paths {
+            for (index, (shape, value)) in shapes.iter_mut().zip(values).enumerate() {
+                if self.state.get(index).is_some_and(|old| old.is_same(value)) {
+                    continue;
+                }
+
+                *shape = shape.join(&self.cx.shape(value));
+                let (count, depth) = shape.measure();
+                if count > MAX_KINDS || depth > MAX_NESTING {
+                    let message = format!(
+                        "the values of `{}` are nested without a limit",
+                        self.encoder.problem.spec.variables[index]
+                    );
+                    *shape = Kind::Opaque(Rc::new(unsupported(
+                        path.location,
+                        message,
+                        "use a sequence or a table of ids instead",
+                    )))
+                    .into();
+                }
+            }
+        }
+        shapes
+    }
+
+    /// Returns the values of the symbolic constants.
+    pub(crate) fn constants(&self) -> Vec<Symbolic> {
+        self.encoder
+            .problem
+            .constants
+            .iter()
+            .map(|own| self.encoder.constant_value(own))
+            .collect()
+    }
+
+    /// Returns the terms whose evaluation may fail for all that the checks say.
+    pub(crate) fn gaps(&self) -> Vec<Unsupported> {
+        self.encoder
+            .gaps
+            .iter()
+            .map(|own| (**own).clone())
+            .collect()
+    }
+
+    /// Returns the claim that `predicate` holds in `state`.
+    pub(crate) fn claim(
+        &mut self,
+        predicate: &'p Term,
+        state: &[Symbolic],
+    ) -> Result<Claim, Unsupported> {
+        let encoder = &mut self.encoder;
+        encoder.reset(Some(state));
+
+        let mut result = Vec::new();
+        for (term, scope) in encoder.conjuncts(predicate, &Scope::default()) {
+            let truth = encoder
+                .attempt(term.location, |this| this.truth(term, &scope))
+                .map_err(Rc::unwrap_or_clone)?;
+            let checks = encoder
+                .take_checks(0)
+                .into_iter()
+                .map(|check| (check.condition, check.location));
+            for (formula, location) in checks.chain([(truth, term.location)]) {
+                result.extend(
+                    clauses::split(formula)
+                        .into_iter()
+                        .map(|clause| (clause, location)),
+                );
+            }
+        }
+        Ok(Claim {
+            clauses: result,
+            reads: std::mem::take(&mut encoder.reads),
+        })
+    }
+}
+
+type Scoped<'p> = (&'p Term, Scope<'p>);
+
+impl<'p> Encoder<'p> {
+    fn conjuncts(&mut self, term: &'p Term, scope: &Scope<'p>) -> Vec<Scoped<'p>> {
+        self.work += 1;
+        let (resolved, inner) = self.resolve(term, scope);
+        let (TermKind::Builtin(Builtin::And, operands), false) =
+            (&resolved.kind, self.is_exhausted())
+        else {
+            return vec![(resolved, inner)];
+        };
+        operands
+            .iter()
+            .flat_map(|own| self.conjuncts(own, &inner))
+            .collect()
+    }
+
+    fn is_temporal(&self, term: &Term, seen: &mut BTreeSet<u32>) -> bool {
+        use Builtin::{Always, Eventually, LeadsTo, StrongFairness, WeakFairness};
+
+        let mut is_found = matches!(
+            term.kind,
+            TermKind::Builtin(
+                Always | Eventually | LeadsTo | WeakFairness | StrongFairness,
+                _
+            )
+        );
+        if let TermKind::Call(id, _) = term.kind {
+            is_found = seen.insert(id.0)
+                && self.is_temporal(&self.problem.spec.definitions[id.0 as usize].body, seen);
+        }
+        term.each_child(|child| is_found = is_found || self.is_temporal(child, seen));
+        is_found
+    }
+
+    /// Returns the conjuncts of the initial predicate, and the next-state relation. Fairness only removes behaviours.
+    fn behaviour(&mut self) -> Result<[Vec<Scoped<'p>>; 2], Unsupported> {
+        const HELP: &str = "name `INIT` and `NEXT` in the configuration";
+
+        let whole = match &self.problem.spec.behaviour {
+            None => {
+                return Err(unsupported(
+                    Location::default(),
+                    "the configuration names no specification",
+                    HELP,
+                ))
+            }
+            Some(Behaviour::InitAndNext(init, next)) => {
+                return Ok([init, next].map(|own| vec![(&own.term, Scope::default())]))
+            }
+            Some(Behaviour::Specification(whole)) => &whole.term,
+        };
+
+        let mut initial = Vec::new();
+        let mut next = Vec::new();
+        for (term, scope) in self.conjuncts(whole, &Scope::default()) {
+            if let TermKind::Builtin(Builtin::Always, operands) = &term.kind {
+                let (action, inner) = self.resolve(&operands[0], &scope);
+                if let TermKind::Builtin(Builtin::ActionOrStutter, operands) = &action.kind {
+                    next.push((&operands[0], inner));
+                }
+            } else if !self.is_temporal(term, &mut BTreeSet::new()) {
+                initial.push((term, scope));
+            }
+        }
+
+        if initial.is_empty() || next.len() != 1 {
+            return Err(unsupported(
+                whole.location,
+                "the specification does not have the form `Init /\\ [][Next]_vars`",
+                HELP,
+            ));
+        }
+        Ok([initial, next])
+    }
+
+    /// Executes the next-state relation from `current`, or else the initial predicate.
+    fn relation(&mut self, current: Option<&[Symbolic]>) -> Result<Relation, Unsupported> {
+        self.reset(current);
+        let [initial, next] = self.behaviour()?;
+        let (name, conjuncts) = if current.is_some() {
+            ("Next", next)
+        } else {
+            ("Init", initial)
+        };
+
+        let variables = &self.problem.spec.variables;
+        let start = Path::new(
+            name.into(),
+            conjuncts[0].0.location,
+            variables.len(),
+            current.is_some(),
+        );
+        let mut executor = Executor {
+            encoder: self,
+            failures: Vec::new(),
+            steps: Vec::new(),
+        };
+        let ends = executor.conjunction(conjuncts.into_iter(), start);
+        let Executor {
+            failures, steps, ..
+        } = executor;
+
+        if let Some(reason) = self.gaps.last().filter(|_| self.is_exhausted()) {
+            return Err((**reason).clone());
+        }
+
+        let mut paths = Vec::new();
+        for path in ends {
+            if let Some(index) = path.next.iter().position(Option::is_none) {
+                let message = format!(
+                    "`{}` does not assign `{}` on this branch",
+                    path.step, variables[index]
+                );
+                return Err(unsupported(
+                    path.location,
+                    message,
+                    "assign it with `=`, `\\in` or `UNCHANGED`",
+                ));
+            }
+            let values = path.next.iter().flatten().cloned().collect();
+            paths.push((path, values));
+        }
+        Ok(Relation {
+            paths,
+            failures,
+            steps,
+        })
+    }
+}

@@ -1,0 +1,97 @@
+//! Extensional equality. Functions are compared only within their domains.
+
+use super::value::Class;
+use super::{Context, Part, Set, Symbolic};
+use crate::smt::{is_arena_full, Formula, Sort};
+
+/// Returns `true` if TLC compares values of the two classes without an error.
+fn is_comparable(one: Class, other: Class) -> bool {
+    let is_model = |class| matches!(class, Class::Unset | Class::Scalar(Sort::Model));
+    one == other || is_model(one) || is_model(other)
+}
+
+impl Context {
+    pub(super) fn note_comparison(&self, one: Class, other: Class) {
+        if !is_comparable(one, other) {
+            self.has_mixed_kinds.set(true);
+        }
+    }
+
+    /// Returns `has_kind`, a test of `value`, and records whether TLC may refuse that test.
+    pub(crate) fn note_kind(&self, value: &Symbolic, has_kind: Formula) -> Formula {
+        for case in self
+            .cases(value)
+            .iter()
+            .filter(|case| case.guard != has_kind)
+        {
+            self.note_comparison(case.part.class(), Class::Opaque);
+        }
+        has_kind
+    }
+
+    /// Returns the condition under which the two values, apart from their contents, can be compared.
+    pub(crate) fn are_comparable(&self, left: &Symbolic, right: &Symbolic) -> Formula {
+        let mut conflicts = Vec::new();
+        for one in self.cases(left) {
+            let others = self
+                .cases(right)
+                .iter()
+                .filter(|other| !is_comparable(one.part.class(), other.part.class()));
+            conflicts.extend(others.map(|other| one.guard & other.guard));
+        }
+        !Formula::any(conflicts)
+    }
+
+    pub(crate) fn equal(&self, left: &Symbolic, right: &Symbolic) -> Formula {
+        if left == right && left.find_opaque().is_none() {
+            return true.into();
+        }
+
+        if is_arena_full() {
+            self.reject_size();
+            return false.into();
+        }
+
+        let mut matches = Vec::new();
+        for one in self.cases(left) {
+            for other in self.cases(right) {
+                self.note_comparison(one.part.class(), other.part.class());
+                if one.part.class() == other.part.class() {
+                    matches
+                        .push(one.guard & other.guard & self.equal_parts(&one.part, &other.part));
+                }
+            }
+        }
+        Formula::any(matches)
+    }
+
+    pub(crate) fn equal_sets(&self, one: &Set, other: &Set) -> Formula {
+        self.is_subset(one, other) & self.is_subset(other, one)
+    }
+
+    /// Compares two parts of the same class.
+    fn equal_parts(&self, left: &Part, right: &Part) -> Formula {
+        match (left, right) {
+            (Part::Scalar(one), Part::Scalar(other)) => one.equals(*other),
+            (Part::Set(one), Part::Set(other)) => self.equal_sets(one, other),
+            (Part::Scalar(_) | Part::Set(_) | Part::Unset | Part::Opaque(_), _) => true.into(),
+            // An explicit domain needs no quantifier.
+            (Part::Sequence(_) | Part::Function(_), Part::Tuple(_) | Part::Record(_)) => {
+                self.equal_parts(right, left)
+            }
+            (Part::Tuple(_) | Part::Record(_) | Part::Sequence(_) | Part::Function(_), _) => {
+                let domain = self.domain(left);
+                let has_same_keys = match left.length().zip(right.length()) {
+                    Some((one, other)) => one.equals(other),
+                    None => self.equal_sets(&domain, &self.domain(right)),
+                };
+                if has_same_keys.is_false() {
+                    return has_same_keys;
+                }
+
+                has_same_keys
+                    & domain.all(|key| self.equal(&self.apply(left, key), &self.apply(right, key)))
+            }
+        }
+    }
+}

@@ -1,0 +1,355 @@
+//! [`Symbolic`], the representation of a value, with its constructors and traversals.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use super::{Context, Shape, Unsupported};
+use crate::smt::{Formula, Sort, Substitution};
+
+/// A TLA+ value, as a list of cases in the order of their [classes](Class).
+///
+/// The value without cases is *undefined*. It results from an evaluation that always fails, and no collection contains it.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Symbolic(pub(super) Rc<[Case]>);
+
+/// The form that a value has if `guard` holds.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Case {
+    pub(crate) guard: Formula,
+    pub(crate) part: Part,
+    /// A single term that denotes the collection, if one is known.
+    pub(crate) handle: Option<Formula>,
+}
+
+/// A group of values. Values of different classes are unequal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Class {
+    Scalar(Sort),
+    Unset,
+    Set,
+    Function,
+    Opaque,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Part {
+    Scalar(Formula),
+    /// The model value `defaultInitValue`.
+    Unset,
+    Set(Set),
+    Tuple(Vec<Symbolic>),
+    /// The fields, each with the condition under which the record has it.
+    Record(BTreeMap<Rc<str>, (Formula, Symbolic)>),
+    Sequence(Sequence),
+    Function(Function),
+    /// A value about which nothing is known. It is the only case of its value, and is in no set.
+    Opaque(Rc<Unsupported>),
+}
+
+/// The union of the values that some generators produce.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Set {
+    pub(crate) generators: Vec<Generator>,
+    /// `true` if the set is known to be finite.
+    pub(crate) is_finite: bool,
+    /// The bounds of the set, if it is known to be an interval.
+    pub(crate) bounds: Option<(Formula, Formula)>,
+}
+
+/// The values of `element` for all values of `variables` that satisfy `condition`.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Generator {
+    pub(crate) variables: Vec<Formula>,
+    pub(crate) condition: Formula,
+    pub(crate) element: Symbolic,
+    /// The shape whose [pattern](Context::pattern) `variables` and `element` are, if any.
+    pub(crate) pattern: Option<Shape>,
+}
+
+/// A function on `1..length` that maps the variable `index` to `item`.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Sequence {
+    pub(crate) length: Formula,
+    pub(super) index: Formula,
+    pub(super) item: Symbolic,
+}
+
+/// A function that maps the [pattern](Context::pattern) of the shape `key` to `result`.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Function {
+    pub(super) domain: Set,
+    pub(super) key: Shape,
+    pub(super) variables: Vec<Formula>,
+    pub(super) result: Symbolic,
+}
+
+impl Part {
+    pub(super) fn class(&self) -> Class {
+        match self {
+            Self::Scalar(term) => Class::Scalar(term.sort()),
+            Self::Unset => Class::Unset,
+            Self::Set(_) => Class::Set,
+            Self::Tuple(_) | Self::Record(_) | Self::Sequence(_) | Self::Function(_) => {
+                Class::Function
+            }
+            Self::Opaque(_) => Class::Opaque,
+        }
+    }
+
+    fn map(&self, map: &mut dyn FnMut(Formula) -> Formula) -> Self {
+        match self {
+            Self::Scalar(term) => Self::Scalar(map(*term)),
+            Self::Unset | Self::Opaque(_) => self.clone(),
+            Self::Set(set) => Self::Set(set.map(map)),
+            Self::Tuple(items) => Self::Tuple(items.iter().map(|item| item.map(map)).collect()),
+            Self::Record(fields) => {
+                let mut mapped = BTreeMap::new();
+                for (name, (is_present, value)) in fields {
+                    let is_present = map(*is_present);
+                    if !is_present.is_false() {
+                        mapped.insert(Rc::clone(name), (is_present, value.map(map)));
+                    }
+                }
+                Self::Record(mapped)
+            }
+            Self::Sequence(own) => Self::Sequence(Sequence {
+                length: map(own.length),
+                index: own.index,
+                item: own.item.map(map),
+            }),
+            Self::Function(own) => Self::Function(Function {
+                domain: own.domain.map(map),
+                key: own.key.clone(),
+                variables: own.variables.clone(),
+                result: own.result.map(map),
+            }),
+        }
+    }
+
+    /// Returns the values directly inside the part, each with the variables that the part binds for it.
+    fn children(&self) -> Vec<(&[Formula], &Symbolic)> {
+        match self {
+            Self::Scalar(_) | Self::Unset | Self::Opaque(_) => Vec::new(),
+            Self::Set(set) => set.children().collect(),
+            Self::Tuple(items) => items.iter().map(|item| (&[][..], item)).collect(),
+            Self::Record(fields) => fields.values().map(|(_, value)| (&[][..], value)).collect(),
+            Self::Sequence(own) => vec![(std::slice::from_ref(&own.index), &own.item)],
+            Self::Function(own) => own
+                .domain
+                .children()
+                .chain([(&own.variables[..], &own.result)])
+                .collect(),
+        }
+    }
+}
+
+impl Set {
+    fn children(&self) -> impl Iterator<Item = (&[Formula], &Symbolic)> {
+        self.generators
+            .iter()
+            .map(|own| (&own.variables[..], &own.element))
+    }
+
+    fn map(&self, map: &mut dyn FnMut(Formula) -> Formula) -> Self {
+        let mut generators = Vec::new();
+        for own in &self.generators {
+            let condition = map(own.condition);
+            if !condition.is_false() {
+                generators.push(Generator {
+                    condition,
+                    element: own.element.map(map),
+                    ..own.clone()
+                });
+            }
+        }
+
+        let bounds = self.bounds.map(|(low, high)| (map(low), map(high)));
+        Self {
+            generators,
+            is_finite: self.is_finite,
+            bounds,
+        }
+    }
+}
+
+impl From<Part> for Symbolic {
+    fn from(part: Part) -> Self {
+        Self(Rc::new([Case {
+            guard: true.into(),
+            part,
+            handle: None,
+        }]))
+    }
+}
+
+impl From<Formula> for Symbolic {
+    fn from(term: Formula) -> Self {
+        Part::Scalar(term).into()
+    }
+}
+
+impl From<Set> for Symbolic {
+    fn from(set: Set) -> Self {
+        Part::Set(set).into()
+    }
+}
+
+impl Symbolic {
+    pub(crate) fn string(text: &str) -> Self {
+        Formula::text(text, Sort::Str).into()
+    }
+
+    pub(crate) fn tuple(items: Vec<Self>) -> Self {
+        if items.iter().any(Self::is_undefined) {
+            return Self::default();
+        }
+        Part::Tuple(items).into()
+    }
+
+    pub(crate) fn record<'n>(fields: impl IntoIterator<Item = (&'n str, Self)>) -> Self {
+        let defined = fields
+            .into_iter()
+            .filter(|(_, value)| !value.is_undefined());
+        Part::Record(
+            defined
+                .map(|(name, value)| (name.into(), (true.into(), value)))
+                .collect(),
+        )
+        .into()
+    }
+
+    pub(crate) fn is_undefined(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Returns `true` if one of the two values is a clone of the other.
+    pub(crate) fn is_same(&self, other: &Self) -> bool {
+        Rc::ptr_eq(&self.0, &other.0)
+    }
+
+    /// Returns the part of a value that has a single case.
+    pub(crate) fn only(&self) -> Option<&Part> {
+        let [case] = &*self.0 else {
+            return None;
+        };
+        Some(&case.part)
+    }
+
+    pub(crate) fn as_scalar(&self) -> Option<Formula> {
+        let Part::Scalar(term) = self.only()? else {
+            return None;
+        };
+        Some(*term)
+    }
+
+    pub(crate) fn as_opaque(&self) -> Option<Rc<Unsupported>> {
+        let Part::Opaque(reason) = self.only()? else {
+            return None;
+        };
+        Some(Rc::clone(reason))
+    }
+
+    /// Returns the reason of an opaque value at any depth.
+    pub(super) fn find_opaque(&self) -> Option<Rc<Unsupported>> {
+        let mut children = self.0.iter().flat_map(|case| case.part.children());
+        self.as_opaque()
+            .or_else(|| children.find_map(|(_, child)| child.find_opaque()))
+    }
+
+    fn map(&self, map: &mut dyn FnMut(Formula) -> Formula) -> Self {
+        let mut cases = Vec::new();
+        for case in self.0.iter() {
+            let guard = map(case.guard);
+            if !guard.is_false() {
+                cases.push(Case {
+                    guard,
+                    part: case.part.map(map),
+                    handle: case.handle.map(&mut *map),
+                });
+            }
+        }
+        Self(cases.into())
+    }
+
+    pub(crate) fn replace(&self, variables: &[Formula], values: &[Formula]) -> Self {
+        if variables.is_empty() {
+            return self.clone();
+        }
+        let mut substitution = Substitution::new(variables, values);
+        self.map(&mut |term| substitution.apply(term))
+    }
+
+    /// Returns the free variables, and `true` if the value does not depend on the state.
+    pub(crate) fn dependencies(&self) -> (Vec<Formula>, bool) {
+        let mut bound = Vec::new();
+        let mut pending = vec![self];
+        while let Some(value) = pending.pop() {
+            for (variables, child) in value.0.iter().flat_map(|case| case.part.children()) {
+                bound.extend_from_slice(variables);
+                pending.push(child);
+            }
+        }
+
+        let mut free = Vec::new();
+        let mut is_rigid = true;
+        self.map(&mut |term| {
+            let node = term.node();
+            is_rigid &= node.is_rigid;
+            for variable in &node.variables {
+                if !free.contains(variable) && !bound.contains(variable) {
+                    free.push(*variable);
+                }
+            }
+            term
+        });
+        (free, is_rigid)
+    }
+
+    /// Returns `true` if the value depends on neither the state nor a variable.
+    pub(crate) fn is_constant(&self) -> bool {
+        let (free, is_rigid) = self.dependencies();
+        is_rigid && free.is_empty()
+    }
+}
+
+impl Context {
+    pub(super) fn case<'v>(&self, value: &'v Symbolic, class: Class) -> Option<&'v Case> {
+        self.cases(value)
+            .iter()
+            .find(|case| case.part.class() == class)
+    }
+
+    /// Returns the condition under which `value` is a scalar of `sort`, and that scalar.
+    pub(crate) fn scalar(&self, value: &Symbolic, sort: Sort) -> (Formula, Formula) {
+        if let Some(Case {
+            guard,
+            part: Part::Scalar(term),
+            ..
+        }) = self.case(value, Class::Scalar(sort))
+        {
+            return (*guard, *term);
+        }
+        (false.into(), super::flat::filler(sort))
+    }
+
+    /// Returns the condition under which `value` is a set, and that set.
+    pub(crate) fn as_set(&self, value: &Symbolic) -> (Formula, Set) {
+        if let Some(Case {
+            guard,
+            part: Part::Set(set),
+            ..
+        }) = self.case(value, Class::Set)
+        {
+            return (*guard, set.clone());
+        }
+        (false.into(), self.enumeration([]))
+    }
+
+    /// Returns the condition under which `value` is a function of any form, and that function.
+    pub(crate) fn as_function(&self, value: &Symbolic) -> (Formula, Part) {
+        match self.case(value, Class::Function) {
+            Some(case) => (case.guard, case.part.clone()),
+            None => (false.into(), Part::Tuple(Vec::new())),
+        }
+    }
+}
