@@ -29,7 +29,12 @@ pub(super) const TLA_MC: &str = "TLA_MC";
 pub(super) const LIBRARY: &str = "TLA_LIBRARY";
 
 /// The file inputs, as (environment variable, default path within the checkouts directory, how to obtain it).
-const PATHS: [(&str, &str, &str); 18] = [
+const PATHS: [(&str, &str, &str); 19] = [
+    (
+        "ENDIVE_CHECKOUT",
+        "endive",
+        "clone https://github.com/will62794/endive",
+    ),
     (
         EXAMPLES,
         "Examples",
@@ -115,7 +120,8 @@ const PATHS: [(&str, &str, &str); 18] = [
 ];
 
 /// The program inputs, as (program, Debian package that provides it).
-const PROGRAMS: [(&str, &str); 5] = [
+const PROGRAMS: [(&str, &str); 6] = [
+    ("z3", "z3"),
     ("java", "default-jdk-headless"),
     ("dot", "graphviz"),
     ("etcd", "etcd-server"),

@@ -1,0 +1,276 @@
+//! The proof by induction: obligations, the order in which solvers try them, and the search for counterexamples.
+//!
+//! Only `unsat` for a query of the exact encoding discharges an obligation.
+
+mod cache;
+pub(crate) mod explorer;
+mod obligations;
+mod observation;
+mod portfolio;
+mod vacuity;
+mod witnesses;
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::Arc;
+use std::time::Duration;
+
+use mpcal_eval::spec::Location;
+use mpcal_values::Value;
+
+use self::cache::Cache;
+use self::obligations::{Encoding, Obligation};
+use self::portfolio::{Attempt, Portfolio};
+pub(crate) use self::vacuity::Vacuity;
+use crate::problem::Problem;
+use crate::solver::Solvers;
+pub(crate) use crate::symbolic::Unsupported;
+
+/// The number of obligations after which those that resist are searched for counterexamples.
+const BATCH_SIZE: usize = 24;
+
+/// The limits and options of a proof.
+#[derive(Clone, Debug)]
+pub(crate) struct Settings {
+    /// The solvers' time for one obligation.
+    pub(crate) timeout: Duration,
+    pub(crate) memory_mib: u64,
+    pub(crate) threads: usize,
+    pub(crate) seed: u64,
+    /// The directory of the cache.
+    pub(crate) cache: Option<PathBuf>,
+    /// `true` to assume the checks of the steps instead of proving them.
+    pub(crate) assumes_no_failures: bool,
+    /// The only lemmas to prove, unless the list is empty.
+    pub(crate) only_lemmas: Vec<String>,
+    /// The only steps to consider, unless the list is empty.
+    pub(crate) only_steps: Vec<String>,
+    /// The directory for the queries of open obligations.
+    pub(crate) dump: Option<PathBuf>,
+    pub(crate) stop: Arc<AtomicBool>,
+}
+
+/// The conclusion of an obligation.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Goal {
+    /// The invariant with this name holds after the step.
+    Lemma(Arc<str>),
+    /// The step's evaluation does not fail, because this condition holds.
+    NoFailure(&'static str),
+}
+
+/// An obligation that is not proved.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Open {
+    pub(crate) step: String,
+    pub(crate) step_location: Location,
+    pub(crate) goal: Goal,
+    /// The conjunct of the lemma, or the term that may fail.
+    pub(crate) location: Location,
+    pub(crate) reason: String,
+}
+
+/// A candidate counterexample, which only the evaluator can confirm.
+#[derive(Clone, Debug)]
+pub(crate) struct Witness {
+    /// The value of each symbolic constant. That of an operator is a function of argument tuples.
+    pub(crate) constants: Vec<Value>,
+    /// The state before the step, or `None` for the initial predicate.
+    pub(crate) state: Option<Vec<Value>>,
+}
+
+/// The result of [`Engine::prove`]. It is a proof if it is complete, and nothing is open or unsupported.
+#[derive(Debug, Default)]
+pub(crate) struct Summary {
+    pub(crate) total: usize,
+    pub(crate) cached: usize,
+    pub(crate) open: Vec<Open>,
+    pub(crate) unsupported: Vec<Unsupported>,
+    /// `true` if every obligation was tried.
+    pub(crate) is_complete: bool,
+    pub(crate) assumptions: Vec<String>,
+}
+
+/// The prover for one problem. It needs a thread of its own, with a large stack.
+pub(crate) struct Engine<'p> {
+    problem: &'p Problem,
+    settings: &'p Settings,
+    portfolio: Portfolio<'p>,
+    exact: Encoding<'p>,
+    /// The bounded encodings that have been tried, by their bound.
+    bounded: BTreeMap<usize, Option<Encoding<'p>>>,
+    cache: Cache,
+    /// The lemmas that were tested for following from others in the same state, each with the result.
+    corollaries: BTreeMap<usize, bool>,
+}
+
+impl<'p> Engine<'p> {
+    pub(crate) fn new(
+        problem: &'p Problem,
+        settings: &'p Settings,
+        solvers: &'p Solvers,
+    ) -> Result<Self, Unsupported> {
+        Ok(Self {
+            problem,
+            settings,
+            portfolio: Portfolio { settings, solvers },
+            exact: Encoding::new(problem, None)?,
+            bounded: BTreeMap::new(),
+            cache: Cache::new(settings.cache.clone()),
+            corollaries: BTreeMap::new(),
+        })
+    }
+
+    fn is_stopped(&self) -> bool {
+        self.settings.stop.load(Ordering::Relaxed)
+    }
+
+    /// Tries all obligations. `progress` receives the numbers of finished and of all obligations. `refute` receives
+    /// candidate counterexamples, and ends the proof by returning `true`.
+    pub(crate) fn prove(
+        &mut self,
+        progress: &mut dyn FnMut(usize, usize),
+        refute: &mut dyn FnMut(&Open, &Witness) -> bool,
+    ) -> Summary {
+        let mut summary = Summary::default();
+        let mut pending = match self.exact.obligations(self.settings) {
+            Ok(obligations) => obligations,
+            Err(reason) => {
+                return Summary {
+                    unsupported: vec![reason],
+                    ..summary
+                }
+            }
+        };
+        self.list_caveats(&mut summary);
+
+        summary.total = pending.len();
+        pending.retain(|own| !self.is_cached(own));
+        summary.cached = summary.total - pending.len();
+
+        let mut done = summary.cached;
+        let mut hard = Vec::new();
+        let mut searches = witnesses::Searches::default();
+        for batch in pending.chunks(BATCH_SIZE) {
+            progress(done, summary.total);
+            let resisting = self.discharge(batch.to_vec(), portfolio::FIRST);
+            let (doubtful, resisting): (Vec<_>, Vec<_>) =
+                resisting.into_iter().partition(|own| own.is_doubtful);
+
+            // A solver's model is a good sign of a counterexample, so these come before further attempts.
+            let mut refuted = self.refute(&doubtful, &mut searches, refute);
+            if refuted.is_none() {
+                let parts = self.split([doubtful, resisting].concat());
+                let parts = self.discharge(parts, portfolio::SECOND);
+                refuted = self.refute(&parts, &mut searches, refute);
+                done += batch.len().saturating_sub(parts.len());
+                hard.extend(parts);
+            }
+
+            if refuted.is_some() || self.is_stopped() {
+                summary.open.extend(refuted);
+                return summary;
+            }
+        }
+
+        for batch in hard.chunks(self.settings.threads.max(1)) {
+            progress(done.min(summary.total), summary.total);
+            for open in self.discharge(batch.to_vec(), &portfolio::last(self.settings.timeout)) {
+                self.report(&open, &mut summary);
+            }
+            done += batch.len();
+        }
+
+        let is_filtered =
+            !(self.settings.only_lemmas.is_empty() && self.settings.only_steps.is_empty());
+        summary.is_complete = !is_filtered && !self.is_stopped();
+        summary
+    }
+
+    fn list_caveats(&self, summary: &mut Summary) {
+        if self.settings.assumes_no_failures {
+            summary
+                .assumptions
+                .push("no assertion or evaluation fails in a step or a ghost update, even for the elements of a quantifier, \
+                 set or function that the checker skips (`--assume-no-failures`)".into());
+        } else {
+            summary.unsupported = self.exact.system.gaps();
+        }
+
+        if self.exact.system.cx.has_mixed_kinds.get() {
+            summary.assumptions.push("in collections and membership tests, values of different kinds are unequal (TLC may refuse to compare them)".into());
+        }
+    }
+
+    fn report(&self, obligation: &Obligation, summary: &mut Summary) {
+        let mut open = obligation.open();
+        if summary.open.contains(&open) {
+            return;
+        }
+
+        if let Some(directory) = &self.settings.dump {
+            let path = directory.join(format!("open{}.smt2", summary.open.len() + 1));
+            let (text, _) = portfolio::query(&self.exact, obligation, portfolio::Form::PLAIN);
+            if let Err(error) = fs::create_dir_all(directory).and_then(|()| fs::write(&path, text))
+            {
+                open.reason += &format!("; cannot write {}: {error}", path.display());
+            }
+        }
+        summary.open.push(open);
+    }
+
+    fn is_cached(&self, obligation: &Obligation) -> bool {
+        let is_known = |own: &Obligation| {
+            self.cache.contains(own.key(), || {
+                self.exact.hypotheses(own).map(|own| own.clause)
+            })
+        };
+        self.cache.is_enabled()
+            && (is_known(obligation) || obligation.split().all(|part| is_known(&part)))
+    }
+
+    /// Makes `attempts` on each obligation, and returns those that remain open.
+    fn discharge(&self, mut obligations: Vec<Obligation>, attempts: &[Attempt]) -> Vec<Obligation> {
+        obligations.retain(|own| !self.is_settled(own));
+        self.portfolio.discharge(
+            &self.exact,
+            obligations,
+            attempts,
+            &mut |obligation, core| {
+                self.cache.insert(obligation.key(), core);
+            },
+        )
+    }
+
+    /// Returns `true` if the obligation's lemma is a corollary, which needs no induction.
+    fn is_settled(&self, obligation: &Obligation) -> bool {
+        obligation
+            .lemma
+            .is_some_and(|lemma| self.corollaries.get(&lemma) == Some(&true))
+    }
+
+    /// Splits obligations into their conjuncts, after testing whether their lemmas are corollaries.
+    fn split(&mut self, obligations: Vec<Obligation>) -> Vec<Obligation> {
+        for lemma in obligations.iter().filter_map(|own| own.lemma) {
+            if self.corollaries.contains_key(&lemma) {
+                continue;
+            }
+
+            // A corollary must not rest on an earlier one, which may rest on it.
+            let earlier = self
+                .corollaries
+                .iter()
+                .filter(|(_, holds)| **holds)
+                .map(|(index, _)| *index);
+            let claim = self.exact.corollary(lemma, earlier.collect());
+            let holds = self.is_cached(&claim)
+                || self.discharge(vec![claim], portfolio::COROLLARY).is_empty();
+            self.corollaries.insert(lemma, holds);
+        }
+
+        let parts = obligations.iter().flat_map(Obligation::split);
+        parts.filter(|part| !self.is_cached(part)).collect()
+    }
+}
