@@ -101,14 +101,17 @@ fn code_lines(directory: &Path) -> Result<usize> {
 
 /// Returns the TLC configurations of a model.
 ///
-/// If the model is the only one in its directory (`is_only`), every `.cfg` file there belongs to it; otherwise only the
-/// file with the model's name does. `trace.cfg` is excluded: it is for `trace check` and does not bound the state
-/// space.
+/// If the model is the only one in its directory (`is_only`), every `.cfg` file there that is not named after another
+/// module belongs to it; otherwise only the file with the model's name does. `trace.cfg` is excluded: it is for
+/// `trace check` and does not bound the state space.
 pub(crate) fn configurations(model: &Path, is_only: bool) -> Result<Vec<PathBuf>> {
     let mut configs = entries(model.parent().context("a file is in a directory")?)?;
     configs.retain(|path| path.extension().is_some_and(|extension| extension == "cfg"));
     configs.retain(|path| !path.ends_with("trace.cfg"));
-    configs.retain(|path| is_only || path.file_stem() == model.file_stem());
+    configs.retain(|path| {
+        let has_module = path.with_extension("tla").is_file();
+        (is_only && !has_module) || path.file_stem() == model.file_stem()
+    });
     Ok(configs)
 }
 

@@ -73,7 +73,10 @@ fn models() -> Vec<(PathBuf, Vec<PathBuf>)> {
             .filter(|model| !name(model).ends_with("_twin"))
         {
             let is_only = models.len() == 1;
-            let own = |config: &PathBuf| is_only || name(config) == name(model);
+            let own = |config: &PathBuf| {
+                let has_module = config.with_extension("tla").is_file();
+                (is_only && !has_module) || name(config) == name(model)
+            };
             let configs: Vec<_> = files(&directory, "cfg").into_iter().filter(own).collect();
             if !configs.is_empty() {
                 configured.push((model.clone(), configs));
