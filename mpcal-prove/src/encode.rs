@@ -239,10 +239,10 @@ impl<'p> Encoder<'p> {
 
     fn sequence(&mut self, term: &'p Term, scope: &Scope<'p>) -> Sequence {
         let value = self.value(term, scope);
-        if self.cx.scalar(&value, Sort::Str).0.is_true() {
+        if !self.cx.scalar(&value, Sort::Str).0.is_false() {
             self.cx.reject(
-                "a string is used as a sequence",
-                "use a tuple or a record instead of building strings",
+                "a value that can be a string is used as a sequence",
+                "use a tuple, a record or a model value instead of the string",
             );
         }
         self.expect(self.cx.as_sequence(&value), "the operand is a sequence")

@@ -171,6 +171,9 @@ impl<'p> Engine<'p> {
 
             if refuted.is_some() || self.is_stopped() {
                 summary.open.extend(refuted);
+                for open in hard.iter().filter(|_| self.is_stopped()) {
+                    self.report(open, &mut summary);
+                }
                 return summary;
             }
         }

@@ -6,6 +6,8 @@
 mod arithmetic;
 pub(crate) mod cardinality;
 pub(crate) mod clauses;
+mod counting;
+pub(crate) mod grounding;
 mod logic;
 pub(crate) mod print;
 mod substitution;

@@ -15,8 +15,11 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// the machine's load does not change results.
 const ELAPSED_FACTOR: u32 = if cfg!(unix) { 30 } else { 1 };
 
+/// The number of instances after which E-matching is taken to loop, for each second of its time limit.
+const INSTANCES_PER_SECOND: u64 = 10_000;
+
 /// A solver with its way of instantiating quantifiers.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Tactic {
     /// z3 with E-matching and model-based instantiation.
     Default,
@@ -154,6 +157,17 @@ impl Solvers {
             );
             command = Command::new("/bin/sh");
             command.arg("-c").arg(script).arg(&program.path);
+        }
+        if run.tactic == Tactic::Matching && self.z3.is_some() {
+            command.arg(format!(
+                "smt.qi.max_instances={}",
+                run.seconds.min(1_000) * INSTANCES_PER_SECOND
+            ));
+        }
+
+        // Page faults are half the cost of a small query.
+        if env::var_os("GLIBC_TUNABLES").is_none() {
+            command.env("GLIBC_TUNABLES", "glibc.malloc.hugetlb=1");
         }
         command.args(options.split_whitespace());
         command

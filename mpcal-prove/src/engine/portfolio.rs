@@ -11,8 +11,9 @@ use foldhash::HashSet;
 use super::obligations::{Encoding, Hypothesis, Obligation};
 use super::Settings;
 use crate::smt::cardinality::Strength;
+use crate::smt::grounding::Grounder;
 use crate::smt::print::Script;
-use crate::smt::{clauses, digest, Formula};
+use crate::smt::{clauses, Formula};
 use crate::solver::{Answer, Run, Solvers, Tactic};
 
 /// The form of a query.
@@ -22,6 +23,17 @@ pub(super) struct Form {
     is_focused: bool,
     has_shifts: bool,
     strength: Strength,
+    grounding: Grounding,
+}
+
+/// The treatment of the quantifiers over constant sets.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Grounding {
+    Off,
+    /// Their instances for the goal's variables are added.
+    Added,
+    /// Those instances replace them.
+    Alone,
 }
 
 impl Form {
@@ -29,6 +41,7 @@ impl Form {
         is_focused: false,
         has_shifts: false,
         strength: Strength::Basic,
+        grounding: Grounding::Off,
     };
     const SHIFTED: Self = Self {
         has_shifts: true,
@@ -36,6 +49,22 @@ impl Form {
     };
     const FOCUSED: Self = Self {
         is_focused: true,
+        ..Self::MINIMAL
+    };
+    const MINIMAL: Self = Self {
+        strength: Strength::Minimal,
+        ..Self::SHIFTED
+    };
+    const GROUND: Self = Self {
+        grounding: Grounding::Alone,
+        ..Self::MINIMAL
+    };
+    const SEEDED: Self = Self {
+        grounding: Grounding::Added,
+        ..Self::MINIMAL
+    };
+    const PAIRWISE: Self = Self {
+        strength: Strength::Pairwise,
         ..Self::SHIFTED
     };
     const RICH: Self = Self {
@@ -54,18 +83,22 @@ pub(super) type Attempt = (Form, Tactic, u64);
 /// The attempts on a whole obligation.
 pub(super) const FIRST: &[Attempt] = &[
     (Form::FOCUSED, Tactic::Matching, 1),
-    (Form::SHIFTED, Tactic::Default, 1),
+    (Form::GROUND, Tactic::Default, 1),
+    (Form::SHIFTED, Tactic::ModelBased, 1),
 ];
 
 /// The attempts on each conjunct, before the search for a counterexample.
 pub(super) const SECOND: &[Attempt] = &[
     (Form::FOCUSED, Tactic::Matching, 1),
-    (Form::SHIFTED, Tactic::Matching, 1),
-    (Form::RICH, Tactic::Default, 1),
-    (Form::QUANTIFIED, Tactic::Enumerative, 1),
+    (Form::SEEDED, Tactic::Matching, 1),
+    (Form::GROUND, Tactic::Default, 1),
+    (Form::SHIFTED, Tactic::Default, 1),
+    (Form::PAIRWISE, Tactic::Default, 1),
+    (Form::MINIMAL, Tactic::ModelBased, 1),
 ];
 
 pub(super) const COROLLARY: &[Attempt] = &[
+    (Form::GROUND, Tactic::Matching, 1),
     (Form::SHIFTED, Tactic::Default, 1),
     (Form::RICH, Tactic::Default, 1),
 ];
@@ -73,10 +106,13 @@ pub(super) const COROLLARY: &[Attempt] = &[
 /// Returns attempts with growing limits that add up to at most `timeout`.
 pub(super) fn last(timeout: Duration) -> Vec<Attempt> {
     let round = [
+        (Form::RICH, Tactic::Default),
+        (Form::SEEDED, Tactic::Default),
+        (Form::GROUND, Tactic::Enumerative),
+        (Form::PAIRWISE, Tactic::Matching),
         (Form::FOCUSED, Tactic::Default),
         (Form::QUANTIFIED, Tactic::Default),
         (Form::PLAIN, Tactic::ModelBased),
-        (Form::PLAIN, Tactic::Default),
         (Form::RICH, Tactic::Matching),
         (Form::RICH, Tactic::Enumerative),
         (Form::QUANTIFIED, Tactic::Matching),
@@ -124,8 +160,15 @@ pub(super) fn query(
             *formula
         }
     };
-    let tracked: Vec<_> = hypotheses.iter().map(prepare).collect();
-    let mut assertions: Vec<_> = [&denial].into_iter().chain(passed).map(prepare).collect();
+
+    let mut grounder = Grounder::new(denial, form.grounding == Grounding::Added);
+    let mut ground = |formula: &Formula| match form.grounding {
+        Grounding::Off => prepare(formula),
+        Grounding::Added | Grounding::Alone => prepare(&grounder.apply(*formula)),
+    };
+
+    let tracked: Vec<_> = hypotheses.iter().map(&mut ground).collect();
+    let mut assertions: Vec<_> = [&denial].into_iter().chain(passed).map(ground).collect();
     assertions.extend(
         theory
             .axioms(&[&assertions[..], &tracked].concat(), form.strength)
@@ -213,6 +256,7 @@ impl Portfolio<'_> {
     ) -> Vec<Obligation> {
         let mut open = obligations;
         let mut satisfiable = HashSet::default();
+        let mut failed = HashSet::default();
         for &(form, tactic, seconds) in attempts {
             if self.settings.stop.load(Ordering::Relaxed) {
                 break;
@@ -222,7 +266,9 @@ impl Portfolio<'_> {
             let mut tried = Vec::new();
             for obligation in std::mem::take(&mut open) {
                 let (script, hypotheses) = query(encoding, &obligation, form);
-                if obligation.is_doubtful && satisfiable.contains(&digest(&script)) {
+                if satisfiable.contains(&script)
+                    || failed.contains(&(script.clone(), tactic, seconds))
+                {
                     open.push(obligation);
                 } else {
                     scripts.push(script);
@@ -243,8 +289,8 @@ impl Portfolio<'_> {
                         );
                         continue;
                     }
-                    Some(Answer::Satisfiable(_)) if !form.is_focused => {
-                        satisfiable.insert(digest(script));
+                    Some(Answer::Satisfiable(_)) if form.strength != Strength::Minimal => {
+                        satisfiable.insert(script.clone());
                         obligation.is_doubtful = true;
                         obligation.reason =
                             "the solver found a model, but no small counterexample was confirmed"
@@ -255,6 +301,7 @@ impl Portfolio<'_> {
                     }
                     Some(Answer::Satisfiable(_) | Answer::Unknown(_)) | None => {}
                 }
+                failed.insert((script.clone(), tactic, seconds));
                 open.push(obligation);
             }
         }

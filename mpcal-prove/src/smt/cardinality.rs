@@ -11,9 +11,13 @@ const MAX_UNIVERSES: usize = 5;
 /// A selection of facts. More facts prove more, but slow the solver down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Strength {
+    /// No comparisons of sets.
+    Minimal,
+    /// Subsets, proper subsets and single elements, for the sets that the goal's variables index.
+    Pairwise,
     /// Subsets and overlaps, for the sets that the goal's variables index.
     Basic,
-    /// Also proper subsets, single elements, unions and the sizes of overlaps.
+    /// Also unions and the sizes of overlaps.
     Rich,
     /// Subsets and overlaps, for all indices.
     Quantified,
@@ -127,7 +131,9 @@ pub(super) fn facts(
         for family in own {
             let instances = match strength {
                 Strength::Quantified => vec![family.clone()],
-                Strength::Basic | Strength::Rich => family.instances(witnesses),
+                Strength::Minimal | Strength::Pairwise | Strength::Basic | Strength::Rich => {
+                    family.instances(witnesses)
+                }
             };
             for instance in instances {
                 if sets.len() < MAX_SETS && !sets.iter().any(|known| known.size == instance.size) {
@@ -137,15 +143,17 @@ pub(super) fn facts(
         }
 
         compare_pairs(&sets, strength, &mut facts);
-        compare_triples(&sets, strength, &mut facts);
+        if strength != Strength::Pairwise {
+            compare_triples(&sets, strength, &mut facts);
+        }
     }
     facts
 }
 
 fn compare_pairs(sets: &[CountedSet], strength: Strength, facts: &mut Vec<Formula>) {
-    let is_rich = strength == Strength::Rich;
+    let is_exact = strength == Strength::Pairwise;
     for one in sets {
-        for count in 1..=if is_rich { 3 } else { 1 } {
+        for count in 1..=if is_exact { 3 } else { 1 } {
             let is_large = Formula::int(count).at_most(one.size);
             facts.push(
                 is_large
@@ -154,7 +162,11 @@ fn compare_pairs(sets: &[CountedSet], strength: Strength, facts: &mut Vec<Formul
             );
         }
 
-        for other in sets.iter().map(CountedSet::renamed) {
+        for other in sets
+            .iter()
+            .map(CountedSet::renamed)
+            .filter(|other| other.size != one.size)
+        {
             let indices = [&one.indices[..], &other.indices].concat();
             let is_subset = one.is_subset(&other);
             facts.push(
@@ -167,7 +179,7 @@ fn compare_pairs(sets: &[CountedSet], strength: Strength, facts: &mut Vec<Formul
                 let exact = Formula::count_true(elements.iter().map(|own| one.contains(&[*own])));
                 facts.push(is_subset.implies(one.size.equals(exact)).for_all(&indices));
             }
-            if is_rich {
+            if is_exact {
                 facts
                     .push((is_subset & other.size.at_most(one.size)).implies(other.is_subset(one)));
 

@@ -102,12 +102,7 @@ fn shift_at(
         return *known;
     }
 
-    let mut variables = Vec::new();
-    let mut body = formula;
-    while let Some((inner, variable)) = body.open() {
-        variables.push(variable);
-        body = inner;
-    }
+    let (body, variables) = formula.open_all();
 
     let result = if let Some(inner) = formula.negated() {
         !shift_at(inner, !is_positive, memo)

@@ -256,6 +256,17 @@ impl Formula {
         Self::new(Op::ForAll, vec![variable, self], Sort::Bool)
     }
 
+    /// [Opens](Self::open) all leading quantifiers.
+    pub(super) fn open_all(self) -> (Self, Vec<Self>) {
+        let mut variables = Vec::new();
+        let mut body = self;
+        while let Some((inner, variable)) = body.open() {
+            variables.push(variable);
+            body = inner;
+        }
+        (body, variables)
+    }
+
     /// Returns the body of a quantifier, in terms of a fresh variable, and that variable.
     pub(super) fn open(self) -> Option<(Self, Self)> {
         let node = self.node();

@@ -9,7 +9,7 @@ use std::rc::Rc;
 use foldhash::{HashMap, HashSet};
 
 use super::cardinality::{self, CountedSet, Strength};
-use super::{digest, Formula, Op, Range, Sort, Symbol};
+use super::{counting, digest, grounding, Formula, Op, Range, Sort, Symbol};
 
 /// The relation of a defined function to the tuples that satisfy its formula.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -308,6 +308,7 @@ impl Theory {
                     let set = description.counted(indices);
                     quantified.extend(set.indices.iter().chain(&set.element).copied());
                     pending.push(set.member);
+                    axioms.extend(self.decomposition(&set));
                     sets.push(set);
                 } else if matches!(meaning, Meaning::Choice(_)) && indices.is_empty() {
                     choices.push(description);
@@ -315,19 +316,26 @@ impl Theory {
             }
         }
 
-        if strength != Strength::Basic {
+        if !matches!(strength, Strength::Minimal | Strength::Basic) {
             axioms.extend(equal_choices(&choices));
         }
+        if sets.is_empty() || strength == Strength::Minimal {
+            return axioms;
+        }
+
+        let linked = counting::linked_quantities(&sets, &seen);
+        let mut universes = self.universes.borrow().clone();
+        universes.retain(|own| {
+            counting::quantities(own.size)
+                .iter()
+                .all(|symbol| linked.contains(symbol))
+        });
+
         let witnesses = formulas
             .first()
-            .map(|goal| goal.node().variables.clone())
+            .map(|goal| grounding::witnesses(*goal))
             .unwrap_or_default();
-        axioms.extend(cardinality::facts(
-            &sets,
-            &self.universes.borrow(),
-            &witnesses,
-            strength,
-        ));
+        axioms.extend(cardinality::facts(&sets, &universes, &witnesses, strength));
         axioms
     }
 }

@@ -185,9 +185,11 @@ impl Context {
 
     pub(crate) fn is_subset(&self, one: &Set, other: &Set) -> Formula {
         if let Some(((low, high), (outer_low, outer_high))) = one.bounds.zip(other.bounds) {
-            return low
-                .at_most(high)
-                .implies(outer_low.at_most(low) & high.at_most(outer_high));
+            let is_clamped_copy = low == outer_low
+                && low.as_int() == Some(1)
+                && high.natural() == outer_high.natural();
+            let is_inside = outer_low.at_most(low) & high.at_most(outer_high);
+            return Formula::from(is_clamped_copy) | low.at_most(high).implies(is_inside);
         }
         one.all(|element| self.contains(other, element))
     }
