@@ -25,12 +25,15 @@ use self::scope::Scope;
 pub(crate) use self::system::{Claim, System};
 use crate::problem::Problem;
 use crate::smt::{is_arena_full, Formula, Sort};
-use crate::symbolic::{Context, Generator, Part, Sequence, Set, Symbolic, Unsupported};
+use crate::symbolic::{Context, Generator, Part, Sequence, Set, Shape, Symbolic, Unsupported};
 
 /// The largest nesting depth of an evaluation.
 const MAX_DEPTH: usize = 2_000;
 /// The largest number of terms that are evaluated for one formula.
 const MAX_WORK: usize = 3_000_000;
+
+/// The largest number of checks that stay apart under one condition. Each use of an argument repeats its checks.
+const MAX_CHECKS: usize = 128;
 
 /// A condition without which the evaluation of a term fails.
 #[derive(Clone, Copy)]
@@ -42,7 +45,22 @@ pub(crate) struct Check {
 }
 
 /// A value with the checks of its evaluation.
-type Evaluation = (Symbolic, Vec<Check>);
+#[derive(Clone)]
+struct Evaluation {
+    value: Symbolic,
+    checks: Vec<Check>,
+    /// The action's assignments that the evaluation has read.
+    assignments: HashMap<usize, Symbolic>,
+}
+
+impl Evaluation {
+    /// Returns `true` if the result is the same under the assignments `next`.
+    fn applies_to(&self, next: &[Option<Symbolic>]) -> bool {
+        self.assignments
+            .iter()
+            .all(|(index, read)| next[*index].as_ref().is_some_and(|own| own.is_same(read)))
+    }
+}
 
 /// The symbolic evaluator for formulas about one state.
 struct Encoder<'p> {
@@ -57,14 +75,20 @@ struct Encoder<'p> {
     is_primed: bool,
     /// The variables of `current` that have been read.
     reads: BTreeSet<usize>,
-    /// The number of reads of `next`. An evaluation that increases it cannot be cached.
-    next_read_count: usize,
+    /// The variables of `next` that have been read, in order and with repetitions.
+    next_reads: Vec<usize>,
     definitions: HashMap<DefinitionId, Evaluation>,
     summaries: Vec<recursion::Summary>,
+    /// The result's shape for each outermost recursive call so far.
+    result_shapes: Vec<(recursion::Summary, Option<Shape>)>,
     checks: Vec<Check>,
     gaps: Vec<Rc<Unsupported>>,
     /// The number of enclosing conditions and binders that are not decided.
     guard_depth: usize,
+    /// The variables of the enclosing binders.
+    enclosing: Vec<Formula>,
+    /// The number of conditions that were replaced by unknown ones. An evaluation that increases it cannot be cached.
+    guess_count: usize,
     depth: usize,
     work: usize,
 }
@@ -81,12 +105,15 @@ impl<'p> Encoder<'p> {
             next: Vec::new(),
             is_primed: false,
             reads: BTreeSet::new(),
-            next_read_count: 0,
+            next_reads: Vec::new(),
             definitions: HashMap::default(),
             summaries: Vec::new(),
+            result_shapes: Vec::new(),
             checks: Vec::new(),
             gaps: Vec::new(),
             guard_depth: 0,
+            enclosing: Vec::new(),
+            guess_count: 0,
             depth: 0,
             work: 0,
         }
@@ -97,7 +124,9 @@ impl<'p> Encoder<'p> {
         self.current = current.map(<[_]>::to_vec);
         self.next = vec![None; self.problem.spec.variables.len()];
         self.reads.clear();
+        self.next_reads.clear();
         self.definitions.clear();
+        self.result_shapes.clear();
         self.checks.clear();
         self.work = 0;
     }
@@ -149,7 +178,8 @@ impl<'p> Encoder<'p> {
     }
 
     fn check(&mut self, condition: Formula, claim: &'static str) {
-        if !condition.is_true() {
+        // A summary discards its checks.
+        if !condition.is_true() && self.summaries.is_empty() {
             self.checks.push(Check {
                 condition,
                 location: self.cx.location.get(),
@@ -168,10 +198,22 @@ impl<'p> Encoder<'p> {
         let start = self.checks.len();
         let step = usize::from(!condition.is_true() || !variables.is_empty());
         self.guard_depth += step;
+        self.enclosing.extend(variables);
         let result = work(self);
+        self.enclosing
+            .truncate(self.enclosing.len() - variables.len());
         self.guard_depth -= step;
 
-        for mut check in self.take_checks(start) {
+        let mut checks = self.take_checks(start);
+        if checks.len() > MAX_CHECKS {
+            checks = vec![Check {
+                condition: Formula::all(checks.iter().map(|own| own.condition)),
+                location: self.cx.location.get(),
+                claim: "the evaluation succeeds",
+            }];
+        }
+
+        for mut check in checks {
             check.condition = condition.implies(check.condition).for_all(variables);
             self.checks.push(check);
         }
@@ -185,9 +227,14 @@ impl<'p> Encoder<'p> {
 
     /// Removes the checks from the position `start` on, and returns those that are distinct and not trivial.
     fn take_checks(&mut self, start: usize) -> Vec<Check> {
-        let mut seen = HashSet::default();
+        let mut seen = HashSet::<Vec<Formula>>::default();
         let mut checks = self.checks.split_off(start);
-        checks.retain(|check| !check.condition.is_true() && seen.insert(check.condition));
+        checks.retain(|check| {
+            // A check that recurs under more conditions has the earlier denial as a suffix.
+            let denial = (!check.condition).conjuncts();
+            let is_implied = (1..denial.len()).any(|start| seen.contains(&denial[start..]));
+            !check.condition.is_true() && !is_implied && seen.insert(denial)
+        });
         checks
     }
 

@@ -7,6 +7,7 @@ pub(crate) mod explorer;
 mod obligations;
 mod observation;
 mod portfolio;
+mod pruning;
 mod vacuity;
 mod witnesses;
 
@@ -135,7 +136,16 @@ impl<'p> Engine<'p> {
         refute: &mut dyn FnMut(&Open, &Witness) -> bool,
     ) -> Summary {
         let mut summary = Summary::default();
-        let mut pending = match self.exact.obligations(self.settings) {
+        let is_large = self.is_large();
+        let first = if is_large {
+            self.prune();
+            portfolio::LARGE
+        } else {
+            portfolio::FIRST
+        };
+
+        let is_corollary = |lemma| self.corollaries.get(&lemma) == Some(&true);
+        let mut pending = match self.exact.obligations(self.settings, &is_corollary) {
             Ok(obligations) => obligations,
             Err(reason) => {
                 return Summary {
@@ -153,18 +163,32 @@ impl<'p> Engine<'p> {
         let mut done = summary.cached;
         let mut hard = Vec::new();
         let mut searches = witnesses::Searches::default();
-        for batch in pending.chunks(BATCH_SIZE) {
+
+        // In small batches, each query profits from the hypotheses that the earlier ones have used.
+        let batch_size = if is_large {
+            2 * self.settings.threads.max(1)
+        } else {
+            BATCH_SIZE
+        };
+        for batch in pending.chunks(batch_size) {
             progress(done, summary.total);
-            let resisting = self.discharge(batch.to_vec(), portfolio::FIRST);
+            let resisting = self.discharge(batch.to_vec(), first);
             let (doubtful, resisting): (Vec<_>, Vec<_>) =
                 resisting.into_iter().partition(|own| own.is_doubtful);
 
             // A solver's model is a good sign of a counterexample, so these come before further attempts.
             let mut refuted = self.refute(&doubtful, &mut searches, refute);
             if refuted.is_none() {
-                let parts = self.split([doubtful, resisting].concat());
+                let mut parts = self.split([doubtful, resisting].concat());
+                if is_large {
+                    parts = self.discharge(parts, first);
+                }
                 let parts = self.discharge(parts, portfolio::SECOND);
-                refuted = self.refute(&parts, &mut searches, refute);
+
+                // A bounded encoding of a large system takes longer than the remaining attempts.
+                if !is_large {
+                    refuted = self.refute(&parts, &mut searches, refute);
+                }
                 done += batch.len().saturating_sub(parts.len());
                 hard.extend(parts);
             }
@@ -181,6 +205,14 @@ impl<'p> Engine<'p> {
         for batch in hard.chunks(self.settings.threads.max(1)) {
             progress(done.min(summary.total), summary.total);
             for open in self.discharge(batch.to_vec(), &portfolio::last(self.settings.timeout)) {
+                if is_large {
+                    if let Some(refuted) =
+                        self.refute(std::slice::from_ref(&open), &mut searches, refute)
+                    {
+                        summary.open.push(refuted);
+                        return summary;
+                    }
+                }
                 self.report(&open, &mut summary);
             }
             done += batch.len();
@@ -243,6 +275,10 @@ impl<'p> Engine<'p> {
             attempts,
             &mut |obligation, core| {
                 self.cache.insert(obligation.key(), core);
+                self.exact
+                    .used
+                    .borrow_mut()
+                    .extend(core.iter().map(|own| (obligation.lemma, *own)));
             },
         )
     }

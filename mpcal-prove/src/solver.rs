@@ -25,6 +25,8 @@ pub(crate) enum Tactic {
     Default,
     /// z3 with E-matching alone, which gives up early.
     Matching,
+    /// Like `Matching`, with more patterns for each quantifier.
+    Eager,
     /// z3 with model-based instantiation alone, which has no matching loops.
     ModelBased,
     /// cvc5 with enumerative instantiation.
@@ -131,7 +133,8 @@ impl Solvers {
                 let options = match tactic {
                     Tactic::Default => "",
                     Tactic::Matching => "auto_config=false smt.mbqi=false",
-                    Tactic::ModelBased => "smt.ematching=false",
+                    Tactic::Eager => "auto_config=false smt.mbqi=false pi.max_multi_patterns=8 smt.qi.max_multi_patterns=8 smt.case_split=3",
+Tactic::ModelBased => "smt.ematching=false",
                     Tactic::Enumerative => {
                         "auto_config=false smt.relevancy=0 smt.qi.eager_threshold=4"
                     }

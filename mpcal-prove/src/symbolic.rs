@@ -11,6 +11,8 @@
 //! candidate counterexamples.
 
 mod aggregates;
+mod boxes;
+mod cases;
 mod equality;
 mod flat;
 mod functions;
@@ -44,6 +46,7 @@ pub(crate) struct Unsupported {
 #[derive(Default)]
 pub(crate) struct Context {
     pub(crate) theory: Theory,
+    pub(crate) boxes: boxes::Boxes,
     /// The number of slots of a collection, or `None` for the exact encoding.
     pub(crate) bound: Option<usize>,
     /// The conditions under which the constant intervals of a bounded context fit their slots.

@@ -80,6 +80,8 @@ pub(super) struct Executor<'e, 'p> {
     pub(super) failures: Vec<Failure>,
     /// The named steps, including those without a path.
     pub(super) steps: Vec<(Arc<str>, Location)>,
+    /// The variables that the lemmas mention.
+    pub(super) observed: Vec<usize>,
 }
 
 impl<'p> Executor<'_, 'p> {
@@ -391,9 +393,10 @@ impl<'p> Executor<'_, 'p> {
             let mut results = Vec::new();
             let mut pending = paths.into_iter();
             while let Some(path) = pending.next() {
-                let own = self.execute(term, &scope, path);
+                let own = self.execute(term, &scope, path.clone());
+                let own = self.merge(&path, own.into_iter(), &self.observed);
                 if own.len() > 1 && pending.len() >= MAX_SEPARATE {
-                    pending = self.merge(&start, pending).into_iter();
+                    pending = self.merge(&start, pending, &[]).into_iter();
                 }
                 results.extend(own);
             }
@@ -403,10 +406,23 @@ impl<'p> Executor<'_, 'p> {
     }
 
     /// Combines the continuations of `start` that assign the same variables, so that their number stays polynomial.
-    fn merge(&self, start: &Path, paths: impl Iterator<Item = Path>) -> Vec<Path> {
+    /// Paths stay apart if they differ in one of the variables `distinct`.
+    fn merge(
+        &self,
+        start: &Path,
+        paths: impl Iterator<Item = Path>,
+        distinct: &[usize],
+    ) -> Vec<Path> {
         let mut merged: Vec<Path> = Vec::new();
         for mut path in paths {
-            let Some(known) = merged.iter_mut().find(|known| known.assigns_like(&path)) else {
+            let is_like = |known: &&mut Path| {
+                known.step == path.step
+                    && known.assigns_like(&path)
+                    && distinct
+                        .iter()
+                        .all(|index| known.next[*index] == path.next[*index])
+            };
+            let Some(known) = merged.iter_mut().find(is_like) else {
                 merged.push(path);
                 continue;
             };
@@ -415,7 +431,18 @@ impl<'p> Executor<'_, 'p> {
             let [one, other] = [&mut path, &mut *known]
                 .map(|own| Formula::all(own.guards.split_off(start.guards.len())));
             known.guards.push(selector.select(one, other));
-            known.passed.retain(|check| path.passed.contains(check));
+            let mut added = path.passed.clone();
+            added.retain(|check| !known.passed.contains(check));
+            for check in known
+                .passed
+                .iter_mut()
+                .filter(|check| !path.passed.contains(check))
+            {
+                *check = selector | *check;
+            }
+            known
+                .passed
+                .extend(added.into_iter().map(|check| selector.implies(check)));
             known.location = start.location;
 
             for (one, other) in path

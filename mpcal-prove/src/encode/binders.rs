@@ -81,6 +81,47 @@ impl<'p> Encoder<'p> {
         Formula::all(results)
     }
 
+    /// Adds checks that together say that `term` evaluates to `TRUE`. All conjuncts must hold, so the checks of one
+    /// need not depend on those before it.
+    pub(super) fn demand(&mut self, term: &'p Term, scope: &Scope<'p>) {
+        self.work += 1;
+        let (resolved, inner) = self.resolve(term, scope);
+
+        match (!self.is_exhausted()).then_some(&resolved.kind) {
+            Some(TermKind::Builtin(Builtin::And, operands)) => {
+                operands.iter().for_each(|own| self.demand(own, &inner));
+            }
+            Some(TermKind::Builtin(Builtin::Implies, operands)) => {
+                let premise = self.truth(&operands[0], &inner);
+                if !premise.is_false() {
+                    self.given(&[], premise, |this| this.demand(&operands[1], &inner));
+                }
+            }
+            Some(TermKind::ForAll(binders, body)) => {
+                let domains = self.domains(binders, &inner);
+                self.demand_over(&domains, body, &inner);
+            }
+            Some(_) | None => {
+                let truth = self.truth(term, scope);
+                self.check(truth, "the formula holds");
+            }
+        }
+    }
+
+    fn demand_over(&mut self, domains: &[(&Binder, Set)], body: &'p Term, scope: &Scope<'p>) {
+        let Some(((binder, set), rest)) = domains.split_first().filter(|_| !self.is_exhausted())
+        else {
+            return self.demand(body, scope);
+        };
+
+        for own in set.open() {
+            self.for_element(&own, |this| {
+                let inner = this.bind(binder, &own.element, scope);
+                this.demand_over(rest, body, &inner);
+            });
+        }
+    }
+
     /// Returns the binder's set, and its elements that satisfy `body`.
     pub(super) fn filter(
         &mut self,

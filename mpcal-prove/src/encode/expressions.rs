@@ -4,7 +4,7 @@ use mpcal_eval::spec::{Dialect, Term, TermKind, Update};
 
 use super::scope::Scope;
 use super::Encoder;
-use crate::smt::Formula;
+use crate::smt::{Formula, Sort};
 use crate::symbolic::Symbolic;
 
 impl<'p> Encoder<'p> {
@@ -65,7 +65,7 @@ impl<'p> Encoder<'p> {
             return current[index].clone();
         }
 
-        self.next_read_count += 1;
+        self.next_reads.push(index);
         self.next[index].clone().unwrap_or_else(|| {
             let name = &self.problem.spec.variables[index];
             self.cx.reject(
@@ -96,7 +96,7 @@ impl<'p> Encoder<'p> {
                 break;
             }
 
-            let condition = self.given(&[], is_open, |this| this.truth(guard, scope));
+            let condition = self.given(&[], is_open, |this| this.arm_guard(guard, value, scope));
             if self.cx.rejection.borrow().is_some() {
                 return Symbolic::default();
             }
@@ -118,6 +118,26 @@ impl<'p> Encoder<'p> {
         }
         self.cx
             .first_match(results.iter().map(|(condition, value)| (*condition, value)))
+    }
+
+    /// Evaluates the guard of an arm. If it cannot be encoded and the arm builds a record, the result is an unknown
+    /// condition, so that the record's fields do not all become opaque.
+    fn arm_guard(&mut self, guard: &'p Term, arm: &'p Term, scope: &Scope<'p>) -> Formula {
+        let value = self.value(guard, scope);
+        let can_guess = value.as_opaque().is_some()
+            && self.summaries.is_empty()
+            && matches!(self.resolve(arm, scope).0.kind, TermKind::Record(_));
+        if !can_guess {
+            return self.expect_truth(&value);
+        }
+
+        self.guess_count += 1;
+        let arguments: Vec<_> = self
+            .enclosing
+            .iter()
+            .map(|own| Symbolic::from(*own))
+            .collect();
+        self.expect_truth(&self.unrelated(&Sort::Bool.into(), &arguments))
     }
 
     /// Returns `old` with the part at `path` replaced by the value of `update`.
@@ -145,6 +165,9 @@ impl<'p> Encoder<'p> {
         let value = self.given(&[], has_key, |this| {
             this.except(&inner, rest, update, scope)
         });
+        if value == inner && old.only().is_some() {
+            return old.clone();
+        }
         self.cx.update(&function, key, &value).into()
     }
 }

@@ -37,7 +37,7 @@ impl Encoder<'_> {
     }
 
     /// Returns a value of `shape` that is unrelated to all others, and may depend on the variables in `arguments`.
-    fn unrelated(&self, shape: &Shape, arguments: &[Symbolic]) -> Symbolic {
+    pub(super) fn unrelated(&self, shape: &Shape, arguments: &[Symbolic]) -> Symbolic {
         let mut arguments: Vec<_> = arguments
             .iter()
             .flat_map(|own| own.dependencies().0)
@@ -77,7 +77,7 @@ impl Encoder<'_> {
             }
             Some(summary.result.clone())
         } else {
-            self.result_shape(Summary {
+            self.cached_result_shape(Summary {
                 id,
                 arguments: shapes,
                 result: Shape::default(),
@@ -94,6 +94,22 @@ impl Encoder<'_> {
             help: HELP,
         }));
         self.unrelated(&result, arguments)
+    }
+
+    fn cached_result_shape(&mut self, call: Summary) -> Option<Shape> {
+        if !self.summaries.is_empty() || self.is_primed {
+            return self.result_shape(call);
+        }
+        if let Some((_, result)) = self.result_shapes.iter().find(|(known, _)| *known == call) {
+            return result.clone();
+        }
+
+        let read_count = self.next_reads.len();
+        let result = self.result_shape(call.clone());
+        if read_count == self.next_reads.len() {
+            self.result_shapes.push((call, result.clone()));
+        }
+        result
     }
 
     /// Returns the least fixed point of the result's shape, or `None` if it keeps growing.

@@ -1,6 +1,6 @@
 //! Names and calls. Arguments and `LET` definitions are evaluated where they are used, as in TLC.
 
-use std::cell::OnceCell;
+use std::cell::RefCell;
 use std::iter::successors;
 use std::rc::Rc;
 
@@ -20,7 +20,7 @@ pub(super) struct Scope<'p> {
 }
 
 struct Frame<'p> {
-    bindings: Vec<(LocalId, Binding<'p>, OnceCell<Evaluation>)>,
+    bindings: Vec<(LocalId, Binding<'p>, RefCell<Option<Evaluation>>)>,
     outer: Option<Rc<Frame<'p>>>,
 }
 
@@ -41,7 +41,7 @@ impl<'p> Scope<'p> {
     pub(super) fn with(&self, bindings: impl IntoIterator<Item = (LocalId, Binding<'p>)>) -> Self {
         let bindings = bindings
             .into_iter()
-            .map(|(id, binding)| (id, binding, OnceCell::new()))
+            .map(|(id, binding)| (id, binding, RefCell::default()))
             .collect();
         Self {
             frames: Some(Rc::new(Frame {
@@ -56,7 +56,7 @@ impl<'p> Scope<'p> {
         self.with([(id, Binding::Value(value.clone()))])
     }
 
-    fn find(&self, id: LocalId) -> (&Rc<Frame<'p>>, &Binding<'p>, &OnceCell<Evaluation>) {
+    fn find(&self, id: LocalId) -> (&Rc<Frame<'p>>, &Binding<'p>, &RefCell<Option<Evaluation>>) {
         successors(self.frames.as_ref(), |frame| frame.outer.as_ref())
             .find_map(|frame| {
                 let (_, binding, cache) = frame.bindings.iter().rfind(|(own, ..)| *own == id)?;
@@ -189,27 +189,43 @@ impl<'p> Encoder<'p> {
             global = (arguments.is_empty() && self.summaries.is_empty()).then_some(*id);
         }
 
-        let known = local
-            .and_then(OnceCell::get)
-            .or_else(|| self.definitions.get(&global?));
-        if let Some((value, checks)) = known.filter(|_| !self.is_primed) {
-            self.checks.extend(checks);
-            return value.clone();
+        let known = match local {
+            Some(cache) => cache.borrow().clone(),
+            None => global.and_then(|id| self.definitions.get(&id).cloned()),
+        };
+        if let Some(known) = known.filter(|own| !self.is_primed && own.applies_to(&self.next)) {
+            self.checks.extend(known.checks);
+            self.next_reads.extend(known.assignments.keys());
+            return known.value;
         }
 
         let start = self.checks.len();
-        let next_read_count = self.next_read_count;
+        let first_read = self.next_reads.len();
+        let guess_count = self.guess_count;
         let value = self.expand(term, scope);
         let checks = self.take_checks(start);
         self.checks.extend(&checks);
 
-        let is_valid = self.cx.rejection.borrow().is_none();
-        if is_valid && !self.is_primed && next_read_count == self.next_read_count {
+        let reads = self.next_reads[first_read..].iter();
+        let assignments = reads
+            .map(|index| Some((*index, self.next[*index].clone()?)))
+            .collect();
+        let is_valid = self.cx.rejection.borrow().is_none()
+            && !self.is_primed
+            && guess_count == self.guess_count;
+        if let (Some(assignments), true) = (assignments, is_valid) {
+            let evaluation = Evaluation {
+                value: value.clone(),
+                checks,
+                assignments,
+            };
             if let Some(cache) = local {
-                cache.get_or_init(|| (value.clone(), checks));
+                cache.replace(Some(evaluation));
             } else if let Some(id) = global {
-                self.cx.note_universe(&value);
-                self.definitions.insert(id, (value.clone(), checks));
+                if evaluation.assignments.is_empty() {
+                    self.cx.note_universe(&value);
+                }
+                self.definitions.insert(id, evaluation);
             }
         }
         value

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::sync::Arc;
 
+use foldhash::HashMap;
 use mpcal_eval::spec::{Behaviour, Builtin, Location, Term, TermKind};
 
 use super::actions::{Executor, Failure, Path};
@@ -12,6 +13,7 @@ use super::Encoder;
 use crate::problem::Problem;
 use crate::smt::{clauses, Formula};
 use crate::symbolic::{Context, Kind, Origin, Shape, Symbolic, Unsupported};
+use crate::terms::reachable;
 
 /// The largest number of kinds in the shape of a variable, and their largest nesting depth.
 const MAX_KINDS: usize = 4_000;
@@ -44,6 +46,8 @@ pub(crate) struct System<'p> {
     pub(crate) state: Vec<Symbolic>,
     pub(crate) initial: Relation,
     pub(crate) next: Relation,
+    /// The clauses of each formula in the claims so far. Most recur after many paths.
+    clauses: HashMap<Formula, Vec<Formula>>,
 }
 
 fn unsupported(location: Location, message: impl Into<String>, help: &'static str) -> Unsupported {
@@ -77,6 +81,7 @@ impl<'p> System<'p> {
             state: Vec::new(),
             initial: Relation::default(),
             next: Relation::default(),
+            clauses: HashMap::default(),
         };
 
         // An assumption that cannot be encoded is left out, which only makes a proof harder.
@@ -184,19 +189,14 @@ impl<'p> System<'p> {
 
         let mut result = Vec::new();
         for (term, scope) in encoder.conjuncts(predicate, &Scope::default()) {
-            let truth = encoder
-                .attempt(term.location, |this| this.truth(term, &scope))
+            encoder
+                .attempt(term.location, |this| this.demand(term, &scope))
                 .map_err(Rc::unwrap_or_clone)?;
-            let checks = encoder
-                .take_checks(0)
-                .into_iter()
-                .map(|check| (check.condition, check.location));
-            for (formula, location) in checks.chain([(truth, term.location)]) {
-                result.extend(
-                    clauses::split(formula)
-                        .into_iter()
-                        .map(|clause| (clause, location)),
-                );
+
+            for check in encoder.take_checks(0) {
+                let known = self.clauses.entry(check.condition);
+                let own = known.or_insert_with(|| clauses::split(check.condition));
+                result.extend(own.iter().map(|clause| (*clause, check.location)));
             }
         }
         Ok(Claim {
@@ -282,6 +282,20 @@ impl<'p> Encoder<'p> {
         Ok([initial, next])
     }
 
+    /// Returns the variables that the lemmas mention.
+    fn observed_variables(&self) -> Vec<usize> {
+        let spec = &self.problem.spec;
+        let mut observed = BTreeSet::new();
+        for lemma in &spec.invariants {
+            for part in reachable(&spec.definitions, &lemma.term) {
+                if let TermKind::Variable(index) = part.kind {
+                    observed.insert(index);
+                }
+            }
+        }
+        observed.into_iter().collect()
+    }
+
     /// Executes the next-state relation from `current`, or else the initial predicate.
     fn relation(&mut self, current: Option<&[Symbolic]>) -> Result<Relation, Unsupported> {
         self.reset(current);
@@ -300,6 +314,7 @@ impl<'p> Encoder<'p> {
             current.is_some(),
         );
         let mut executor = Executor {
+            observed: self.observed_variables(),
             encoder: self,
             failures: Vec::new(),
             steps: Vec::new(),

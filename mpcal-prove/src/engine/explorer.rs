@@ -249,7 +249,11 @@ impl Engine<'_> {
     /// Returns the targets with an obligation that resists short attempts, without trying those in `skipped`.
     pub(crate) fn resisting_targets(&mut self, skipped: &BTreeSet<Target>) -> BTreeSet<Target> {
         let mut targets = BTreeSet::new();
-        for obligation in self.exact.obligations(self.settings).unwrap_or_default() {
+        for obligation in self
+            .exact
+            .obligations(self.settings, &|_| false)
+            .unwrap_or_default()
+        {
             let target = obligation.lemma;
             if skipped.contains(&target) || targets.contains(&target) || self.is_cached(&obligation)
             {

@@ -1,5 +1,6 @@
 //! The obligations of an inductive proof: each path establishes each lemma, and passes each of its checks.
 
+use std::cell::RefCell;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -9,7 +10,7 @@ use mpcal_eval::spec::{Location, NamedTerm};
 use super::{Goal, Open, Settings};
 use crate::encode::{Claim, Failure, Path, System};
 use crate::problem::Problem;
-use crate::smt::{Formula, Symbol};
+use crate::smt::{clauses, Formula, Symbol};
 use crate::symbolic::{Symbolic, Unsupported};
 
 /// The number of checks in one obligation.
@@ -83,6 +84,16 @@ impl Obligation {
         Formula::all(self.conjuncts.iter().map(|own| own.formula))
     }
 
+    /// Returns the conclusion with shared free variables for the leading quantifiers of its conjuncts.
+    pub(super) fn open_conclusion(&self) -> Formula {
+        let mut pool = Vec::new();
+        Formula::all(
+            self.conjuncts
+                .iter()
+                .map(|own| clauses::open_with(own.formula, &mut pool)),
+        )
+    }
+
     /// Returns the formula that the hypotheses must imply.
     pub(super) fn key(&self) -> Formula {
         (self.guard & Formula::all(self.passed.iter().copied())).implies(self.conclusion())
@@ -121,6 +132,8 @@ pub(super) struct Encoding<'p> {
     lemmas: Vec<(&'p NamedTerm, Claim)>,
     hypotheses: Vec<Hypothesis>,
     clauses: HashSet<Formula>,
+    /// Each hypothesis that a proof has used, with the lemma that the proof was for.
+    pub(super) used: RefCell<HashSet<(Option<usize>, Formula)>>,
 }
 
 impl<'p> Encoding<'p> {
@@ -169,6 +182,7 @@ impl<'p> Encoding<'p> {
             lemmas,
             hypotheses,
             clauses,
+            used: RefCell::default(),
         })
     }
 
@@ -192,12 +206,14 @@ impl<'p> Encoding<'p> {
     pub(super) fn obligations(
         &mut self,
         settings: &Settings,
+        is_corollary: &dyn Fn(usize) -> bool,
     ) -> Result<Vec<Obligation>, Unsupported> {
         let selects =
             |names: &[String], name: &str| names.is_empty() || names.iter().any(|own| own == name);
 
         let mut goals: Vec<_> = (0..self.lemmas.len())
             .filter(|index| selects(&settings.only_lemmas, &self.lemmas[*index].0.name))
+            .filter(|index| !is_corollary(*index))
             .map(Some)
             .collect();
         if !settings.assumes_no_failures && settings.only_lemmas.is_empty() {

@@ -16,11 +16,13 @@ use crate::smt::print::Script;
 use crate::smt::{clauses, Formula};
 use crate::solver::{Answer, Run, Solvers, Tactic};
 
-/// The form of a query.
+/// The form of a query. Every form keeps the hypotheses that another proof for the same lemma has used.
 #[derive(Clone, Copy)]
 pub(super) struct Form {
     /// `true` to keep only the hypotheses whose parts of the state all occur in the step or the goal.
     is_focused: bool,
+    /// `true` to leave out the lemmas after the goal's.
+    is_ordered: bool,
     has_shifts: bool,
     strength: Strength,
     grounding: Grounding,
@@ -39,6 +41,7 @@ enum Grounding {
 impl Form {
     pub(super) const PLAIN: Self = Self {
         is_focused: false,
+        is_ordered: false,
         has_shifts: false,
         strength: Strength::Basic,
         grounding: Grounding::Off,
@@ -67,6 +70,27 @@ impl Form {
         strength: Strength::Pairwise,
         ..Self::SHIFTED
     };
+    const UNCOUNTED: Self = Self {
+        strength: Strength::Nothing,
+        ..Self::PLAIN
+    };
+    const LEAN: Self = Self {
+        is_ordered: true,
+        ..Self::UNCOUNTED
+    };
+    const ORDERED: Self = Self {
+        is_ordered: true,
+        ..Self::PLAIN
+    };
+    const COUNTING: Self = Self {
+        strength: Strength::Quantified,
+        ..Self::ORDERED
+    };
+    const LEANEST: Self = Self {
+        is_focused: true,
+        ..Self::LEAN
+    };
+
     const RICH: Self = Self {
         strength: Strength::Rich,
         ..Self::SHIFTED
@@ -95,6 +119,19 @@ pub(super) const SECOND: &[Attempt] = &[
     (Form::SHIFTED, Tactic::Default, 1),
     (Form::PAIRWISE, Tactic::Default, 1),
     (Form::MINIMAL, Tactic::ModelBased, 1),
+];
+
+pub(super) const DEAD_PATH: &[Attempt] = &[(Form::LEANEST, Tactic::Eager, 1)];
+
+pub(super) const EARLY_COROLLARY: &[Attempt] = &[(Form::LEAN, Tactic::Eager, 5)];
+
+/// The attempts that replace [`FIRST`] in a large system, whose full queries are slow.
+pub(super) const LARGE: &[Attempt] = &[
+    (Form::LEANEST, Tactic::Eager, 10),
+    (Form::LEAN, Tactic::Eager, 10),
+    (Form::UNCOUNTED, Tactic::Eager, 2),
+    (Form::COUNTING, Tactic::Eager, 2),
+    (Form::ORDERED, Tactic::Default, 2),
 ];
 
 pub(super) const COROLLARY: &[Attempt] = &[
@@ -139,10 +176,19 @@ pub(super) fn query(
     form: Form,
 ) -> (String, Vec<Formula>) {
     let theory = &encoding.system.cx.theory;
-    let denial = clauses::skolemize(!obligation.conclusion() & obligation.guard);
+    let denial = clauses::skolemize(!obligation.open_conclusion() & obligation.guard);
     let support = theory.support(denial);
 
-    let is_relevant = |own: &&Hypothesis| !form.is_focused || own.support.is_subset(&support);
+    let is_relevant = |own: &&Hypothesis| {
+        let is_later = obligation.lemma.is_some() && own.lemma > obligation.lemma;
+        let is_omitted =
+            (form.is_ordered && is_later) || (form.is_focused && !own.support.is_subset(&support));
+        !is_omitted
+            || encoding
+                .used
+                .borrow()
+                .contains(&(obligation.lemma, own.clause))
+    };
     let hypotheses: Vec<_> = encoding
         .hypotheses(obligation)
         .filter(is_relevant)
@@ -151,7 +197,8 @@ pub(super) fn query(
     let passed = obligation
         .passed
         .iter()
-        .filter(|check| theory.support(**check).is_subset(&support));
+        .filter(|check| !form.is_focused || theory.support(**check).is_subset(&support))
+        .filter(|check| form.strength != Strength::Nothing || !theory.has_count(**check));
 
     let prepare = |formula: &Formula| {
         if form.has_shifts {
@@ -289,7 +336,10 @@ impl Portfolio<'_> {
                         );
                         continue;
                     }
-                    Some(Answer::Satisfiable(_)) if form.strength != Strength::Minimal => {
+                    Some(Answer::Satisfiable(_))
+                        if !form.is_ordered
+                            && !matches!(form.strength, Strength::Nothing | Strength::Minimal) =>
+                    {
                         satisfiable.insert(script.clone());
                         obligation.is_doubtful = true;
                         obligation.reason =

@@ -11,6 +11,8 @@ const MAX_UNIVERSES: usize = 5;
 /// A selection of facts. More facts prove more, but slow the solver down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Strength {
+    /// No facts at all, and only the cheap axioms of other definitions.
+    Nothing,
     /// No comparisons of sets.
     Minimal,
     /// Subsets, proper subsets and single elements, for the sets that the goal's variables index.
@@ -131,9 +133,11 @@ pub(super) fn facts(
         for family in own {
             let instances = match strength {
                 Strength::Quantified => vec![family.clone()],
-                Strength::Minimal | Strength::Pairwise | Strength::Basic | Strength::Rich => {
-                    family.instances(witnesses)
-                }
+                Strength::Nothing
+                | Strength::Minimal
+                | Strength::Pairwise
+                | Strength::Basic
+                | Strength::Rich => family.instances(witnesses),
             };
             for instance in instances {
                 if sets.len() < MAX_SETS && !sets.iter().any(|known| known.size == instance.size) {

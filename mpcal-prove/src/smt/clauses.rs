@@ -50,6 +50,33 @@ fn split_under(premise: Formula, conclusion: Formula, clauses: &mut Vec<Formula>
     }
 }
 
+/// Removes the leading quantifiers of `clause`. Their variables come from `pool`, which grows as needed.
+///
+/// Clauses that are denied together then share their witnesses, and a solver splits cases on them only once.
+pub(crate) fn open_with(clause: Formula, pool: &mut Vec<Formula>) -> Formula {
+    let mut bound = Vec::new();
+    let mut values = Vec::new();
+    let mut body = clause;
+
+    while body.node().op == Op::ForAll {
+        let variable = body.node().operands[0];
+        let unused = pool
+            .iter()
+            .find(|own| own.sort() == variable.sort() && !values.contains(*own));
+        let value = unused
+            .copied()
+            .unwrap_or_else(|| Formula::fresh(variable.sort()));
+        if !pool.contains(&value) {
+            pool.push(value);
+        }
+
+        bound.push(variable);
+        values.push(value);
+        body = body.node().operands[1];
+    }
+    body.replace(&bound, &values)
+}
+
 /// Replaces the existential quantifiers outside all universal ones by fresh variables, which preserves satisfiability.
 pub(crate) fn skolemize(formula: Formula) -> Formula {
     skolemize_at(formula, true, &mut HashMap::default())

@@ -69,6 +69,12 @@ impl Formula {
         (node.op == Op::Not).then(|| node.operands[0])
     }
 
+    /// Returns `a` if the term is `a = "text"`.
+    fn equated_with_text(self) -> Option<Self> {
+        let node = self.node();
+        (node.op == Op::Equal && node.operands[1].as_text().is_some()).then(|| node.operands[0])
+    }
+
     /// Returns the operands of a conjunction, or else the term itself.
     pub(crate) fn conjuncts(self) -> Vec<Self> {
         let node = self.node();
@@ -90,6 +96,15 @@ impl Formula {
             if !term.is_true() && seen.insert(term) {
                 operands.push(term);
             }
+        }
+
+        let equations: Vec<_> = operands
+            .iter()
+            .filter_map(|own| own.equated_with_text())
+            .collect();
+        if (1..equations.len()).any(|index| equations[..index].contains(&equations[index])) {
+            // The operands are distinct, so the texts are too.
+            return false.into();
         }
 
         let mut denied = operands.iter().filter_map(|operand| operand.negated());
@@ -174,6 +189,12 @@ impl Formula {
             if let Some(difference) = (self - other).as_int() {
                 return (difference == 0).into();
             }
+        }
+
+        // This finds the key at which an updated function differs from the original.
+        let node = self.node();
+        if node.op == Op::If && node.operands[2] == other {
+            return node.operands[0].implies(node.operands[1].equals(other));
         }
 
         self.test_branches(other, |branch| branch.equals(other))

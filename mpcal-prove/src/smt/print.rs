@@ -27,9 +27,12 @@ impl Script<'_> {
         }
 
         let shared = shared(&order);
+        let conditions = quantified_conditions(&order);
         for term in order {
             printer.declare(term);
-            if shared.contains(&term) && term.bound_variables().is_empty() {
+            if conditions.contains(&term) {
+                printer.name(term);
+            } else if shared.contains(&term) && term.bound_variables().is_empty() {
                 printer.define(term);
             }
         }
@@ -90,6 +93,15 @@ fn shared(terms: &[Formula]) -> HashSet<Formula> {
     let operands = terms.iter().flat_map(|term| term.node().operands.clone());
     operands
         .filter(|operand| !seen.insert(*operand) && !operand.node().operands.is_empty())
+        .collect()
+}
+
+/// Returns the closed conditions of `ite` terms that have a quantifier. E-matching in z3 gives up on those.
+fn quantified_conditions(terms: &[Formula]) -> HashSet<Formula> {
+    let conditionals = terms.iter().filter(|term| term.node().op == Op::If);
+    conditionals
+        .map(|term| term.node().operands[0])
+        .filter(|own| own.node().height > 0 && own.bound_variables().is_empty())
         .collect()
 }
 
@@ -214,6 +226,16 @@ impl Printer {
             fact = format!("(forall ({}) {fact})", binders.join(" "));
         }
         self.lines.push(format!("(assert {fact})"));
+    }
+
+    /// Declares a constant that equals `condition`. Unlike a definition, it is not expanded.
+    fn name(&mut self, condition: Formula) {
+        let name = self.identifier("");
+        let text = self.term(condition, &HashMap::default());
+        self.lines.push(format!(
+            "(declare-const {name} Bool) (assert (= {name} {text}))"
+        ));
+        self.names.insert(condition, name);
     }
 
     fn define(&mut self, term: Formula) {

@@ -2,6 +2,7 @@
 
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeSet;
+use std::hash::BuildHasher;
 use std::marker::PhantomData;
 use std::rc::Rc;
 
@@ -93,7 +94,8 @@ pub(crate) struct Formula(usize, PhantomData<Rc<()>>);
 #[derive(Default)]
 struct Arena {
     nodes: Vec<Rc<Node>>,
-    ids: HashMap<(Op, Vec<Formula>, Sort), Formula>,
+    /// Each term under its hash, or under the next free number after a collision.
+    ids: HashMap<u64, Formula>,
 }
 
 thread_local! {
@@ -169,13 +171,17 @@ impl Formula {
     /// Returns the term with these parts, without simplifying it.
     pub(super) fn new(op: Op, operands: Vec<Self>, sort: Sort) -> Self {
         ARENA.with_borrow_mut(|arena| {
-            let key = (op, operands, sort);
-            if let Some(known) = arena.ids.get(&key) {
-                return *known;
+            let mut key = arena.ids.hasher().hash_one((&op, &operands, sort));
+            while let Some(known) = arena.ids.get(&key) {
+                let node = &arena.nodes[known.0];
+                if node.op == op && node.operands == operands && node.sort == sort {
+                    return *known;
+                }
+                key = key.wrapping_add(1);
             }
 
             let id = Self(arena.nodes.len(), PhantomData);
-            let node = arena.node(id, key.clone());
+            let node = arena.node(id, (op, operands, sort));
             arena.nodes.push(Rc::new(node));
             arena.ids.insert(key, id);
             id

@@ -259,6 +259,17 @@ impl Theory {
         }
     }
 
+    /// Returns `true` if `formula` mentions the size of a set.
+    pub(crate) fn has_count(&self, formula: Formula) -> bool {
+        let mut is_found = false;
+        formula.walk(&mut HashSet::default(), &mut |term| {
+            is_found |= self
+                .description(term)
+                .is_some_and(|own| own.definition.meaning == Meaning::Count);
+        });
+        is_found
+    }
+
     /// Returns the state's symbols on which `formula` depends, also through definitions.
     pub(crate) fn support(&self, formula: Formula) -> HashSet<Rc<Symbol>> {
         let mut symbols = HashSet::default();
@@ -288,6 +299,15 @@ impl Theory {
             next.walk(&mut seen, &mut |term| found.extend(self.description(term)));
 
             for mut description in found {
+                let Definition {
+                    meaning, template, ..
+                } = *description.definition;
+                if strength == Strength::Nothing
+                    && (meaning == Meaning::Count || self.has_count(template))
+                {
+                    continue;
+                }
+
                 let call = description.size();
                 let mut bound = call.node().variables.clone();
                 bound.retain(|own| {
@@ -299,11 +319,15 @@ impl Theory {
 
                 let indices = Formula::fresh_like(&bound);
                 description.arguments = call.replace(&bound, &indices).node().operands.clone();
-                let own = Formula::all(description.axioms()).for_all(&indices);
+                let mut own = description.axioms();
+                if strength == Strength::Nothing && meaning == Meaning::Enumeration {
+                    // The other axioms, on order and completeness, trigger each other.
+                    own.truncate(2);
+                }
+                let own = Formula::all(own).for_all(&indices);
                 axioms.extend(super::clauses::split(own));
                 pending.push(own);
 
-                let meaning = description.definition.meaning;
                 if meaning == Meaning::Count {
                     let set = description.counted(indices);
                     quantified.extend(set.indices.iter().chain(&set.element).copied());
@@ -316,7 +340,10 @@ impl Theory {
             }
         }
 
-        if !matches!(strength, Strength::Minimal | Strength::Basic) {
+        if !matches!(
+            strength,
+            Strength::Nothing | Strength::Minimal | Strength::Basic
+        ) {
             axioms.extend(equal_choices(&choices));
         }
         if sets.is_empty() || strength == Strength::Minimal {

@@ -298,12 +298,16 @@ impl Builder<'_> {
         indices.iter().map(column).collect()
     }
 
-    fn visit_tuples(&mut self, place: &Place, columns: &[Part]) {
+    fn any_tuple(&mut self, columns: &[Part]) -> Expression {
         let components: Vec<_> = columns
             .iter()
             .map(|own| self.vocabulary.representative(own))
             .collect();
-        let tuple = Expression::builtin(B::Tuple, components);
+        Expression::builtin(B::Tuple, components)
+    }
+
+    fn visit_tuples(&mut self, place: &Place, columns: &[Part]) {
+        let tuple = self.any_tuple(columns);
         self.add_relation(place, tuple.binary(B::In, &place.expression));
 
         let local = self.vocabulary.fresh(NO_SORT);
@@ -353,6 +357,16 @@ impl Builder<'_> {
         let domains: BTreeSet<_> = place.values.iter().filter_map(keys).collect();
         let all_keys: Values = domains.iter().flatten().cloned().collect();
         let domain = place.expression.domain();
+
+        if let Some(columns) = self.columns(&all_keys) {
+            let key = self.any_tuple(&columns);
+            let is_present = key.binary(B::In, &domain);
+            self.vocabulary.add(&place.guards, &is_present, SIMPLE);
+
+            let sizes = columns.iter().map(|own| self.vocabulary.members(own).len());
+            let is_optional = domains.len() > 1 || all_keys.len() < sizes.product();
+            return self.visit(place.at(&key, &all_keys, is_optional.then_some(is_present)));
+        }
 
         let is_list = place.values.iter().all(|own| matches!(own, Value::Seq(_)));
         let is_sequence = is_list && (domains.len() > 1 || all_keys.len() <= 1);

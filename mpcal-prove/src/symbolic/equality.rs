@@ -1,7 +1,7 @@
 //! Extensional equality. Functions are compared only within their domains.
 
 use super::value::Class;
-use super::{Context, Part, Set, Symbolic};
+use super::{Case, Context, Part, Set, Symbolic};
 use crate::smt::{is_arena_full, Formula, Sort};
 
 /// Returns `true` if TLC compares values of the two classes without an error.
@@ -57,8 +57,7 @@ impl Context {
             for other in self.cases(right) {
                 self.note_comparison(one.part.class(), other.part.class());
                 if one.part.class() == other.part.class() {
-                    matches
-                        .push(one.guard & other.guard & self.equal_parts(&one.part, &other.part));
+                    matches.push(one.guard & other.guard & self.equal_cases(one, other));
                 }
             }
         }
@@ -67,6 +66,13 @@ impl Context {
 
     pub(crate) fn equal_sets(&self, one: &Set, other: &Set) -> Formula {
         self.is_subset(one, other) & self.is_subset(other, one)
+    }
+
+    fn equal_cases(&self, left: &Case, right: &Case) -> Formula {
+        match left.boxed().zip(right.boxed()) {
+            Some((one, other)) if one.sort() == other.sort() => one.equals(other),
+            _ => self.equal_parts(&left.part, &right.part),
+        }
     }
 
     /// Compares two parts of the same class.

@@ -39,6 +39,11 @@ impl Context {
                 continue;
             };
 
+            if let Some(boxed) = self.merge_boxes(condition, one, other) {
+                cases.push(boxed);
+                continue;
+            }
+
             let handles = one
                 .handle
                 .zip(other.handle)

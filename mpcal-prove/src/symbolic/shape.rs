@@ -8,8 +8,11 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use super::value::Class;
-use super::{Context, Part, Set, Symbolic, Unsupported};
+use super::{Case, Context, Part, Set, Symbolic, Unsupported};
 use crate::smt::{digest, Formula, Range, Sort};
+
+/// The smallest number of kinds in a [boxed](Kind::is_boxed) record.
+const MIN_BOXED: usize = 48;
 
 /// A union of kinds, in the order of their classes.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -86,6 +89,22 @@ impl Kind {
             }
             Self::Opaque(_) => Class::Opaque,
         }
+    }
+
+    /// Returns `true` for an innermost large record. Its unknown values have a handle, so that comparing two of them
+    /// takes one equation.
+    pub(super) fn is_boxed(&self) -> bool {
+        self.is_large_record()
+            && !self.has_part(&|own| matches!(own, Self::Opaque(_)) || own.is_large_record())
+    }
+
+    fn is_large_record(&self) -> bool {
+        matches!(self, Self::Record(_)) && Shape::from(self.clone()).measure().0 >= MIN_BOXED
+    }
+
+    fn has_part(&self, test: &dyn Fn(&Self) -> bool) -> bool {
+        let has = |shape: &&mut Shape| shape.0.iter().any(|own| test(own) || own.has_part(test));
+        self.clone().results().iter().any(has)
     }
 
     /// Returns the keys of a function or the elements of a set, and `true` if they are finitely many.
@@ -291,7 +310,11 @@ impl Shape {
 
 impl Context {
     pub(crate) fn shape(&self, value: &Symbolic) -> Shape {
-        Shape(value.0.iter().map(|case| self.kind(&case.part)).collect())
+        let kind = |case: &Case| match case.boxed() {
+            Some(handle) => self.boxes.kind(handle),
+            None => self.kind(&case.part),
+        };
+        Shape(value.0.iter().map(kind).collect())
     }
 
     /// Returns the plain shape of the elements of `set`.

@@ -58,10 +58,15 @@ impl Context {
         let cases = shape.0.iter().zip(guards(&tags));
         Symbolic(
             cases
-                .map(|(kind, guard)| Case {
-                    guard,
-                    part: self.unknown_part(kind, origin),
-                    handle: None,
+                .map(|(kind, guard)| {
+                    if self.bound.is_none() && kind.is_boxed() {
+                        return self.unknown_box(guard, kind, origin);
+                    }
+                    Case {
+                        guard,
+                        part: self.unknown_part(kind, origin),
+                        handle: None,
+                    }
                 })
                 .collect(),
         )

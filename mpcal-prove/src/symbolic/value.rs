@@ -1,8 +1,10 @@
 //! [`Symbolic`], the representation of a value, with its constructors and traversals.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use super::cases::Cases;
 use super::{Context, Shape, Unsupported};
 use crate::smt::{Formula, Sort, Substitution};
 
@@ -10,7 +12,7 @@ use crate::smt::{Formula, Sort, Substitution};
 ///
 /// The value without cases is *undefined*. It results from an evaluation that always fails, and no collection contains it.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Symbolic(pub(super) Rc<[Case]>);
+pub(crate) struct Symbolic(pub(super) Cases);
 
 /// The form that a value has if `guard` holds.
 #[derive(Clone, Debug, PartialEq)]
@@ -83,6 +85,15 @@ pub(crate) struct Function {
     pub(super) result: Symbolic,
 }
 
+type TermMap = Rc<dyn Fn(Formula) -> Formula>;
+
+impl Case {
+    /// Returns the handle of a boxed record, which determines all of its contents.
+    pub(super) fn boxed(&self) -> Option<Formula> {
+        self.handle.filter(|_| matches!(self.part, Part::Record(_)))
+    }
+}
+
 impl Part {
     pub(super) fn class(&self) -> Class {
         match self {
@@ -96,7 +107,7 @@ impl Part {
         }
     }
 
-    fn map(&self, map: &mut dyn FnMut(Formula) -> Formula) -> Self {
+    fn map(&self, map: &TermMap) -> Self {
         match self {
             Self::Scalar(term) => Self::Scalar(map(*term)),
             Self::Unset | Self::Opaque(_) => self.clone(),
@@ -126,6 +137,24 @@ impl Part {
         }
     }
 
+    /// Returns the terms of the part, other than those of its children.
+    fn terms(&self) -> Vec<Formula> {
+        match self {
+            Self::Scalar(term) => vec![*term],
+            Self::Unset | Self::Opaque(_) | Self::Tuple(_) => Vec::new(),
+            Self::Record(fields) => fields.values().map(|(is_present, _)| *is_present).collect(),
+            Self::Sequence(own) => vec![own.length],
+            Self::Set(set) | Self::Function(Function { domain: set, .. }) => {
+                let bounds = set.bounds.into_iter().flat_map(<[_; 2]>::from);
+                set.generators
+                    .iter()
+                    .map(|own| own.condition)
+                    .chain(bounds)
+                    .collect()
+            }
+        }
+    }
+
     /// Returns the values directly inside the part, each with the variables that the part binds for it.
     fn children(&self) -> Vec<(&[Formula], &Symbolic)> {
         match self {
@@ -150,7 +179,7 @@ impl Set {
             .map(|own| (&own.variables[..], &own.element))
     }
 
-    fn map(&self, map: &mut dyn FnMut(Formula) -> Formula) -> Self {
+    fn map(&self, map: &TermMap) -> Self {
         let mut generators = Vec::new();
         for own in &self.generators {
             let condition = map(own.condition);
@@ -174,11 +203,12 @@ impl Set {
 
 impl From<Part> for Symbolic {
     fn from(part: Part) -> Self {
-        Self(Rc::new([Case {
+        let case = Case {
             guard: true.into(),
             part,
             handle: None,
-        }]))
+        };
+        Self(vec![case].into())
     }
 }
 
@@ -224,7 +254,7 @@ impl Symbolic {
 
     /// Returns `true` if one of the two values is a clone of the other.
     pub(crate) fn is_same(&self, other: &Self) -> bool {
-        Rc::ptr_eq(&self.0, &other.0)
+        self.0.is_same(&other.0)
     }
 
     /// Returns the part of a value that has a single case.
@@ -256,52 +286,67 @@ impl Symbolic {
             .or_else(|| children.find_map(|(_, child)| child.find_opaque()))
     }
 
-    fn map(&self, map: &mut dyn FnMut(Formula) -> Formula) -> Self {
-        let mut cases = Vec::new();
-        for case in self.0.iter() {
-            let guard = map(case.guard);
-            if !guard.is_false() {
-                cases.push(Case {
-                    guard,
-                    part: case.part.map(map),
-                    handle: case.handle.map(&mut *map),
-                });
+    /// Applies `map` to the terms of each part when that part is first inspected.
+    fn map(&self, map: &TermMap) -> Self {
+        let original = self.clone();
+        let map = Rc::clone(map);
+
+        Self(Cases::lazy(move || {
+            let mut cases = Vec::new();
+            for case in original.0.iter() {
+                let guard = map(case.guard);
+                if !guard.is_false() {
+                    cases.push(Case {
+                        guard,
+                        part: case.part.map(&map),
+                        handle: case.handle.map(&*map),
+                    });
+                }
             }
-        }
-        Self(cases.into())
+            cases
+        }))
     }
 
     pub(crate) fn replace(&self, variables: &[Formula], values: &[Formula]) -> Self {
         if variables.is_empty() {
             return self.clone();
         }
-        let mut substitution = Substitution::new(variables, values);
-        self.map(&mut |term| substitution.apply(term))
+        let substitution = RefCell::new(Substitution::new(variables, values));
+        let map: TermMap = Rc::new(move |term| substitution.borrow_mut().apply(term));
+        self.map(&map)
     }
 
     /// Returns the free variables, and `true` if the value does not depend on the state.
     pub(crate) fn dependencies(&self) -> (Vec<Formula>, bool) {
+        let mut terms = Vec::new();
         let mut bound = Vec::new();
         let mut pending = vec![self];
         while let Some(value) = pending.pop() {
-            for (variables, child) in value.0.iter().flat_map(|case| case.part.children()) {
-                bound.extend_from_slice(variables);
-                pending.push(child);
+            for case in value.0.iter() {
+                terms.push(case.guard);
+                terms.extend(case.handle);
+                if case.boxed().is_some() {
+                    continue;
+                }
+
+                terms.extend(case.part.terms());
+                for (variables, child) in case.part.children() {
+                    bound.extend_from_slice(variables);
+                    pending.push(child);
+                }
             }
         }
 
         let mut free = Vec::new();
         let mut is_rigid = true;
-        self.map(&mut |term| {
-            let node = term.node();
+        for node in terms.into_iter().map(Formula::node) {
             is_rigid &= node.is_rigid;
             for variable in &node.variables {
                 if !free.contains(variable) && !bound.contains(variable) {
                     free.push(*variable);
                 }
             }
-            term
-        });
+        }
         (free, is_rigid)
     }
 

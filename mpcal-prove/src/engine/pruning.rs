@@ -1,0 +1,77 @@
+//! The removal of dead paths and of corollaries from a large system, before its obligations are built.
+
+use foldhash::{HashMap, HashSet};
+
+use super::obligations::Obligation;
+use super::{portfolio, Engine};
+use crate::smt::{clauses, Formula};
+
+/// The number of paths from which pruning saves more queries than it takes.
+const MIN_PATHS: usize = 64;
+
+impl Engine<'_> {
+    pub(super) fn is_large(&self) -> bool {
+        self.exact.system.next.paths.len() >= MIN_PATHS
+    }
+
+    pub(super) fn prune(&mut self) {
+        self.remove_dead_paths();
+        self.remove_evident_checks();
+        self.find_corollaries();
+    }
+
+    /// Removes the paths that no state with the lemmas enables.
+    fn remove_dead_paths(&mut self) {
+        let paths = self.exact.system.next.paths.iter();
+        let mut claims: Vec<_> = paths
+            .map(|(path, _)| Obligation::denial(path.guard(), false))
+            .collect();
+        claims.retain(|own| !self.is_cached(own));
+
+        let open = self.discharge(claims, portfolio::DEAD_PATH);
+        let live: HashSet<_> = open.iter().map(|own| !own.conclusion()).collect();
+        self.exact
+            .system
+            .next
+            .paths
+            .retain(|(path, _)| live.contains(&path.guard()));
+    }
+
+    /// Splits the checks that each path has passed, and removes those that its guard evidently implies.
+    fn remove_evident_checks(&mut self) {
+        let mut known = HashMap::default();
+        let mut pool = Vec::new();
+
+        for (path, _) in &mut self.exact.system.next.paths {
+            let guard = path.guard();
+            let mut seen = HashSet::default();
+            for check in std::mem::take(&mut path.passed) {
+                let parts = known.entry(check).or_insert_with(|| clauses::split(check));
+                let is_needed = |part: &&Formula| {
+                    seen.insert(**part)
+                        && !guard
+                            .implies(clauses::open_with(**part, &mut pool))
+                            .is_true()
+                };
+                path.passed.extend(parts.iter().filter(is_needed));
+            }
+        }
+    }
+
+    /// Finds the lemmas that follow from those before them.
+    fn find_corollaries(&mut self) {
+        let count = self.problem.spec.invariants.len();
+        for lemma in 0..count {
+            let claim = self.exact.corollary(lemma, (lemma..count).collect());
+            let holds = |part| {
+                self.is_cached(&part)
+                    || self
+                        .discharge(vec![part], portfolio::EARLY_COROLLARY)
+                        .is_empty()
+            };
+            if claim.split().all(holds) {
+                self.corollaries.insert(lemma, true);
+            }
+        }
+    }
+}
