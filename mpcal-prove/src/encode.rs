@@ -73,6 +73,8 @@ struct Encoder<'p> {
     /// The values that the action has assigned so far.
     next: Vec<Option<Symbolic>>,
     is_primed: bool,
+    /// `true` in an action, which may be weakened, and `false` in a lemma or an assumption.
+    is_in_action: bool,
     /// The variables of `current` that have been read.
     reads: BTreeSet<usize>,
     /// The variables of `next` that have been read, in order and with repetitions.
@@ -104,6 +106,7 @@ impl<'p> Encoder<'p> {
             current: None,
             next: Vec::new(),
             is_primed: false,
+            is_in_action: false,
             reads: BTreeSet::new(),
             next_reads: Vec::new(),
             definitions: HashMap::default(),
@@ -123,6 +126,7 @@ impl<'p> Encoder<'p> {
     fn reset(&mut self, current: Option<&[Symbolic]>) {
         self.current = current.map(<[_]>::to_vec);
         self.next = vec![None; self.problem.spec.variables.len()];
+        self.is_in_action = false;
         self.reads.clear();
         self.next_reads.clear();
         self.definitions.clear();

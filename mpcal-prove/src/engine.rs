@@ -8,6 +8,8 @@ mod obligations;
 mod observation;
 mod portfolio;
 mod pruning;
+mod query;
+mod schedule;
 mod vacuity;
 mod witnesses;
 
@@ -23,7 +25,8 @@ use mpcal_values::Value;
 
 use self::cache::Cache;
 use self::obligations::{Encoding, Obligation};
-use self::portfolio::{Attempt, Portfolio};
+use self::portfolio::Portfolio;
+use self::schedule::Attempt;
 pub(crate) use self::vacuity::Vacuity;
 use crate::problem::Problem;
 use crate::solver::Solvers;
@@ -139,9 +142,9 @@ impl<'p> Engine<'p> {
         let is_large = self.is_large();
         let first = if is_large {
             self.prune();
-            portfolio::LARGE
+            schedule::LARGE
         } else {
-            portfolio::FIRST
+            schedule::FIRST
         };
 
         let is_corollary = |lemma| self.corollaries.get(&lemma) == Some(&true);
@@ -183,7 +186,7 @@ impl<'p> Engine<'p> {
                 if is_large {
                     parts = self.discharge(parts, first);
                 }
-                let parts = self.discharge(parts, portfolio::SECOND);
+                let parts = self.discharge(parts, schedule::SECOND);
 
                 // A bounded encoding of a large system takes longer than the remaining attempts.
                 if !is_large {
@@ -204,7 +207,7 @@ impl<'p> Engine<'p> {
 
         for batch in hard.chunks(self.settings.threads.max(1)) {
             progress(done.min(summary.total), summary.total);
-            for open in self.discharge(batch.to_vec(), &portfolio::last(self.settings.timeout)) {
+            for open in self.discharge(batch.to_vec(), &schedule::last(self.settings.timeout)) {
                 if is_large {
                     if let Some(refuted) =
                         self.refute(std::slice::from_ref(&open), &mut searches, refute)
@@ -235,7 +238,7 @@ impl<'p> Engine<'p> {
         }
 
         if self.exact.system.cx.has_mixed_kinds.get() {
-            summary.assumptions.push("in collections and membership tests, values of different kinds are unequal (TLC may refuse to compare them)".into());
+            summary.assumptions.push("in collections and membership tests, values of different kinds are unequal (`verify` and TLC may refuse to compare them)".into());
         }
     }
 
@@ -247,7 +250,7 @@ impl<'p> Engine<'p> {
 
         if let Some(directory) = &self.settings.dump {
             let path = directory.join(format!("open{}.smt2", summary.open.len() + 1));
-            let (text, _) = portfolio::query(&self.exact, obligation, portfolio::Form::PLAIN);
+            let (text, _) = query::query(&self.exact, obligation, query::Form::PLAIN);
             if let Err(error) = fs::create_dir_all(directory).and_then(|()| fs::write(&path, text))
             {
                 open.reason += &format!("; cannot write {}: {error}", path.display());
@@ -305,7 +308,7 @@ impl<'p> Engine<'p> {
                 .map(|(index, _)| *index);
             let claim = self.exact.corollary(lemma, earlier.collect());
             let holds = self.is_cached(&claim)
-                || self.discharge(vec![claim], portfolio::COROLLARY).is_empty();
+                || self.discharge(vec![claim], schedule::COROLLARY).is_empty();
             self.corollaries.insert(lemma, holds);
         }
 

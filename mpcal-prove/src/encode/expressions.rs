@@ -5,7 +5,7 @@ use mpcal_eval::spec::{Dialect, Term, TermKind, Update};
 use super::scope::Scope;
 use super::Encoder;
 use crate::smt::{Formula, Sort};
-use crate::symbolic::Symbolic;
+use crate::symbolic::{Part, Symbolic};
 
 impl<'p> Encoder<'p> {
     pub(super) fn evaluate(&mut self, term: &'p Term, scope: &Scope<'p>) -> Symbolic {
@@ -124,7 +124,8 @@ impl<'p> Encoder<'p> {
     /// condition, so that the record's fields do not all become opaque.
     fn arm_guard(&mut self, guard: &'p Term, arm: &'p Term, scope: &Scope<'p>) -> Formula {
         let value = self.value(guard, scope);
-        let can_guess = value.as_opaque().is_some()
+        let can_guess = self.is_in_action
+            && value.as_opaque().is_some()
             && self.summaries.is_empty()
             && matches!(self.resolve(arm, scope).0.kind, TermKind::Record(_));
         if !can_guess {
@@ -165,7 +166,11 @@ impl<'p> Encoder<'p> {
         let value = self.given(&[], has_key, |this| {
             this.except(&inner, rest, update, scope)
         });
-        if value == inner && old.only().is_some() {
+
+        // Two opaque values look alike. That is harmless only where the old entry is opaque too.
+        let is_one_entry = matches!(function, Part::Sequence(_) | Part::Function(_))
+            || key.as_scalar().is_some_and(Formula::is_literal);
+        if is_one_entry && value == inner && old.only().is_some() {
             return old.clone();
         }
         self.cx.update(&function, key, &value).into()

@@ -299,6 +299,7 @@ impl<'p> Encoder<'p> {
     /// Executes the next-state relation from `current`, or else the initial predicate.
     fn relation(&mut self, current: Option<&[Symbolic]>) -> Result<Relation, Unsupported> {
         self.reset(current);
+        self.is_in_action = true;
         let [initial, next] = self.behaviour()?;
         let (name, conjuncts) = if current.is_some() {
             ("Next", next)

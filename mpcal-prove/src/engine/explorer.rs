@@ -7,7 +7,8 @@ use mpcal_eval::spec::Term;
 
 use super::obligations::Obligation;
 use super::observation::{Assignment, Observer};
-use super::portfolio::{self, Portfolio};
+use super::portfolio::Portfolio;
+use super::schedule;
 use super::{Engine, Settings, Witness};
 use crate::encode::System;
 use crate::problem::Problem;
@@ -260,10 +261,10 @@ impl Engine<'_> {
                 continue;
             }
 
-            let resists = |part| !self.discharge(vec![part], portfolio::SECOND).is_empty();
+            let resists = |part| !self.discharge(vec![part], schedule::SECOND).is_empty();
             let is_open = |own: &Obligation| own.is_doubtful || own.split().any(resists);
             if self
-                .discharge(vec![obligation], portfolio::FIRST)
+                .discharge(vec![obligation], schedule::FIRST)
                 .iter()
                 .any(is_open)
             {

@@ -3,7 +3,7 @@
 use foldhash::{HashMap, HashSet};
 
 use super::obligations::Obligation;
-use super::{portfolio, Engine};
+use super::{schedule, Engine};
 use crate::smt::{clauses, Formula};
 
 /// The number of paths from which pruning saves more queries than it takes.
@@ -28,7 +28,7 @@ impl Engine<'_> {
             .collect();
         claims.retain(|own| !self.is_cached(own));
 
-        let open = self.discharge(claims, portfolio::DEAD_PATH);
+        let open = self.discharge(claims, schedule::DEAD_PATH);
         let live: HashSet<_> = open.iter().map(|own| !own.conclusion()).collect();
         self.exact
             .system
@@ -66,7 +66,7 @@ impl Engine<'_> {
             let holds = |part| {
                 self.is_cached(&part)
                     || self
-                        .discharge(vec![part], portfolio::EARLY_COROLLARY)
+                        .discharge(vec![part], schedule::EARLY_COROLLARY)
                         .is_empty()
             };
             if claim.split().all(holds) {

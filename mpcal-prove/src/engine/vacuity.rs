@@ -3,7 +3,8 @@
 use mpcal_eval::spec::Location;
 
 use super::obligations::Obligation;
-use super::portfolio::{Attempt, Form};
+use super::query::Form;
+use super::schedule::Attempt;
 use super::witnesses::{Finding, BOUNDS};
 use super::{Engine, Witness};
 use crate::encode::System;
@@ -38,7 +39,7 @@ impl Engine<'_> {
             let claim = Obligation::denial(formula, is_initial);
             formula.is_false() || self.discharge(vec![claim], attempts).is_empty()
         };
-        if is_impossible(has_initial_state(system), true, super::portfolio::COROLLARY) {
+        if is_impossible(has_initial_state(system), true, super::schedule::COROLLARY) {
             return Vacuity {
                 is_contradictory: true,
                 ..Vacuity::default()
@@ -65,7 +66,7 @@ impl Engine<'_> {
             let (is_set, set) = system.cx.as_set(value);
             let is_tiny = (is_integer & integer.at_most(Formula::int(1)))
                 | (is_set & set.all(|one| set.all(|other| system.cx.equal(one, other))));
-            if !is_tiny.is_false() && is_impossible(!is_tiny, true, super::portfolio::COROLLARY) {
+            if !is_tiny.is_false() && is_impossible(!is_tiny, true, super::schedule::COROLLARY) {
                 vacuity.tiny_constants.push(index);
             }
         }

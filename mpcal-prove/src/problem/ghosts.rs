@@ -33,7 +33,7 @@ pub(super) fn apply_to(problem: &mut Problem, names: &[String]) -> Checked<()> {
     let init = Extension::of(spec, &init, &ghosts, false)?;
     let mut next = Extension::of(spec, &next, &ghosts, true)?;
     problem.notes.push(format!(
-        "the ghost variables ({}) do not restrict {} or {}",
+        "the ghost variables ({}) do not restrict {} or {}, given that their updates do not fail",
         names.join(", "),
         init.name,
         next.name

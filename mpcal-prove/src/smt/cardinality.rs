@@ -1,5 +1,7 @@
 //! Facts about the sizes of finite sets. They are incomplete, but cover the usual arguments about quorums.
 
+pub(crate) mod directed;
+
 use super::{Formula, Sort};
 
 /// The largest number of sets that are compared pairwise.

@@ -17,7 +17,7 @@ pub(crate) fn split(formula: Formula) -> Vec<Formula> {
     split_under(true.into(), formula, &mut clauses);
 
     let close = |clause: Formula| {
-        let clause = !skolemize(!clause);
+        let clause = !open_premises(!clause);
         let mut opened = clause.node().variables.clone();
         opened.retain(|variable| !formula.mentions(*variable));
         clause.for_all(&opened)
@@ -48,6 +48,21 @@ fn split_under(premise: Formula, conclusion: Formula, clauses: &mut Vec<Formula>
     } else {
         clauses.push(premise.implies(conclusion));
     }
+}
+
+/// Opens the existential quantifiers among the conjuncts of `violation`.
+///
+/// One inside a disjunction stays, or a solver would need a term for its variable even to use the other cases.
+fn open_premises(violation: Formula) -> Formula {
+    Formula::all(
+        violation
+            .conjuncts()
+            .into_iter()
+            .map(|premise| match (!premise).open() {
+                Some((body, _)) => open_premises(!body),
+                None => premise,
+            }),
+    )
 }
 
 /// Removes the leading quantifiers of `clause`. Their variables come from `pool`, which grows as needed.

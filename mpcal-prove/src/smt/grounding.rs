@@ -10,11 +10,22 @@ use super::{Formula, Op, Sort};
 /// The largest number of instances of a subformula.
 const MAX_INSTANCES: usize = 130;
 
+/// The treatment of the quantifiers over constant sets.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) enum Grounding {
+    Off,
+    /// Their instances for the goal's variables are added.
+    Added,
+    /// Those instances replace them.
+    Alone,
+    /// They replace only those with another quantifier inside, whose witnesses would cause ever more instances.
+    Alternating,
+}
+
 /// A rewrite that weakens formulas, so it preserves their satisfiability.
 pub(crate) struct Grounder {
     witnesses: Vec<Formula>,
-    /// `true` to keep each quantifier beside its instances.
-    keeps_quantifiers: bool,
+    mode: Grounding,
     results: HashMap<(Formula, bool), Formula>,
 }
 
@@ -44,10 +55,10 @@ fn has_constant_range(body: Formula, variable: Formula) -> bool {
 
 impl Grounder {
     /// Returns a rewrite that instantiates quantifiers with the variables of `goal`.
-    pub(crate) fn new(goal: Formula, keeps_quantifiers: bool) -> Self {
+    pub(crate) fn new(goal: Formula, mode: Grounding) -> Self {
         Self {
             witnesses: witnesses(goal),
-            keeps_quantifiers,
+            mode,
             results: HashMap::default(),
         }
     }
@@ -59,7 +70,7 @@ impl Grounder {
     /// Returns a weaker formula if `is_positive` is `true`, and otherwise a stronger one.
     fn rewrite(&mut self, formula: Formula, is_positive: bool, copy_count: usize) -> Formula {
         let node = formula.node();
-        if node.height == 0 {
+        if node.height == 0 || self.mode == Grounding::Off {
             return formula;
         }
         if let Some(known) = self.results.get(&(formula, is_positive)) {
@@ -81,10 +92,14 @@ impl Grounder {
 
     fn instantiate(&mut self, formula: Formula, copy_count: usize) -> Formula {
         let (body, variables) = formula.open_all();
+        if self.mode == Grounding::Alternating && body.node().height == 0 {
+            return formula;
+        }
+
         let mut instances = vec![body];
         for &variable in variables
             .iter()
-            .filter(|own| has_constant_range(body, **own))
+            .filter(|own| !matches!(own.sort(), Sort::Handle(_)) && has_constant_range(body, **own))
         {
             let values: Vec<_> = self
                 .witnesses
@@ -104,7 +119,7 @@ impl Grounder {
         }
 
         let copy_count = copy_count * instances.len();
-        let original = self.keeps_quantifiers.then_some(formula);
+        let original = (self.mode == Grounding::Added).then_some(formula);
         let instances = instances
             .into_iter()
             .map(|own| self.rewrite(own, true, copy_count).for_all(&variables));

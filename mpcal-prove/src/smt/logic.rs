@@ -59,7 +59,7 @@ impl Formula {
         self.as_bool() == Some(false)
     }
 
-    fn is_literal(self) -> bool {
+    pub(crate) fn is_literal(self) -> bool {
         self.as_int().is_some() || self.as_text().is_some()
     }
 

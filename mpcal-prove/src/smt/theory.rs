@@ -365,6 +365,42 @@ impl Theory {
         axioms.extend(cardinality::facts(&sets, &universes, &witnesses, strength));
         axioms
     }
+
+    /// Returns the sets whose sizes occur in `formulas`.
+    pub(crate) fn counted_sets(&self, formulas: &[Formula]) -> Vec<CountedSet> {
+        let mut seen = HashSet::default();
+        let mut found = Vec::new();
+        for formula in formulas {
+            formula.walk(&mut seen, &mut |term| found.extend(self.description(term)));
+        }
+        found.retain(|own| own.definition.meaning == Meaning::Count);
+
+        let family = |mut description: Description| {
+            let call = description.size();
+            let bound = call.bound_variables();
+            let indices = Formula::fresh_like(&bound);
+            description.arguments = call.replace(&bound, &indices).node().operands.clone();
+            description.counted(indices)
+        };
+        found.into_iter().map(family).collect()
+    }
+
+    /// Returns the constant sets whose sizes `formulas` link to those of counted sets.
+    pub(crate) fn linked_universes(&self, formulas: &[Formula]) -> Vec<CountedSet> {
+        let mut terms = HashSet::default();
+        for formula in formulas {
+            formula.walk(&mut terms, &mut |_| {});
+        }
+        let linked = counting::linked_quantities(&self.counted_sets(formulas), &terms);
+
+        let mut universes = self.universes.borrow().clone();
+        universes.retain(|own| {
+            let symbols = counting::quantities(own.size);
+            let is_linked = symbols.iter().all(|symbol| linked.contains(symbol));
+            is_linked && !symbols.is_empty()
+        });
+        universes
+    }
 }
 
 /// Returns the axioms that two choices among the same values are equal.

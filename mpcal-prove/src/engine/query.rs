@@ -1,0 +1,223 @@
+//! The query for an obligation, in forms that differ in their hypotheses, instances and axioms.
+
+use super::obligations::{Encoding, Hypothesis, Obligation};
+use crate::smt::cardinality::directed::Occurrences;
+use crate::smt::cardinality::Strength;
+use crate::smt::grounding::{Grounder, Grounding};
+use crate::smt::print::Script;
+use crate::smt::{clauses, Formula};
+
+/// The form of a query. Every form keeps the hypotheses that another proof for the same lemma has used.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) struct Form {
+    /// `true` to keep only the hypotheses whose parts of the state all occur in the step or the goal.
+    is_focused: bool,
+    /// `true` to leave out the lemmas after the goal's.
+    is_ordered: bool,
+    has_shifts: bool,
+    strength: Strength,
+    grounding: Grounding,
+    argument: Option<Argument>,
+}
+
+/// An argument about quorums, for which a query gets just the necessary facts.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+enum Argument {
+    Growth,
+    Overlap,
+}
+
+impl Form {
+    pub(super) const PLAIN: Self = Self {
+        is_focused: false,
+        is_ordered: false,
+        has_shifts: false,
+        strength: Strength::Basic,
+        grounding: Grounding::Off,
+        argument: None,
+    };
+
+    pub(super) const GROWTH: Self = Self {
+        strength: Strength::Minimal,
+        argument: Some(Argument::Growth),
+        ..Self::PLAIN
+    };
+
+    pub(super) const OVERLAP: Self = Self {
+        argument: Some(Argument::Overlap),
+        ..Self::GROWTH
+    };
+
+    pub(super) const SHIFTED: Self = Self {
+        has_shifts: true,
+        ..Self::PLAIN
+    };
+
+    pub(super) const FOCUSED: Self = Self {
+        is_focused: true,
+        ..Self::MINIMAL
+    };
+
+    pub(super) const MINIMAL: Self = Self {
+        strength: Strength::Minimal,
+        ..Self::SHIFTED
+    };
+
+    pub(super) const GROUND: Self = Self {
+        grounding: Grounding::Alone,
+        ..Self::MINIMAL
+    };
+
+    pub(super) const STRATIFIED: Self = Self {
+        grounding: Grounding::Alternating,
+        ..Self::MINIMAL
+    };
+
+    pub(super) const STRATIFIED_COUNTS: Self = Self {
+        strength: Strength::Pairwise,
+        ..Self::STRATIFIED
+    };
+
+    pub(super) const SEEDED: Self = Self {
+        grounding: Grounding::Added,
+        ..Self::MINIMAL
+    };
+
+    pub(super) const PAIRWISE: Self = Self {
+        strength: Strength::Pairwise,
+        ..Self::SHIFTED
+    };
+
+    pub(super) const UNCOUNTED: Self = Self {
+        strength: Strength::Nothing,
+        ..Self::PLAIN
+    };
+
+    pub(super) const LEAN: Self = Self {
+        is_ordered: true,
+        ..Self::UNCOUNTED
+    };
+
+    pub(super) const ORDERED: Self = Self {
+        is_ordered: true,
+        ..Self::PLAIN
+    };
+
+    pub(super) const COUNTING: Self = Self {
+        strength: Strength::Quantified,
+        ..Self::ORDERED
+    };
+
+    pub(super) const LEANEST: Self = Self {
+        is_focused: true,
+        ..Self::LEAN
+    };
+
+    pub(super) const RICH: Self = Self {
+        strength: Strength::Rich,
+        ..Self::SHIFTED
+    };
+
+    pub(super) const QUANTIFIED: Self = Self {
+        strength: Strength::Quantified,
+        ..Self::SHIFTED
+    };
+
+    /// Returns `true` if a model of a query in this form is a good sign of a counterexample.
+    pub(super) fn is_complete(self) -> bool {
+        !self.is_focused
+            && !self.is_ordered
+            && !matches!(self.strength, Strength::Nothing | Strength::Minimal)
+    }
+
+    /// Returns `false` if an attempt in this form would be wasted on `obligation`.
+    pub(super) fn suits(self, encoding: &Encoding<'_>, obligation: &Obligation) -> bool {
+        let theory = &encoding.system.cx.theory;
+        let mut hypotheses = encoding.hypotheses(obligation);
+        self.argument.is_none() || hypotheses.any(|own| theory.has_count(own.clause))
+    }
+}
+
+/// Returns the text of the query that denies `obligation`, and its hypotheses.
+pub(super) fn query(
+    encoding: &Encoding<'_>,
+    obligation: &Obligation,
+    form: Form,
+) -> (String, Vec<Formula>) {
+    let theory = &encoding.system.cx.theory;
+    let goal = clauses::skolemize(!obligation.open_conclusion());
+    let guard = clauses::skolemize(obligation.guard);
+    let denial = goal & guard;
+    let support = theory.support(denial);
+
+    let is_relevant = |own: &&Hypothesis| {
+        let is_later = obligation.lemma.is_some() && own.lemma > obligation.lemma;
+        let is_omitted =
+            (form.is_ordered && is_later) || (form.is_focused && !own.support.is_subset(&support));
+        !is_omitted
+            || encoding
+                .used
+                .borrow()
+                .contains(&(obligation.lemma, own.clause))
+    };
+    let hypotheses: Vec<_> = encoding
+        .hypotheses(obligation)
+        .filter(is_relevant)
+        .map(|own| own.clause)
+        .collect();
+    let passed = obligation
+        .passed
+        .iter()
+        .filter(|check| !form.is_focused || theory.support(**check).is_subset(&support))
+        .filter(|check| form.strength != Strength::Nothing || !theory.has_count(**check));
+
+    let prepare = |formula: &Formula| {
+        if form.has_shifts {
+            clauses::with_shifts(*formula)
+        } else {
+            *formula
+        }
+    };
+
+    let mut grounder = Grounder::new(denial, form.grounding);
+    let mut ground = |formula: &Formula| prepare(&grounder.apply(*formula));
+
+    let tracked: Vec<_> = hypotheses.iter().map(&mut ground).collect();
+    let mut assertions: Vec<_> = [&denial].into_iter().chain(passed).map(ground).collect();
+    assertions.extend(
+        theory
+            .axioms(&[&assertions[..], &tracked].concat(), form.strength)
+            .iter()
+            .map(prepare),
+    );
+
+    if let Some(argument) = form.argument {
+        // A set grows from its own earlier value, whereas any two sets may overlap.
+        let sources = encoding.hypotheses(obligation).filter(|own| {
+            argument == Argument::Overlap || own.lemma.is_none() || own.lemma == obligation.lemma
+        });
+        let sources: Vec<_> = sources.map(|own| own.clause).collect();
+
+        let sets = Occurrences {
+            goal: theory.counted_sets(&[goal]),
+            guard: theory.counted_sets(&[guard]),
+            hypotheses: theory.counted_sets(&sources),
+            universes: theory.linked_universes(&[&sources[..], &[denial]].concat()),
+            step_variables: obligation.guard.node().variables.clone(),
+        };
+        assertions.extend(match argument {
+            Argument::Growth => sets.growth(),
+            Argument::Overlap => sets.overlaps(goal),
+        });
+    }
+
+    (
+        Script {
+            assertions: &assertions,
+            tracked: &tracked,
+            observed: &[],
+        }
+        .text(),
+        hypotheses,
+    )
+}

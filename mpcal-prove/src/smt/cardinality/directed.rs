@@ -1,0 +1,112 @@
+//! The few facts about sizes that the form of an obligation calls for. Comparing all sets swamps a solver.
+
+use foldhash::HashSet;
+
+use super::{CountedSet, MAX_SETS, MAX_TRIPLED};
+use crate::smt::Formula;
+
+/// The counted sets of an obligation, by the place where they occur.
+pub(crate) struct Occurrences {
+    pub(crate) goal: Vec<CountedSet>,
+    pub(crate) guard: Vec<CountedSet>,
+    pub(crate) hypotheses: Vec<CountedSet>,
+    pub(crate) universes: Vec<CountedSet>,
+    /// The choices of the step, such as `self`.
+    pub(crate) step_variables: Vec<Formula>,
+}
+
+fn instances<'s>(
+    families: impl IntoIterator<Item = &'s CountedSet>,
+    witnesses: &[Formula],
+) -> Vec<CountedSet> {
+    let mut sets: Vec<CountedSet> = Vec::new();
+    for set in families
+        .into_iter()
+        .flat_map(|own| own.instances(witnesses))
+    {
+        if sets.len() < MAX_SETS && sets.iter().all(|known| known.size != set.size) {
+            sets.push(set);
+        }
+    }
+    sets
+}
+
+/// Returns the facts that each of `parts` is no larger than those of `wholes` that include it.
+fn monotonicity(parts: &[CountedSet], wholes: &[CountedSet]) -> Vec<Formula> {
+    let mut facts = Vec::new();
+    for part in parts {
+        for whole in wholes.iter().filter(|own| own.sorts() == part.sorts()) {
+            facts.push(part.is_subset(whole).implies(part.size.at_most(whole.size)));
+        }
+    }
+    facts
+}
+
+impl Occurrences {
+    /// Returns the arguments of `calls` at which families of sets are worth instantiating.
+    fn keys(&self, calls: impl Iterator<Item = Formula>) -> Vec<Formula> {
+        let mut seen: HashSet<_> = self.step_variables.iter().copied().collect();
+        calls
+            .flat_map(|call| call.node().operands.clone())
+            .filter(|key| {
+                !key.is_constant() && key.bound_variables().is_empty() && seen.insert(*key)
+            })
+            .collect()
+    }
+
+    /// Returns the facts by which a set of the goal is large because it includes another.
+    pub(crate) fn growth(self) -> Vec<Formula> {
+        let keys = self.keys(self.goal.iter().map(|set| set.size));
+        let goal = instances(&self.goal, &keys);
+        let guard = instances(&self.guard, &keys);
+        let (constants, earlier): (Vec<_>, Vec<_>) = instances(&self.hypotheses, &keys)
+            .into_iter()
+            .partition(|set| set.size.is_constant());
+
+        [
+            monotonicity(&earlier, &goal),
+            monotonicity(&guard, &goal),
+            monotonicity(&guard, &constants),
+        ]
+        .concat()
+    }
+
+    /// Returns the facts by which large sets share an element, and one outside each small constant set.
+    pub(crate) fn overlaps(self, goal: Formula) -> Vec<Formula> {
+        let mut calls = Vec::new();
+        goal.walk(&mut HashSet::default(), &mut |term| {
+            calls.extend(term.symbol().map(|_| term))
+        });
+        let keys = self.keys(calls.into_iter());
+
+        let families = self.guard.iter().chain(&self.hypotheses);
+        let (constants, mut sets): (Vec<_>, Vec<_>) = instances(families, &keys)
+            .into_iter()
+            .partition(|set| set.size.is_constant());
+        sets.truncate(MAX_TRIPLED);
+
+        let mut facts = monotonicity(&sets, &constants);
+        for whole in &self.universes {
+            let is_comparable =
+                |set: &&CountedSet| set.sorts() == whole.sorts() && set.size != whole.size;
+            for (index, one) in sets.iter().filter(is_comparable).enumerate() {
+                for other in sets.iter().filter(is_comparable).take(index) {
+                    let are_inside = one.is_subset(whole) & other.is_subset(whole);
+                    let excess = one.size + other.size - whole.size;
+
+                    let are_disjoint = one.each(|tuple| !other.contains(tuple));
+                    facts
+                        .push((are_inside & are_disjoint).implies(excess.at_most(Formula::int(0))));
+
+                    for overlap in constants.iter().filter(is_comparable) {
+                        let is_confined = one
+                            .each(|tuple| other.contains(tuple).implies(overlap.contains(tuple)));
+                        facts
+                            .push((are_inside & is_confined).implies(excess.at_most(overlap.size)));
+                    }
+                }
+            }
+        }
+        facts
+    }
+}
