@@ -12,6 +12,7 @@ mod harness;
 mod mutants;
 mod operators;
 mod oracle;
+mod raft;
 mod random;
 mod replay;
 mod soundness;
