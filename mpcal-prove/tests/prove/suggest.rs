@@ -28,7 +28,7 @@ CONSTANT N
 ASSUME N \in Nat
 VARIABLE x
 Init == x = 0
-Next == x < N /\ x' = x + 1
+Next == x < N /\ x' = x + Stride
 Safe == x # 7";
 
 fn configuration(constants: &str) -> String {
@@ -63,16 +63,19 @@ fn pasted_lemmas_complete_a_proof() {
 #[test]
 #[ignore = "needs z3: cargo xtask test"]
 fn a_failed_search_gives_its_reason() {
+    // With a stride of 2 the invariant holds, but no candidate says that `x` is even.
     let cases = [
-        ("N = 2", Duration::MAX, "no candidate excludes"),
-        ("N = 9", Duration::MAX, "violates an invariant"),
-        ("N = 2", Duration::ZERO, "cut short"),
+        ("N = 20", 2, Duration::MAX, "no candidate excludes"),
+        ("N = 9", 1, Duration::MAX, "an invariant with N = 9"),
+        ("N = 2", 1, Duration::MAX, "violates an invariant"),
+        ("N = 2", 1, Duration::ZERO, "cut short"),
     ];
-    for (constants, time, reason) in cases {
+    for (constants, stride, time, reason) in cases {
+        let module = format!("Stride == {stride}{COUNTER}");
         let mut options = options();
         options.suggest_time = Some(time);
 
-        let report = try_prove(COUNTER, &configuration(constants), &options).unwrap();
+        let report = try_prove(&module, &configuration(constants), &options).unwrap();
         assert_eq!(report.verdict, Verdict::NotInductive, "{report}");
         assert_contains(&report.to_string(), reason);
     }
