@@ -104,6 +104,7 @@ struct Subject {
 impl Subject {
     /// Returns `None` unless the checker accepts `model` and the prover proves it.
     fn new(model: Model, options: &Options, rng: &mut Rng) -> Option<Self> {
+        println!("proving the original {}", model.root);
         let is_proved = || {
             model
                 .prove(options)

@@ -48,6 +48,8 @@ const OPERANDS: &[Operand] = &[
         &["(0 :> <<>> @@ 2 :> <<1>>)", "(0 :> <<2, 1>> @@ 2 :> <<>>)"],
     ),
     ("r", &["[a |-> 1]", "[a |-> 2, b |-> 1]", "[b |-> 0]"]),
+    ("big", &["Large(1)", "Large(2)"]),
+    ("huge", &["Large(3)", "Large(4)"]),
     ("o", &["Nil", "1", "2"]),
     ("u", &["Nil", "1", "TRUE", "{1}", "<<1>>"]),
 ];
@@ -55,6 +57,7 @@ const OPERANDS: &[Operand] = &[
 const PRELUDE: &str = r"CONSTANT Nil
 Twice(Op(_), x) == Op(Op(x))
 Either(c, x, y) == IF c THEN x ELSE y
+Large(x) == LET row == <<0, 0, 0, 0, 0, 0, 0>> IN [a |-> x, rows |-> <<row, row, row, row, row, row>>]
 RECURSIVE Times(_, _)
 Times(n, x) == IF n = 0 THEN 0 ELSE x + Times(n - 1, x)";
 

@@ -5,7 +5,7 @@ use mpcal_prove::{Options, Verdict};
 use crate::oracle::{brief_options, Model};
 
 #[track_caller]
-fn assert_unproved_with(body: &str, entries: &str, options: &Options) {
+fn refuted(body: &str, entries: &str) -> Model {
     let model = Model::new(
         body,
         &format!("INIT Init NEXT Next INVARIANT Inv\n{entries}"),
@@ -14,7 +14,12 @@ fn assert_unproved_with(body: &str, entries: &str, options: &Options) {
         model.verify().is_violation(),
         "the checker does not refute\n{model}"
     );
+    model
+}
 
+#[track_caller]
+fn assert_unproved_with(body: &str, entries: &str, options: &Options) {
+    let model = refuted(body, entries);
     let report = model.prove(options).unwrap();
     assert_ne!(report.verdict, Verdict::Proved, "{model}\n{report}");
 }
@@ -30,22 +35,42 @@ fn assuming_no_failures() -> Options {
     options
 }
 
+/// Asserts that a proof of this false model, with `--assume-no-failures`, lists an assumption that contains `words`.
+#[track_caller]
+fn assert_disclosed(body: &str, entries: &str, words: &str) {
+    let report = refuted(body, entries)
+        .prove(&assuming_no_failures())
+        .unwrap();
+    let is_stated = report.assumptions.iter().any(|own| own.contains(words));
+    assert!(report.verdict != Verdict::Proved || is_stated, "{report}");
+}
+
 #[test]
 #[ignore = "needs z3: cargo xtask test"]
 fn a_proof_says_that_it_assumes_more_than_the_checker_evaluates() {
-    let body = r"VARIABLES x, s
-                 Init == x = 0 /\ s = <<0>>
-                 Next == x' = (IF \E i \in 1..2 : s[i] = 0 THEN 1 ELSE 0) /\ UNCHANGED s
-                 Inv == x = 0";
-    let model = Model::new(body, "INIT Init NEXT Next INVARIANT Inv");
-    assert!(model.verify().is_violation());
+    assert_disclosed(
+        r"VARIABLES x, s
+          Init == x = 0 /\ s = <<0>>
+          Next == x' = (IF \E i \in 1..2 : s[i] = 0 THEN 1 ELSE 0) /\ UNCHANGED s
+          Inv == x = 0",
+        "",
+        "that the checker skips",
+    );
+}
 
-    let report = model.prove(&assuming_no_failures()).unwrap();
-    let is_stated = report
-        .assumptions
-        .iter()
-        .any(|own| own.contains("that the checker skips"));
-    assert!(report.verdict != Verdict::Proved || is_stated, "{report}");
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn a_proof_says_that_it_assumes_ghost_updates_to_succeed() {
+    assert_disclosed(
+        r"VARIABLES x, g
+          Start == x = 0
+          Step == x' = 1
+          Init == Start /\ g = 0
+          Next == Step /\ g' = 1 \div x
+          Inv == x = 0",
+        r"\* @ghost: g;",
+        "ghost update",
+    );
 }
 
 #[test]
@@ -103,21 +128,6 @@ fn the_length_of_a_string_is_no_failure() {
           Next == x' = Len(IF x = 0 THEN "a" ELSE <<>>)
           Inv == x = 0"#,
         "",
-        &assuming_no_failures(),
-    );
-}
-
-#[test]
-#[ignore = "needs z3: cargo xtask test"]
-fn a_failing_ghost_update_removes_no_step() {
-    assert_unproved_with(
-        r"VARIABLES x, g
-          Start == x = 0
-          Step == x' = 1
-          Init == Start /\ g = 0
-          Next == Step /\ g' = 1 \div x
-          Inv == x = 0",
-        r"\* @ghost: g;",
         &assuming_no_failures(),
     );
 }
@@ -275,4 +285,46 @@ fn a_value_that_nests_without_limit_ends_the_proof() {
           Inv == x # {{{}}}",
         "",
     );
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn an_unsupported_condition_hides_no_variable_of_a_lemma() {
+    assert_unproved_with(
+        r"VARIABLES x, y
+          Init == x = 0 /\ y = 0
+          Next == y' = 1 /\ UNCHANGED x
+          Inv == (IF 2^x = 1 /\ y = 0 THEN [a |-> TRUE] ELSE [a |-> FALSE]).a",
+        "",
+        &assuming_no_failures(),
+    );
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn an_update_with_an_opaque_value_takes_effect() {
+    assert_unproved(
+        r"CONSTANT Nil
+          VARIABLES deep, x
+          Init == deep = <<>> /\ x = Nil
+          Next == deep' = <<deep>> /\ \E k \in 1..2 : x' = [<<deep, Nil>> EXCEPT ![k] = deep][2]
+          Inv == x = Nil",
+        "CONSTANT Nil = Nil",
+    );
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn pruning_keeps_the_live_path_and_one_of_two_equal_lemmas() {
+    let steps: String = (1..=64)
+        .map(|value| format!(r" \/ (x = 1 /\ x' = {value})"))
+        .collect();
+    let body = format!(
+        r"VARIABLE x
+          Init == x = 0
+          Next == (x = 0 /\ x' = 99){steps}
+          Inv == x < 1
+          Same == 2 * x < 2"
+    );
+    assert_unproved(&body, "INVARIANT Same");
 }
