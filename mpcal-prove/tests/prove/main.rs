@@ -7,6 +7,7 @@ mod campaign;
 mod constants;
 mod corpus;
 mod environment;
+mod examples;
 mod ghosts;
 mod harness;
 mod mutants;

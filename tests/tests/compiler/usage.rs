@@ -402,6 +402,9 @@ fn templates_are_self_contained() {
         let output = mpcal(&made, &["check", &format!("{example}.tla")]);
         assert!(output.status.success(), "{}", text(&output));
     }
+
+    let output = mpcal(directory.path(), &["verify", "raft/raft_lemmas.tla"]);
+    assert!(output.status.success(), "{}", text(&output));
 }
 
 #[test]

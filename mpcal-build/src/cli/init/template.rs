@@ -73,6 +73,13 @@ impl Template {
                 include_str!("simulated.rs.txt").to_owned(),
             ));
         }
+        if self == Self::Raft {
+            let proof = [
+                ("raft_lemmas.tla", include_str!("raft_lemmas.tla")),
+                ("raft_lemmas.cfg", include_str!("raft_lemmas.cfg")),
+            ];
+            files.extend(proof.map(|(path, text)| (path.to_owned(), text.to_owned())));
+        }
         files
     }
 

@@ -1,0 +1,90 @@
+//! The proofs that come with the examples and with the `raft` template. The slow ones need `MPCAL_NIGHTLY=1`.
+
+use std::env;
+
+use mpcal_prove::Options;
+
+use crate::harness::{options, root};
+
+fn is_nightly() -> bool {
+    env::var_os("MPCAL_NIGHTLY").is_some()
+}
+
+fn with_crashes() -> Options {
+    let mut options = options();
+    options.has_crashes = true;
+    options
+}
+
+/// Asserts that the invariants of `module` are proved, and that `property` is one of them.
+#[track_caller]
+fn check(module: &str, property: &str, options: &Options) {
+    let report = mpcal_prove::prove(root().join(module), options).unwrap();
+
+    report.expect_proved();
+    assert!(
+        report.invariants.iter().any(|name| name == property),
+        "{report}"
+    );
+    assert!(report.diagnostics.is_empty(), "{report}");
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn echo_answers_the_caller() {
+    check("examples/echo/lemmas.tla", "OwnEcho", &options());
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn nested_counts_each_signature_once() {
+    check("examples/nested/lemmas.tla", "CountedOnce", &options());
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn locksvc_has_one_holder() {
+    check("examples/locksvc/lemmas.tla", "MutualExclusion", &options());
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn loadbalancer_serves_whole_files_despite_crashes() {
+    check(
+        "examples/loadbalancer/lemmas.tla",
+        "WholeOrNothing",
+        &with_crashes(),
+    );
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn proxy_answers_the_current_request() {
+    check("examples/proxy/lemmas.tla", "AnswersMatch", &options());
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn dqueue_hands_out_each_item_once() {
+    check("examples/dqueue/lemmas.tla", "EachItemOnce", &options());
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn bracha_delivers_one_value() {
+    if is_nightly() {
+        check("examples/bracha/lemmas.tla", "Agreement", &options());
+    }
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn raft_template_decides_one_value_despite_crashes() {
+    if is_nightly() {
+        check(
+            "mpcal-build/src/cli/init/raft_lemmas.tla",
+            "Agreement",
+            &with_crashes(),
+        );
+    }
+}
