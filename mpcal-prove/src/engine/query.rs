@@ -5,7 +5,7 @@ use crate::smt::cardinality::directed::Occurrences;
 use crate::smt::cardinality::Strength;
 use crate::smt::grounding::{Grounder, Grounding};
 use crate::smt::print::Script;
-use crate::smt::{clauses, Formula};
+use crate::smt::{clauses, Formula, Sort};
 
 /// The form of a query. Every form keeps the hypotheses that another proof for the same lemma has used.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -25,6 +25,7 @@ pub(super) struct Form {
 enum Argument {
     Growth,
     Overlap,
+    Subsets,
 }
 
 impl Form {
@@ -73,8 +74,8 @@ impl Form {
         ..Self::MINIMAL
     };
 
-    pub(super) const STRATIFIED_COUNTS: Self = Self {
-        strength: Strength::Pairwise,
+    pub(super) const SUBSETS: Self = Self {
+        argument: Some(Argument::Subsets),
         ..Self::STRATIFIED
     };
 
@@ -134,7 +135,20 @@ impl Form {
     pub(super) fn suits(self, encoding: &Encoding<'_>, obligation: &Obligation) -> bool {
         let theory = &encoding.system.cx.theory;
         let mut hypotheses = encoding.hypotheses(obligation);
-        self.argument.is_none() || hypotheses.any(|own| theory.has_count(own.clause))
+        let counts_subsets = || {
+            let sets = theory.counted_sets(&[obligation.conclusion()]);
+            sets.iter()
+                .flat_map(|set| &set.indices)
+                .any(|own| matches!(own.sort(), Sort::Handle(_)))
+        };
+
+        match self.argument {
+            None => true,
+            Some(Argument::Subsets) => counts_subsets(),
+            Some(Argument::Growth | Argument::Overlap) => {
+                hypotheses.any(|own| theory.has_count(own.clause)) && !counts_subsets()
+            }
+        }
     }
 }
 
@@ -196,7 +210,10 @@ pub(super) fn query(
         let sources = encoding.hypotheses(obligation).filter(|own| {
             argument == Argument::Overlap || own.lemma.is_none() || own.lemma == obligation.lemma
         });
-        let sources: Vec<_> = sources.map(|own| own.clause).collect();
+        let sources: Vec<_> = match argument {
+            Argument::Subsets => tracked.clone(),
+            Argument::Growth | Argument::Overlap => sources.map(|own| own.clause).collect(),
+        };
 
         let sets = Occurrences {
             goal: theory.counted_sets(&[goal]),
@@ -207,6 +224,7 @@ pub(super) fn query(
         };
         assertions.extend(match argument {
             Argument::Growth => sets.growth(),
+            Argument::Subsets => sets.subsets(),
             Argument::Overlap => sets.overlaps(goal),
         });
     }

@@ -19,6 +19,8 @@ const MAX_DOUBTFUL: usize = 12;
 const MAX_OTHER: usize = 5;
 /// The number of new terms after which a search tries no larger bound.
 const MAX_GROWTH: usize = 400_000;
+/// The size of a query that a solver cannot answer in time.
+const MAX_QUERY_BYTES: usize = 8 << 20;
 /// The time limit of one query.
 const SECONDS: u64 = 4;
 
@@ -195,10 +197,12 @@ impl<'p> Engine<'p> {
             tracked: &[],
             observed: &observer.terms,
         };
-        let output = match self
-            .portfolio
-            .solve(&script.text(), Tactic::Default, SECONDS)
-        {
+        let text = script.text();
+        if text.len() > MAX_QUERY_BYTES {
+            return Finding::TooLarge;
+        }
+
+        let output = match self.portfolio.solve(&text, Tactic::Default, SECONDS) {
             Answer::Satisfiable(output) => output,
             Answer::Unsatisfiable(_) => return Finding::Nothing,
             Answer::Unknown(_) => return Finding::TooLarge,

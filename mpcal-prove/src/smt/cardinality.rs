@@ -93,6 +93,13 @@ impl CountedSet {
         self.each(|tuple| other.contains(tuple))
     }
 
+    /// Returns the fact that two disjoint subsets together are no larger than this set.
+    fn bounds_disjoint(&self, one: &Self, other: &Self) -> Formula {
+        let are_inside = one.is_subset(self) & other.is_subset(self);
+        let are_disjoint = one.each(|tuple| !other.contains(tuple));
+        (are_inside & are_disjoint).implies((one.size + other.size).at_most(self.size))
+    }
+
     /// Returns the formula that the set has `count` distinct elements.
     pub(crate) fn has_at_least(&self, count: i128) -> Formula {
         let tuples: Vec<_> = (0..count)
@@ -220,12 +227,7 @@ fn compare_triples(sets: &[CountedSet], strength: Strength, facts: &mut Vec<Form
                 let indices = [&whole.indices[..], &one.indices, &other.indices].concat();
                 let total = one.size + other.size;
                 let are_inside = one.is_subset(&whole) & other.is_subset(&whole);
-                let are_disjoint = one.each(|tuple| !other.contains(tuple));
-                facts.push(
-                    (are_inside & are_disjoint)
-                        .implies(total.at_most(whole.size))
-                        .for_all(&indices),
-                );
+                facts.push(whole.bounds_disjoint(one, &other).for_all(&indices));
                 if strength != Strength::Rich {
                     continue;
                 }

@@ -3,7 +3,7 @@
 use foldhash::HashSet;
 
 use super::{CountedSet, MAX_SETS, MAX_TRIPLED};
-use crate::smt::Formula;
+use crate::smt::{Formula, Sort};
 
 /// The counted sets of an obligation, by the place where they occur.
 pub(crate) struct Occurrences {
@@ -71,6 +71,32 @@ impl Occurrences {
         .concat()
     }
 
+    /// Returns the facts by which the subsets that the goal quantifies over overlap, and equal sets have equal sizes.
+    pub(crate) fn subsets(self) -> Vec<Formula> {
+        let is_quantified = |own: &Formula| {
+            matches!(own.sort(), Sort::Handle(_)) && !self.step_variables.contains(own)
+        };
+        let (parts, wholes): (Vec<_>, Vec<_>) = instances(&self.goal, &[])
+            .into_iter()
+            .partition(|set| set.size.node().variables.iter().any(is_quantified));
+
+        let others = instances(&self.hypotheses, &[]);
+        let mut facts = monotonicity(&others, &others);
+        facts.extend(monotonicity(&wholes, &wholes));
+
+        for whole in &wholes {
+            let parts = || parts.iter().filter(|set| set.sorts() == whole.sorts());
+            for (index, one) in parts().enumerate() {
+                facts.extend(
+                    parts()
+                        .take(index)
+                        .map(|other| whole.bounds_disjoint(one, other)),
+                );
+            }
+        }
+        facts
+    }
+
     /// Returns the facts by which large sets share an element, and one outside each small constant set.
     pub(crate) fn overlaps(self, goal: Formula) -> Vec<Formula> {
         let mut calls = Vec::new();
@@ -94,9 +120,7 @@ impl Occurrences {
                     let are_inside = one.is_subset(whole) & other.is_subset(whole);
                     let excess = one.size + other.size - whole.size;
 
-                    let are_disjoint = one.each(|tuple| !other.contains(tuple));
-                    facts
-                        .push((are_inside & are_disjoint).implies(excess.at_most(Formula::int(0))));
+                    facts.push(whole.bounds_disjoint(one, other));
 
                     for overlap in constants.iter().filter(is_comparable) {
                         let is_confined = one
