@@ -21,6 +21,7 @@ pub(super) const FIRST: &[Attempt] = &[
 pub(super) const SECOND: &[Attempt] = &[
     (Form::FOCUSED, Tactic::Matching, 1),
     (Form::GROWTH, Tactic::Default, 1),
+    (Form::SHIFTED, Tactic::ModelBased, 1),
     (Form::OVERLAP, Tactic::Default, 1),
     (Form::STRATIFIED, Tactic::Default, 1),
     (Form::SUBSETS, Tactic::Default, 10),
