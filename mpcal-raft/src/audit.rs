@@ -4,7 +4,8 @@
 //! origin's digests, which the other replicas compare with their own. So does the origin when it replays its log.
 //!
 //! One difference does not show which replica is wrong, so the finder only enters a dispute in the log. A replica stops
-//! once its disputes leave no majority that could agree with it. One faulty member of three thus stops only itself.
+//! once its disputes leave no majority that could agree with it. One faulty member of three thus stops only itself,
+//! unless another has installed its snapshot.
 
 use std::collections::VecDeque;
 

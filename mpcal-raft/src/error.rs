@@ -54,8 +54,8 @@ pub enum Error {
     },
     /// The replica's results differ from those of at least half of the voters, or from its own before a restart.
     #[error(
-        "{0}: {DIVERGENCE_CAUSES}. Fix that, and replace this member; if no majority is left, call `Node::recover` on \
-         the member whose state you trust"
+        "{0}: {DIVERGENCE_CAUSES}. In the last case, raise the version on every member. Otherwise fix the cause and \
+         replace this member; if no majority is left, call `Node::recover` on the member whose state you trust"
     )]
     Diverged(String),
     /// The disk, the port or a task of the node has failed.

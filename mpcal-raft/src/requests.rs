@@ -12,7 +12,7 @@ use tokio::sync::{mpsc, oneshot};
 
 use crate::codec::{self, Encoded};
 use crate::error::{Error, Result};
-use crate::group::Group;
+use crate::group::{Group, Progress};
 use crate::ledger::{KeyedCommand, Proposal, Receipt};
 use crate::model::{Command, Payload, Request, NOBODY};
 use crate::storage::random_id;
@@ -115,13 +115,17 @@ impl Requests {
 
     async fn replicate(&self, token: i64, mut commands: Vec<KeyedCommand>) -> Result<Arc<Receipt>> {
         loop {
-            let progress = self.group.progress.borrow().clone();
+            // A dispute is found within a batch, before its digests and their version are published.
+            let disputed = self.group.disputed.borrow().clone();
+            let is_current = |now: &Progress| disputed.is_empty() || now.divergence.is_some();
+            let progress = self.group.progressed(is_current).await;
+
             let base = progress.applied;
             let proposal = Proposal {
                 token,
                 base,
                 report: progress.report,
-                disputed: self.group.disputed.borrow().clone(),
+                disputed,
                 commands,
             };
             let encoded = codec::encode(&proposal).map_err(Error::failed)?;
