@@ -107,9 +107,15 @@ impl Registry {
             Request::Resume(entry, continuity) => (entry, continuity),
         };
 
-        let disks = self
-            .disks_for(&continuity)
-            .map_err(|error| self.fail(error))?;
+        // A node that has needed no log so far can go on without this member.
+        let disks = match self.disks_for(&continuity) {
+            Ok(disks) => disks,
+            Err(error) => {
+                let reason = format!("it cannot record the member's disk: {error}");
+                tracing::error!(address = %entry.address, "refused a member, because {reason}");
+                return control.send(&Response::Refused(reason)).await;
+            }
+        };
         let _admission = match self.admit(entry, &continuity, disks.as_deref()) {
             Ok(admission) => admission,
             Err(refusal) => return control.send(&refusal).await,

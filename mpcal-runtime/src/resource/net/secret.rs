@@ -49,6 +49,7 @@ impl Secret {
     }
 
     /// Returns the length of the key, in bytes.
+    #[doc(hidden)]
     #[must_use]
     pub fn key_len(&self) -> usize {
         self.key.len()
