@@ -16,6 +16,7 @@ mod system;
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
+use std::sync::atomic::Ordering;
 
 use foldhash::{HashMap, HashSet};
 use mpcal_eval::spec::{Builtin, DefinitionId, Location, Term};
@@ -136,7 +137,11 @@ impl<'p> Encoder<'p> {
     }
 
     fn is_exhausted(&self) -> bool {
-        self.depth > MAX_DEPTH || self.work > MAX_WORK || is_arena_full()
+        let is_interrupted = self
+            .problem
+            .interrupt
+            .is_some_and(|flag| flag.load(Ordering::Relaxed));
+        is_interrupted || self.depth > MAX_DEPTH || self.work > MAX_WORK || is_arena_full()
     }
 
     /// Runs `work` for the term at `location`. Returns the reason instead of its result if an operation was rejected.

@@ -35,6 +35,9 @@ pub(crate) use crate::symbolic::Unsupported;
 /// The number of obligations after which those that resist are searched for counterexamples.
 const BATCH_SIZE: usize = 24;
 
+/// The largest number of open clauses that are reported for one step and lemma.
+const MAX_REPORTS: usize = 2;
+
 /// The limits and options of a proof.
 #[derive(Clone, Debug)]
 pub(crate) struct Settings {
@@ -92,7 +95,7 @@ pub(crate) struct Summary {
     pub(crate) cached: usize,
     pub(crate) open: Vec<Open>,
     pub(crate) unsupported: Vec<Unsupported>,
-    /// `true` if every obligation was tried.
+    /// `true` unless a filter or an interrupt has skipped obligations.
     pub(crate) is_complete: bool,
     pub(crate) assumptions: Vec<String>,
 }
@@ -244,7 +247,15 @@ impl<'p> Engine<'p> {
 
     fn report(&self, obligation: &Obligation, summary: &mut Summary) {
         let mut open = obligation.open();
-        if summary.open.contains(&open) {
+        if self.is_stopped() {
+            open.reason = "the proof was interrupted before all attempts were made".into();
+        }
+
+        // A lemma has many clauses, which mostly fail together.
+        let is_alike = |known: &&Open| known.step == open.step && known.goal == open.goal;
+        let is_repeated = obligation.lemma.is_some()
+            && summary.open.iter().filter(is_alike).count() >= MAX_REPORTS;
+        if is_repeated || summary.open.contains(&open) {
             return;
         }
 

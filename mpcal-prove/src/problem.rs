@@ -8,6 +8,8 @@ mod inference;
 mod types;
 mod unifier;
 
+use std::sync::atomic::AtomicBool;
+
 use mpcal_compiler::diagnostic::{nearest, Diagnostic};
 use mpcal_compiler::{Source, Sources, Span, SpecCompilation};
 use mpcal_eval::spec::{Builtin, DefinitionId, Spec, Term, TermKind};
@@ -16,7 +18,7 @@ use mpcal_values::Value;
 pub(crate) use self::types::Type;
 use crate::options::{annotated_names, Options};
 use crate::report::Error;
-use crate::terms::{apply, conjuncts, is_temporal, named, span};
+use crate::terms::{apply, conjuncts, is_temporal, named, outside_subscript, span};
 
 /// A specification whose invariants are to be proved for all values of `constants`.
 #[derive(Clone, Debug, Default)]
@@ -29,6 +31,8 @@ pub(crate) struct Problem {
     pub(crate) notes: Vec<String>,
     /// The properties that are not invariants.
     pub(crate) skipped_properties: Vec<String>,
+    /// A flag that stops the encoding.
+    pub(crate) interrupt: Option<&'static AtomicBool>,
     pub(crate) warnings: Vec<Diagnostic>,
 }
 
@@ -74,6 +78,7 @@ impl Problem {
 
         let mut problem = Self {
             spec: spec.clone(),
+            interrupt: options.interrupt,
             ..Self::default()
         };
         problem.remove_bounds();
@@ -185,6 +190,14 @@ impl Problem {
                     entry.text
                 ));
             }
+        }
+
+        let omitted = outside_subscript(&self.spec);
+        if !omitted.is_empty() {
+            self.assumptions.push(format!(
+                "only the next-state relation changes {}, which its subscript omits",
+                omitted.join(", ")
+            ));
         }
 
         if self.has_arithmetic() {

@@ -45,6 +45,9 @@ pub fn prove_compilation(
         let mut prover = Prover::new(&problem, compilation, options, &solvers);
         match Engine::new(&problem, settings, &solvers) {
             Ok(engine) => prover.run(engine, progress),
+            Err(_) if is_interrupted(options) => {
+                prover.report.summary = "the proof was interrupted".to_owned()
+            }
             Err(unsupported) => prover.give_up(&[], &[unsupported]),
         }
         Ok(Report {

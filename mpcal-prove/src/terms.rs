@@ -150,6 +150,44 @@ pub(crate) fn init_and_next(spec: &Spec) -> Option<(Term, Term)> {
     (!initial.is_empty()).then(|| (apply(Builtin::And, initial), next))
 }
 
+/// Returns the variables that `v` does not list in the specification's `[][Next]_v`. TLA+ lets them change at any time.
+pub(crate) fn outside_subscript(spec: &Spec) -> Vec<&str> {
+    let Some(Behaviour::Specification(formula)) = &spec.behaviour else {
+        return Vec::new();
+    };
+
+    let mut omitted = std::collections::BTreeSet::new();
+    for part in reachable(&spec.definitions, &formula.term) {
+        let TermKind::Builtin(Builtin::ActionOrStutter, operands) = &part.kind else {
+            continue;
+        };
+
+        let mut is_listed = vec![false; spec.variables.len()];
+        let mut is_entered = vec![false; spec.definitions.len()];
+        let mut pending = vec![&operands[1]];
+        while let Some(term) = pending.pop() {
+            if let TermKind::Variable(index) = term.kind {
+                is_listed[index] = true;
+            } else if let TermKind::Builtin(Builtin::Tuple, items) = &term.kind {
+                pending.extend(items);
+            } else if let TermKind::Call(id, _) = term.kind {
+                if !std::mem::replace(&mut is_entered[id.0 as usize], true) {
+                    pending.push(&spec.definitions[id.0 as usize].body);
+                }
+            }
+        }
+
+        omitted.extend(
+            spec.variables
+                .iter()
+                .zip(is_listed)
+                .filter(|(_, is_listed)| !is_listed)
+                .map(|(name, _)| &**name),
+        );
+    }
+    omitted.into_iter().collect()
+}
+
 /// A function that changes one step, and receives the names of the definitions that lead to it.
 pub(crate) type StepRewriter<'f> = dyn FnMut(&mut Term, &[Arc<str>]) + 'f;
 

@@ -122,7 +122,7 @@ impl<'p> Encoder<'p> {
 
             (module, name) => cx.reject(
                 format!("cannot reason about `{name}` of the module `{module}`"),
-                "define the operator with sets, functions and quantifiers",
+                "restate the property with sets, quantifiers or `Cardinality`, or check it with `verify`",
             ),
         }
     }

@@ -64,7 +64,7 @@ impl<'p> Engine<'p> {
             } else {
                 (&mut searches.other_count, MAX_OTHER)
             };
-            if *count >= limit || searches.known.contains(&key) {
+            if *count >= limit || self.is_stopped() || searches.known.contains(&key) {
                 return None;
             }
 

@@ -241,7 +241,10 @@ impl Formula {
 
         let mut flags = variables.to_vec();
         flags.retain(|variable| variable.sort() == Sort::Bool && body.mentions(*variable));
-        if flags.len() <= MAX_EXPANDED {
+
+        // Beside other variables, the flags are a record's optional fields, most of whose combinations never occur.
+        let is_pure = variables.iter().all(|own| own.sort() == Sort::Bool);
+        if flags.len() <= if is_pure { MAX_EXPANDED } else { 1 } {
             for flag in flags {
                 body = Self::all([true, false].map(|value| body.replace(&[flag], &[value.into()])));
             }

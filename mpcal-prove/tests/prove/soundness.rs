@@ -328,3 +328,13 @@ fn pruning_keeps_the_live_path_and_one_of_two_equal_lemmas() {
     );
     assert_unproved(&body, "INVARIANT Same");
 }
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn a_variable_outside_the_subscript_is_an_assumption() {
+    let body = r"VARIABLES x, y
+          Spec == x = 0 /\ y = 0 /\ [][x' = 1 /\ y' = y]_x
+          Inv == y = 0";
+    let text = crate::harness::check(body, "SPECIFICATION Spec INVARIANT Inv", Verdict::Proved);
+    crate::harness::assert_contains(&text, "changes y, which its subscript omits");
+}
