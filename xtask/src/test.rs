@@ -39,7 +39,7 @@ const ETCDCTL_TEST: &str = "session::etcdctl_session_matches_the_documentation";
 
 /// The tests that are ignored because they need a solver: the start of an executable's source path, and its filter.
 const SOLVER_TESTS: [(&str, &str); 2] = [
-    ("mpcal-prove/", "--skip=corpus"),
+    ("mpcal-prove/", "--skip=corpus --skip=slow"),
     ("mpcal-build/tests/configuration.rs", "proofs::"),
 ];
 
@@ -144,7 +144,7 @@ impl Suite {
                 .find(|(start, _)| test.source.starts_with(start));
             if let Some((_, filter)) = z3.and(selection) {
                 let mut ignored = command();
-                ignored.args(["--ignored", filter]);
+                ignored.arg("--ignored").args(filter.split(' '));
                 jobs.push(Job::command(&format!("{} with z3", test.source), ignored));
             }
         }

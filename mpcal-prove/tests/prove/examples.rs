@@ -1,16 +1,10 @@
-//! The proofs that come with the examples and with the `raft` template. The slow ones need `MPCAL_NIGHTLY=1`.
-
-use std::env;
+//! The proofs that come with the examples. The slow ones are in `slow.rs`.
 
 use mpcal_prove::Options;
 
 use crate::harness::{options, root};
 
-fn is_nightly() -> bool {
-    env::var_os("MPCAL_NIGHTLY").is_some()
-}
-
-fn with_crashes() -> Options {
+pub(crate) fn with_crashes() -> Options {
     let mut options = options();
     options.has_crashes = true;
     options
@@ -18,7 +12,7 @@ fn with_crashes() -> Options {
 
 /// Asserts that the invariants of `module` are proved, and that `property` is one of them.
 #[track_caller]
-fn check(module: &str, property: &str, options: &Options) {
+pub(crate) fn check(module: &str, property: &str, options: &Options) {
     let report = mpcal_prove::prove(root().join(module), options).unwrap();
 
     report.expect_proved();
@@ -67,24 +61,4 @@ fn proxy_answers_the_current_request() {
 #[ignore = "needs z3: cargo xtask test"]
 fn dqueue_hands_out_each_item_once() {
     check("examples/dqueue/lemmas.tla", "EachItemOnce", &options());
-}
-
-#[test]
-#[ignore = "needs z3: cargo xtask test"]
-fn bracha_delivers_one_value() {
-    if is_nightly() {
-        check("examples/bracha/lemmas.tla", "Agreement", &options());
-    }
-}
-
-#[test]
-#[ignore = "needs z3: cargo xtask test"]
-fn raft_template_decides_one_value_despite_crashes() {
-    if is_nightly() {
-        check(
-            "mpcal-build/src/cli/init/raft_lemmas.tla",
-            "Agreement",
-            &with_crashes(),
-        );
-    }
 }

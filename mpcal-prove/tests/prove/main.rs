@@ -1,7 +1,7 @@
 //! The tests of the prover.
 //!
 //! A test that runs a solver is marked `#[ignore = "needs z3: cargo xtask test"]`. That command runs every ignored test
-//! of this crate whose path does not contain `corpus`.
+//! of this crate whose path contains neither `corpus` nor `slow`.
 
 mod campaign;
 mod constants;
@@ -13,8 +13,8 @@ mod harness;
 mod mutants;
 mod operators;
 mod oracle;
-mod raft;
 mod random;
 mod replay;
+mod slow;
 mod soundness;
 mod suggest;

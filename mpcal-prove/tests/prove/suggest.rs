@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use mpcal_prove::{prove, Options, Verdict};
 
-use crate::harness::{assert_contains, check, options, root, try_prove};
+use crate::harness::{assert_contains, check, options, try_prove};
 
 /// The unused definitions take the names that lemmas would otherwise get.
 const ELECTION: &str = r"
@@ -35,7 +35,7 @@ fn configuration(constants: &str) -> String {
     format!("INIT Init NEXT Next CONSTANTS {constants} INVARIANTS Safe")
 }
 
-fn suggesting() -> Options {
+pub(crate) fn suggesting() -> Options {
     let mut options = options();
     options.suggest_time = Some(Duration::MAX);
     options
@@ -78,14 +78,5 @@ fn a_failed_search_gives_its_reason() {
         let report = try_prove(&module, &configuration(constants), &options).unwrap();
         assert_eq!(report.verdict, Verdict::NotInductive, "{report}");
         assert_contains(&report.to_string(), reason);
-    }
-}
-
-#[test]
-#[ignore = "needs z3: cargo xtask test"]
-fn the_lock_service_is_proved_from_mutual_exclusion_nightly() {
-    if std::env::var_os("MPCAL_NIGHTLY").is_some() {
-        let model = root().join("examples/locksvc/locksvc.tla");
-        prove(model, &suggesting()).unwrap().expect_proved();
     }
 }
