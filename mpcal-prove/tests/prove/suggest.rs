@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mpcal_prove::{prove, Options, Verdict};
+use mpcal_prove::{Options, Verdict};
 
 use crate::harness::{assert_contains, check, options, try_prove};
 
