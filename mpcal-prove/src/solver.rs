@@ -29,6 +29,8 @@ pub(crate) enum Tactic {
     Eager,
     /// z3 with model-based instantiation alone, which has no matching loops.
     ModelBased,
+    /// Like `Default`, but instances of instances wait, which suits deeply nested quantifiers.
+    Shallow,
     /// cvc5 with enumerative instantiation.
     Enumerative,
 }
@@ -132,9 +134,10 @@ impl Solvers {
             (Some(z3), _, tactic) => {
                 let options = match tactic {
                     Tactic::Default => "",
+                    Tactic::Shallow => "smt.qi.eager_threshold=2",
                     Tactic::Matching => "auto_config=false smt.mbqi=false",
                     Tactic::Eager => "auto_config=false smt.mbqi=false pi.max_multi_patterns=8 smt.qi.max_multi_patterns=8 smt.case_split=3",
-Tactic::ModelBased => "smt.ematching=false",
+                    Tactic::ModelBased => "smt.ematching=false",
                     Tactic::Enumerative => {
                         "auto_config=false smt.relevancy=0 smt.qi.eager_threshold=4"
                     }

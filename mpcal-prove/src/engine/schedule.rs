@@ -24,7 +24,7 @@ pub(super) const SECOND: &[Attempt] = &[
     (Form::SHIFTED, Tactic::ModelBased, 1),
     (Form::OVERLAP, Tactic::Default, 1),
     (Form::STRATIFIED, Tactic::Default, 1),
-    (Form::SUBSETS, Tactic::Default, 10),
+    (Form::SUBSETS, Tactic::Shallow, 10),
     (Form::MINIMAL, Tactic::Eager, 1),
     (Form::SHIFTED, Tactic::Default, 1),
     (Form::GROUND, Tactic::Default, 1),
@@ -57,7 +57,7 @@ pub(super) fn last(timeout: Duration) -> Vec<Attempt> {
     let round = [
         (Form::GROWTH, Tactic::Matching),
         (Form::OVERLAP, Tactic::Matching),
-        (Form::SUBSETS, Tactic::Default),
+        (Form::SUBSETS, Tactic::Shallow),
         (Form::RICH, Tactic::Default),
         (Form::STRATIFIED, Tactic::ModelBased),
         (Form::SEEDED, Tactic::Default),
