@@ -1,8 +1,10 @@
 //! The step `seeded-bugs`: compares simulation with TLC's on bugs that are seeded in published specifications.
 //!
-//! A checker's result for a bug is its median run, so it finds a bug if more than half of the seeds do.
+//! A checker's result for a bug is its median run, so it finds a bug if more than half of the seeds do. TLC's misses
+//! take most of the time, so its remaining seeds are skipped once they cannot change its result.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use anyhow::Result;
 
@@ -16,6 +18,9 @@ use crate::compare_tlc::median;
 
 const DEFAULT_SECONDS: u64 = 120;
 
+/// The longest run on a specification without a bug.
+const CONTROL_LIMIT: Duration = Duration::from_secs(20);
+
 /// The runs of both checkers on one model, one for each seed.
 struct Comparison {
     name: String,
@@ -28,8 +33,8 @@ impl Comparison {
         session: &Session<'_>,
         model: &Model,
         seeds: impl Iterator<Item = u64>,
+        limit: Duration,
     ) -> Result<Self> {
-        let limit = session.limit(DEFAULT_SECONDS);
         let mut comparison = Self {
             name: model.name.clone(),
             ours: Vec::new(),
@@ -39,12 +44,25 @@ impl Comparison {
         for seed in seeds {
             let mut ours = Simulation::ours(&session.checkers, model, seed, limit)?;
             ours.confirm_failure(session, model)?;
-            let tlc = Simulation::tlc(&session.checkers, model, seed, limit)?;
-            println!("{}, seed {seed}: {ours}; TLC: {tlc}", model.name);
+            println!("{}, seed {seed}: {ours}", model.name);
             comparison.ours.push(ours);
-            comparison.tlc.push(tlc);
+
+            if !comparison.has_tlc_missed(session) {
+                let tlc = Simulation::tlc(&session.checkers, model, seed, limit)?;
+                println!("{}, seed {seed}, TLC: {tlc}", model.name);
+                comparison.tlc.push(tlc);
+            }
         }
         Ok(comparison)
+    }
+
+    /// Returns `true` if TLC has missed the bug with most seeds, or with all of the first `--tlc-misses`.
+    fn has_tlc_missed(&self, session: &Session<'_>) -> bool {
+        let miss_count = self.tlc.iter().filter(|run| run.is_clean()).count();
+        let is_majority = 2 * miss_count > session.seeds().count();
+        let is_given_up =
+            miss_count == self.tlc.len() && session.options.tlc_misses == Some(miss_count as u64);
+        is_majority || is_given_up
     }
 
     fn runs(&self) -> impl Iterator<Item = &Simulation> {
@@ -54,6 +72,7 @@ impl Comparison {
 
 pub(super) fn run(session: &Session<'_>) -> Result<Vec<Row>> {
     let catalog = Catalog::read()?;
+    let limit = session.limit(DEFAULT_SECONDS);
 
     // Seed all bugs first, so that an edit that no longer applies fails at once.
     let mut bugs = Vec::new();
@@ -68,7 +87,8 @@ pub(super) fn run(session: &Session<'_>) -> Result<Vec<Row>> {
     let mut rates = Ratios::default();
     for spec in specs {
         let original = catalog.original(session, spec)?;
-        let control = Comparison::measure(session, &original, session.seeds().take(1))?;
+        let seeds = session.seeds().take(1);
+        let control = Comparison::measure(session, &original, seeds, limit.min(CONTROL_LIMIT))?;
         if !control.runs().all(Simulation::is_clean) {
             continue;
         }
@@ -88,7 +108,7 @@ pub(super) fn run(session: &Session<'_>) -> Result<Vec<Row>> {
             continue;
         }
 
-        let comparison = Comparison::measure(session, model, session.seeds())?;
+        let comparison = Comparison::measure(session, model, session.seeds(), limit)?;
         let failure = comparison.runs().find_map(|run| run.failure.clone());
         match failure {
             Some(failure) => invalid.push(format!("{}: {failure}", bug.name)),

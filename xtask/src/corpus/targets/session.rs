@@ -46,6 +46,9 @@ pub(crate) struct Options {
     /// The number of seeds with which each bug is simulated
     #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..))]
     seeds: u64,
+    /// Count a bug as missed by TLC once its first N seeds have missed it [default: most of the seeds]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+    pub(super) tlc_misses: Option<u64>,
     /// The number of mutants to compare
     #[arg(long, value_name = "N", default_value_t = 300, value_parser = clap::value_parser!(u16).range(1..))]
     pub(super) mutants: u16,
