@@ -240,9 +240,8 @@ impl<'p> Engine<'p> {
             summary.unsupported = self.exact.system.gaps();
         }
 
-        if self.exact.system.cx.has_mixed_kinds.get() {
-            summary.assumptions.push("in collections and membership tests, values of different kinds are unequal (`verify` and TLC may refuse to compare them)".into());
-        }
+        // Simplification can remove a comparison that the checker makes, so this cannot depend on the encoding.
+        summary.assumptions.push("in collections and membership tests, values of different kinds are unequal (`verify` and TLC may refuse to compare them)".into());
     }
 
     fn report(&self, obligation: &Obligation, summary: &mut Summary) {

@@ -55,8 +55,6 @@ pub(crate) struct Context {
     pub(crate) location: Cell<Location>,
     /// The reason why the operations of that term have a meaningless result, which the encoder must discard.
     pub(crate) rejection: RefCell<Option<Rc<Unsupported>>>,
-    /// `true` once values that TLC may refuse to compare have been taken as unequal.
-    pub(crate) has_mixed_kinds: Cell<bool>,
 }
 
 impl Context {

@@ -55,7 +55,7 @@ impl<'p> Encoder<'p> {
             let test = self.membership(&operands[0], scope);
             Box::new(move |value| {
                 let (is_set, set) = cx.as_set(value);
-                cx.note_kind(value, is_set) & set.all(&test)
+                is_set & set.all(&test)
             })
         } else if operator == Builtin::Sequences {
             let test = self.membership(&operands[0], scope);
@@ -63,8 +63,7 @@ impl<'p> Encoder<'p> {
                 let (is_sequence, sequence) = cx.as_sequence(value);
                 let (_, function) = cx.as_function(value);
                 let indices = cx.interval(Formula::int(1), sequence.length);
-                cx.note_kind(value, is_sequence)
-                    & indices.all(|index| test(&cx.apply(&function, index)))
+                is_sequence & indices.all(|index| test(&cx.apply(&function, index)))
             })
         } else if operator == Builtin::FunctionSet {
             let domain = self.set(&operands[0], scope);
@@ -96,7 +95,7 @@ impl<'p> Encoder<'p> {
         let cx = Rc::clone(&self.cx);
         Box::new(move |value| {
             let (is_function, function) = cx.as_function(value);
-            cx.note_kind(value, is_function) & cx.equal_sets(&cx.domain(&function), &domain)
+            is_function & cx.equal_sets(&cx.domain(&function), &domain)
         })
     }
 

@@ -11,24 +11,6 @@ fn is_comparable(one: Class, other: Class) -> bool {
 }
 
 impl Context {
-    pub(super) fn note_comparison(&self, one: Class, other: Class) {
-        if !is_comparable(one, other) {
-            self.has_mixed_kinds.set(true);
-        }
-    }
-
-    /// Returns `has_kind`, a test of `value`, and records whether TLC may refuse that test.
-    pub(crate) fn note_kind(&self, value: &Symbolic, has_kind: Formula) -> Formula {
-        for case in self
-            .cases(value)
-            .iter()
-            .filter(|case| case.guard != has_kind)
-        {
-            self.note_comparison(case.part.class(), Class::Opaque);
-        }
-        has_kind
-    }
-
     /// Returns the condition under which the two values, apart from their contents, can be compared.
     pub(crate) fn are_comparable(&self, left: &Symbolic, right: &Symbolic) -> Formula {
         let mut conflicts = Vec::new();
@@ -55,7 +37,6 @@ impl Context {
         let mut matches = Vec::new();
         for one in self.cases(left) {
             for other in self.cases(right) {
-                self.note_comparison(one.part.class(), other.part.class());
                 if one.part.class() == other.part.class() {
                     matches.push(one.guard & other.guard & self.equal_cases(one, other));
                 }

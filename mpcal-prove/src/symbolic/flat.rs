@@ -131,10 +131,6 @@ impl Context {
 
         for case in self.cases(value) {
             let class = case.part.class();
-            shape
-                .0
-                .iter()
-                .for_each(|kind| self.note_comparison(class, kind.class()));
             if !shape.0.iter().any(|kind| kind.class() == class) {
                 conditions.push(!case.guard);
             }

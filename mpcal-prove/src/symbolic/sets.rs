@@ -1,7 +1,6 @@
 //! Sets as unions of generators: construction, membership and quantification.
 
 use super::flat::filler;
-use super::value::Class;
 use super::{Context, Generator, Set, Symbolic};
 use crate::smt::{Formula, Sort};
 
@@ -162,13 +161,6 @@ impl Context {
 
     pub(crate) fn contains(&self, set: &Set, value: &Symbolic) -> Formula {
         if let Some((low, high)) = set.bounds {
-            for case in self
-                .cases(value)
-                .iter()
-                .filter(|_| !set.generators.is_empty())
-            {
-                self.note_comparison(case.part.class(), Class::Scalar(Sort::Int));
-            }
             let (is_integer, integer) = self.scalar(value, Sort::Int);
             return is_integer & integer.between(low, high);
         }

@@ -338,3 +338,16 @@ fn a_variable_outside_the_subscript_is_an_assumption() {
     let text = crate::harness::check(body, "SPECIFICATION Spec INVARIANT Inv", Verdict::Proved);
     crate::harness::assert_contains(&text, "changes y, which its subscript omits");
 }
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn a_proof_discloses_a_comparison_that_simplification_removes() {
+    assert_disclosed(
+        r#"VARIABLE x
+          Init == x = "a"
+          Next == x' = x
+          Inv == x \notin {y \in Nat : FALSE}"#,
+        "",
+        "different kinds",
+    );
+}
