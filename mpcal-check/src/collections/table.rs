@@ -31,7 +31,7 @@ const CHUNK: usize = (1 << 12) - 1;
 ///
 /// From this size on, the table grows by at most a quarter at a time. That keeps its memory use at 21 to 27 bytes per
 /// entry.
-const LARGE: usize = 16 * CHUNK;
+const LARGE: usize = 8 * CHUNK;
 
 /// The number of buckets that are processed at a time when the hash table grows in place. Their entries are taken out
 /// together and then reinserted.

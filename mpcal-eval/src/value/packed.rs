@@ -20,11 +20,24 @@ const WIDTH_BITS: u32 = 6;
 /// The payload of the first node. The smaller ones are those of the Booleans.
 const FIRST_PAYLOAD: u32 = 2;
 
+/// The number of nodes in a [`Chunk`].
+const CHUNK_NODES: usize = 1 << 12;
+
+/// The size up to which a full chunk is copied to free its spare capacity.
+const MAX_COPIED_WORDS: usize = 1 << 20;
+
+/// The nodes with a range of payloads. A single vector would need twice its memory whenever it is reallocated.
+struct Chunk {
+    words: Vec<u32>,
+    /// The end of each node in `words`.
+    ends: Vec<u32>,
+}
+
 /// An arena whose nodes have consecutive payloads.
 pub(super) struct PackedHeap {
-    words: Vec<u32>,
-    /// The offset of the node with each payload, and then the end of the last node.
-    starts: Vec<u32>,
+    chunks: Vec<Chunk>,
+    /// The number of words and ends in all chunks.
+    word_count: usize,
     payloads: HashTable<u32>,
     scratch: Vec<u32>,
 }
@@ -33,9 +46,39 @@ fn hash(node: &[u32]) -> u64 {
     FixedState::default().hash_one(node)
 }
 
-fn node<'h>(words: &'h [u32], starts: &[u32], payload: u32) -> &'h [u32] {
-    let at = payload as usize;
-    &words[starts[at] as usize..starts[at + 1] as usize]
+fn node(chunks: &[Chunk], payload: u32) -> &[u32] {
+    let index = (payload - FIRST_PAYLOAD) as usize;
+    let Chunk { words, ends } = &chunks[index / CHUNK_NODES];
+
+    let at = index % CHUNK_NODES;
+    let start = at.checked_sub(1).map_or(0, |previous| ends[previous]);
+    &words[start as usize..ends[at] as usize]
+}
+
+/// Adds a node to the last chunk, or to a new one if that is full.
+fn append(chunks: &mut Vec<Chunk>, node: &[u32]) {
+    if chunks
+        .last()
+        .is_none_or(|last| last.ends.len() == CHUNK_NODES)
+    {
+        chunks.push(Chunk {
+            words: Vec::new(),
+            ends: Vec::with_capacity(CHUNK_NODES),
+        });
+    }
+
+    let Chunk { words, ends } = chunks.last_mut().expect("a chunk has been added");
+    if words.try_reserve(node.len()).is_err() {
+        // With large nodes, doubling can fail long before the budget for values is reached.
+        words.reserve_exact(node.len() + words.len() / 4);
+    }
+    words.extend_from_slice(node);
+    ends.push(u32::try_from(words.len()).expect("evaluation stops before a heap is full"));
+
+    // `shrink_to_fit` frees nothing with mimalloc if the vector is more than half full.
+    if ends.len() == CHUNK_NODES && words.len() <= MAX_COPIED_WORDS {
+        *words = words.to_vec();
+    }
 }
 
 /// Replaces `words` by the encoding of a node. Two nodes are equal exactly if their encodings are.
@@ -69,8 +112,8 @@ impl PackedHeap {
 
     pub(super) fn new() -> Self {
         Self {
-            words: Vec::new(),
-            starts: vec![0; FIRST_PAYLOAD as usize + 1],
+            chunks: Vec::new(),
+            word_count: 0,
             payloads: HashTable::new(),
             scratch: Vec::new(),
         }
@@ -78,16 +121,15 @@ impl PackedHeap {
 
     /// Returns the size of the nodes and their indices in bytes.
     pub(super) fn bytes(&self) -> u64 {
-        let word_count = self.words.len() + self.starts.len();
-        (4 * word_count + self.payloads.allocation_size()) as u64
+        (4 * self.word_count + self.payloads.allocation_size()) as u64
     }
 
     pub(super) fn shape(&self, id: ValueId) -> ValueId {
-        ValueId(node(&self.words, &self.starts, id.payload())[1])
+        ValueId(node(&self.chunks, id.payload())[1])
     }
 
     pub(super) fn items(&self, id: ValueId) -> impl ExactSizeIterator<Item = ValueId> + '_ {
-        let (header, stream) = node(&self.words, &self.starts, id.payload()).split_at(HEADER_WORDS);
+        let (header, stream) = node(&self.chunks, id.payload()).split_at(HEADER_WORDS);
         let len = ValueId(header[0]).payload();
         let least = header[2];
         let width = stream[0] % (1 << WIDTH_BITS);
@@ -112,32 +154,28 @@ impl PackedHeap {
     /// Returns the id of the node with this tag, shape and items, and adds the node if it is new.
     pub(super) fn intern(&mut self, tag: u32, shape: ValueId, items: &[ValueId]) -> ValueId {
         let Self {
-            words,
-            starts,
+            chunks,
+            word_count,
             payloads,
             scratch,
         } = self;
         pack(tag, shape, items, scratch);
 
         let key = hash(scratch);
-        let is_same = |payload: &u32| node(words, starts, *payload) == &scratch[..];
+        let is_same = |payload: &u32| node(chunks, *payload) == &scratch[..];
         if let Some(payload) = payloads.find(key, is_same) {
             return ValueId::new(tag, *payload);
         }
 
-        let payload = starts.len() as u32 - 1;
+        let payload = FIRST_PAYLOAD + payloads.len() as u32;
         assert!(
             payload < PAYLOAD_MASK,
             "evaluation stops before a heap is full"
         );
-        if words.try_reserve(scratch.len()).is_err() {
-            // Doubling can fail long before the budget for values is reached.
-            words.reserve_exact(scratch.len() + words.len() / 4);
-        }
-        words.extend_from_slice(scratch);
-        starts.push(u32::try_from(words.len()).expect("evaluation stops before a heap is full"));
+        append(chunks, scratch);
+        *word_count += scratch.len() + 1;
 
-        let rehash = |payload: &u32| hash(node(words, starts, *payload));
+        let rehash = |payload: &u32| hash(node(chunks, *payload));
         if payloads.len() == payloads.capacity() {
             // The table's own growth would read the nodes in a random order, and hold two tables at once.
             *payloads = HashTable::new();
@@ -152,8 +190,8 @@ impl PackedHeap {
 
     /// Returns the ids of all nodes, oldest first. A node's items are older than the node.
     pub(super) fn ids(&self) -> impl Iterator<Item = ValueId> + '_ {
-        (FIRST_PAYLOAD..self.starts.len() as u32 - 1).map(|payload| {
-            let header = ValueId(node(&self.words, &self.starts, payload)[0]);
+        (FIRST_PAYLOAD..FIRST_PAYLOAD + self.payloads.len() as u32).map(|payload| {
+            let header = ValueId(node(&self.chunks, payload)[0]);
             ValueId::new(header.tag(), payload)
         })
     }
@@ -185,6 +223,7 @@ mod tests {
             }
         }
 
+        assert!(heap.chunks.len() > 1);
         for ((tag, shape, items), id) in &known {
             assert_eq!(heap.intern(*tag, *shape, items), *id);
             assert_eq!(heap.shape(*id), *shape);
