@@ -22,6 +22,7 @@ mod environment;
 mod explain;
 mod frames;
 mod guard;
+mod inputs;
 mod member;
 mod path;
 mod probes;
@@ -83,6 +84,8 @@ pub(crate) struct Compiler<'s> {
     pub(crate) is_impure: bool,
     /// `true` if the code may use a file, a command or the clock.
     pub(crate) uses_host: bool,
+    /// `true` if the code may be used for random walks.
+    pub(crate) may_simulate: bool,
     /// `true` if the code so far may run a command.
     has_commands: bool,
     /// `true` if the initial predicate may run a command.
@@ -91,6 +94,8 @@ pub(crate) struct Compiler<'s> {
     pub(crate) fairness_checks: Option<FairnessChecks>,
     subactions: Subactions<'s>,
     term_count: usize,
+    /// The number of terms that the analysis of [`inputs`] has visited.
+    pub(crate) input_visit_count: usize,
     /// The variables that an enclosing term has already found to be unchanged.
     unchanged: Vec<usize>,
     /// The addresses of the actions and guards that make up the next-state relation.
@@ -144,11 +149,13 @@ impl<'s> Compiler<'s> {
             is_stateful: false,
             is_impure: false,
             uses_host: false,
+            may_simulate: false,
             has_commands: false,
             starts_with_commands: false,
             fairness_checks: None,
             subactions: Subactions::default(),
             term_count: 0,
+            input_visit_count: 0,
             unchanged: Vec::new(),
             enumerated: HashSet::default(),
             applied: HashSet::default(),
@@ -280,10 +287,11 @@ impl<'s> Compiler<'s> {
 
     /// Adds a memo table to `code`, whose result depends only on what the term `t` reads.
     fn memoized(&mut self, t: Scoped<'s>, code: Code) -> Code {
-        match self.site(t) {
+        let code = match self.site(t) {
             Some(site) => Code::new(move |m| m.memoized(&site, |m| code.run(m))),
             None => code,
-        }
+        };
+        self.memoized_by_value(t, code)
     }
 
     fn form(&mut self, t: Scoped<'s>) -> Code {

@@ -29,7 +29,7 @@ use foldhash::{HashMap, HashSet};
 pub(crate) use self::code::{Closure, Code, Frame, LazyCell, Operator, Pattern};
 pub(crate) use self::layout::{Layout, Shape};
 pub(crate) use self::laziness::Laziness;
-pub(crate) use self::memo::{MemoTables, Site};
+pub(crate) use self::memo::{Input, MemoTables, Site, Source, ValueSite};
 pub(crate) use self::region::Region;
 use self::run::Run;
 pub use self::run::{Options, Statistics};

@@ -338,6 +338,10 @@ impl Program {
         spec: &'s Spec,
         processes: Option<&'s Processes>,
     ) -> Result<Self, Error> {
+        // A program of processes is compiled before its search is chosen.
+        let may_simulate = processes.is_some() || compiler.machine.run.options.is_simulation;
+        compiler.may_simulate = may_simulate;
+
         // As in TLC, an incomplete specification is ignored if there is nothing to assign or to check.
         let is_needed = !(spec.variables.is_empty()
             && spec.invariants.is_empty()
@@ -353,6 +357,8 @@ impl Program {
             Some((initial, next, fairness)) => (Some((initial, next)), fairness),
             None => (None, Vec::new()),
         };
+
+        compiler.input_visit_count = 0;
         let checks = checks(&mut compiler, spec, fairness)?;
         let view = spec
             .view
@@ -376,8 +382,6 @@ impl Program {
             ));
         }
 
-        // A program of processes is compiled before its search is chosen.
-        let may_simulate = processes.is_some() || compiler.machine.run.options.is_simulation;
         let observed = spec.invariants.iter().filter(|_| may_simulate);
         let observers = observed
             .filter_map(|invariant| compiler.observer(&invariant.term))

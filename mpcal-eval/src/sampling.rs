@@ -18,7 +18,7 @@ pub const SITE_COUNT: usize = 512;
 pub const ACTOR_COUNT: usize = 16;
 
 /// The alternative that a step has taken at one choice point.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Choice {
     /// A hash of the choice point's place in the source.
     pub(crate) site: u32,
@@ -98,6 +98,8 @@ pub struct Sample {
     pub paths: Vec<ChoicePath>,
     /// The text and value of each argument of each successor's action, if they were requested.
     pub arguments: Vec<Vec<(String, Option<mpcal_values::Value>)>>,
+    /// `true` if the guide imitates a path, and the successor does not differ from that path.
+    pub is_exact_imitation: bool,
     /// The label and the path of the latest stuttering step that was skipped.
     pub stuttering: Option<(u32, ChoicePath)>,
 }

@@ -83,7 +83,7 @@ pub(super) fn address(term: &Term) -> usize {
 }
 
 /// Calls `visit` on each name that the term itself binds.
-fn each_bound(term: &Term, mut visit: impl FnMut(LocalId)) {
+pub(super) fn each_bound(term: &Term, mut visit: impl FnMut(LocalId)) {
     match &term.kind {
         TermKind::Lambda(names, _) => names.iter().copied().for_each(visit),
         TermKind::Let(definitions, _) => {

@@ -65,10 +65,17 @@ impl<'s> Compiler<'s> {
         }
         *budget -= 1;
 
-        self.scoped(|own| {
+        let code = self.scoped(|own| {
             let t = own.head(t);
             own.signature_of_form(t, budget)
-        })
+        });
+
+        // A call often depends on fewer names than the quantifier around it.
+        if self.callee(t).is_some() && self.summary(t).has_loop {
+            self.memoized(t, code)
+        } else {
+            code
+        }
     }
 
     fn signature_of_form(&mut self, t: Scoped<'s>, budget: &mut u32) -> Code {

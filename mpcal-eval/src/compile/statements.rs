@@ -348,6 +348,19 @@ impl ProcessCode {
         })
     }
 
+    /// Samples an arm of an `either`. A blocker covers only the state from before the step, so it needs an empty trail.
+    #[inline(always)]
+    fn sample_arm(&self, m: &mut Machine, process: usize, start: usize) -> Eval<bool> {
+        let sample = |m: &mut Machine| self.sample_from(m, process, start);
+        let (Instruction::Memoize(sites), _) = &self.instructions[start] else {
+            return sample(m);
+        };
+        if !m.state.trail.is_empty() {
+            return sample(m);
+        }
+        m.unless_blocked(&sites[process % sites.len()], sample)
+    }
+
     fn sample_from(&self, m: &mut Machine, process: usize, start: usize) -> Eval<bool> {
         self.explore(m, process, start)?;
         Ok(!m.memo.pending.is_empty() && !m.sampler.request.is_exhaustive)
@@ -421,7 +434,7 @@ impl ProcessCode {
                 Instruction::Either(arms) if m.sampler.is_active => {
                     let site = combine(arms.first().map_or(0, |start| *start as u64), 1) as u32;
                     m.sample_arms(site, arms.len(), &mut |m, arm, _| {
-                        self.sample_from(m, process, arms[arm])
+                        self.sample_arm(m, process, arms[arm])
                     })?;
                     return Ok(());
                 }

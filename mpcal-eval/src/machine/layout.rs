@@ -40,6 +40,8 @@ pub(crate) struct Node {
     pub(crate) first_child: u32,
     /// The number of children, which is 0 unless the node is split.
     pub(crate) child_count: u32,
+    /// `true` if no child is split, so that the children have consecutive slots.
+    pub(crate) is_flat: bool,
     /// The slots that hold the node's value.
     pub(crate) slots: Range<u32>,
     /// The slots as a set of reads of the current state.
@@ -125,6 +127,7 @@ impl Layout {
                 let own = &mut self.nodes[node];
                 (own.shape, own.first_child, own.child_count) =
                     (*domain, first_child, children.len() as u32);
+                own.is_flat = children.iter().all(|child| *child == Shape::Slot);
             }
         }
         let own = &mut self.nodes[node];
@@ -139,6 +142,7 @@ fn leaf(slot: u32, parent: Option<(u32, u32)>) -> Node {
         shape: ValueId::NONE,
         first_child: 0,
         child_count: 0,
+        is_flat: true,
         slots: slot..slot + 1,
         reads,
         parent,

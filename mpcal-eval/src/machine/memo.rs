@@ -9,8 +9,14 @@
 //!
 //! An entry stores a 96-bit universal hash of its key, not the key.
 
+mod blockers;
+mod by_value;
+
 use foldhash::HashMap;
 
+use self::blockers::Blocker;
+pub(super) use self::by_value::RowHash;
+pub(crate) use self::by_value::{Input, Source, ValueSite};
 use super::{Eval, Machine, ReadSet, NEXT, NOW};
 use crate::value::ValueId;
 
@@ -26,6 +32,8 @@ pub(crate) struct Site {
 #[derive(Clone, Default)]
 pub(crate) struct MemoTables {
     tables: Vec<Table>,
+    /// The blocker of the site with each table.
+    blockers: Vec<Option<Blocker>>,
     /// The sets of registers that occur in keys. Set 0 is empty.
     key_sets: Vec<KeySet>,
     key_set_ids: HashMap<ReadSet, u16>,
@@ -162,6 +170,38 @@ impl Table {
         (((hash >> 96) as u64 * self.entries.len() as u64) >> 32) as usize
     }
 
+    /// Counts down a pause, and returns `true` while it lasts.
+    #[inline(always)]
+    fn skips(&mut self) -> bool {
+        let is_paused = self.pause > 0;
+        self.pause -= u32::from(is_paused);
+        is_paused
+    }
+
+    /// Returns the result for `key`, and counts the hit.
+    #[inline(always)]
+    fn find(&mut self, key: u128) -> Option<u32> {
+        let matches = |entry: u128| (entry ^ key) >> 32 == 0;
+        let [first, second] = *self.entries.get(self.pair(key))?;
+        let entry = if matches(first) { first } else { second };
+        if !matches(entry) {
+            return None;
+        }
+
+        self.hits = self.hits.saturating_add(1);
+        Some(entry as u32)
+    }
+
+    /// Counts a miss whose evaluation took `work`, and whose key took `key_work`.
+    #[inline]
+    fn count_miss(&mut self, work: u64, key_work: u64) {
+        self.misses += 1;
+        self.miss_work += work;
+        if self.misses >= PERIOD {
+            self.review(key_work);
+        }
+    }
+
     fn insert(&mut self, entry: u128) {
         let at = self.pair(entry);
         self.entries[at] = [entry, self.entries[at][0]];
@@ -169,11 +209,11 @@ impl Table {
 
     /// Ends a period: pauses the table if its hits have saved less work than its lookups have cost.
     #[cold]
-    fn review(&mut self, key_len: usize) {
+    fn review(&mut self, key_work: u64) {
         let hits = u64::from(self.hits);
         let misses = u64::from(self.misses);
         let lookup = LOOKUP_WORK
-            + key_len as u64 / 4
+            + key_work
             + if self.entries.len() > CACHED_PAIRS {
                 CACHE_MISS_WORK
             } else {
@@ -194,6 +234,32 @@ impl MemoTables {
     pub(crate) fn add_table(&mut self) -> usize {
         self.tables.push(Table::default());
         self.tables.len() - 1
+    }
+
+    /// Stores a result, and grows the table if it is crowded. `work` is the machine's current [work](Machine::work).
+    #[inline]
+    fn insert(&mut self, table: usize, key: u128, result: u32, work: u64) {
+        let table = &mut self.tables[table];
+        table.insertions += 1;
+        table.written_at = work;
+
+        let len = table.entries.len();
+        let max_len = if table.strikes > 1 {
+            CACHED_PAIRS / 4
+        } else {
+            MAX_PAIRS
+        };
+        if len == 0 {
+            table.entries = vec![[0; 2]; MIN_PAIRS];
+        } else if table.insertions > len && len < max_len && self.bytes < MAX_BYTES {
+            let old = std::mem::replace(&mut table.entries, vec![[0; 2]; 2 * len]);
+            for entry in old.as_flattened().iter().rev().filter(|entry| **entry != 0) {
+                table.insert(*entry);
+            }
+            table.insertions = 0;
+            self.bytes += size_of_val(&old[..]);
+        }
+        table.insert(key >> 32 << 32 | u128::from(result));
     }
 
     /// Copies the pending results from `start` on to the outcomes, and returns their offset, or 0 if there are none.
@@ -218,6 +284,7 @@ impl MemoTables {
 
     /// Empties each table that has had an insertion since the machine had done this much `work`.
     pub(super) fn forget_since(&mut self, work: u64) {
+        self.blockers.clear();
         for table in self
             .tables
             .iter_mut()
@@ -227,6 +294,12 @@ impl MemoTables {
             table.entries = vec![[0; 2]; MIN_PAIRS];
             table.insertions = 0;
         }
+    }
+
+    /// Moves the outcomes into the buffer of `old`.
+    pub(crate) fn recycle(&mut self, mut old: Self) {
+        old.outcomes.clone_from(&self.outcomes);
+        self.outcomes = old.outcomes;
     }
 
     /// Removes all entries and predictions.
@@ -242,10 +315,7 @@ impl Machine {
     /// Returns `true` if the site's table is paused, so that the evaluation must bypass it.
     #[inline(always)]
     pub(crate) fn skips(&mut self, site: &Site) -> bool {
-        let pause = &mut self.memo.tables[site.table].pause;
-        let is_paused = *pause > 0;
-        *pause -= u32::from(is_paused);
-        is_paused
+        self.memo.tables[site.table].skips()
     }
 
     /// Returns the result of `compute` at this site, from the memo table if possible.
@@ -322,19 +392,9 @@ impl Machine {
         let set = &self.memo.key_sets
             [usize::from(predictor.predictions[predictor.locate(hash, &self.state.values).1])];
         let key = self.key_hash(hash, set);
-        let [first, second] = table.entries[table.pair(key)];
-        let entry = if (first ^ key) >> 32 == 0 {
-            first
-        } else {
-            second
-        };
-        if (entry ^ key) >> 32 != 0 {
-            return Err(hash);
-        }
+        let result = self.memo.tables[site.table].find(key).ok_or(hash)?;
         self.state.reads = self.state.reads.union(set.reads);
-        let hits = &mut self.memo.tables[site.table].hits;
-        *hits = hits.saturating_add(1);
-        Ok(entry as u32)
+        Ok(result)
     }
 
     /// Starts to record the reads and the work of an evaluation that missed.
@@ -372,31 +432,8 @@ impl Machine {
         );
         let key = self.key_hash(lookup.hash, &self.memo.key_sets[set]);
         let key_len = self.memo.key_sets[set].registers.len();
-        let MemoTables { tables, bytes, .. } = &mut self.memo;
-        let table = &mut tables[site.table];
-        table.insertions += 1;
-        table.written_at = self.work;
-        let may_grow = table.entries.len()
-            < if table.strikes > 1 {
-                CACHED_PAIRS / 4
-            } else {
-                MAX_PAIRS
-            };
-        if table.insertions > table.entries.len() && may_grow && *bytes < MAX_BYTES {
-            let larger = vec![[0; 2]; table.entries.len() * 2];
-            let old = std::mem::replace(&mut table.entries, larger);
-            old.as_flattened()
-                .iter()
-                .rev()
-                .filter(|entry| **entry != 0)
-                .for_each(|entry| table.insert(*entry));
-            (table.insertions, *bytes) = (0, *bytes + size_of_val(&old[..]));
-        }
-        table.insert(key >> 32 << 32 | u128::from(result));
-        (table.misses, table.miss_work) = (table.misses + 1, table.miss_work + work);
-        if table.misses >= PERIOD {
-            table.review(key_len);
-        }
+        self.memo.insert(site.table, key, result, self.work);
+        self.memo.tables[site.table].count_miss(work, key_len as u64 / 4);
         self.work += INSERTION_WORK;
     }
 
@@ -407,7 +444,6 @@ impl Machine {
             .predictor
             .take()
             .unwrap_or_else(|| {
-                self.memo.tables[site.table].entries = vec![[0; 2]; MIN_PAIRS];
                 let selectors = [[UNSEEN; 2]; SELECTOR_COUNT];
                 let common = [UNSEEN; SELECTOR_COUNT];
                 Box::new(Predictor {

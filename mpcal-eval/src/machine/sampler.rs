@@ -58,7 +58,7 @@ pub(crate) struct Sampler {
     /// The least total penalty that has exceeded the budget, or [`NO_EXCESS`].
     least_excess: u32,
     /// A counter that advances whenever an alternative is pruned or a solution is reached.
-    open_count: u64,
+    pub(super) open_count: u64,
     /// A direct-mapped cache of the subtrees in which a lower budget has found no step.
     failures: Vec<Failure>,
     /// The number of the current sample, which is part of the keys of `failures`.
@@ -130,6 +130,9 @@ impl Machine {
         sampler.is_active = true;
         let result = self.deepen(relation);
         self.sampler.is_active = false;
+
+        let is_imitation = matches!(self.sampler.request.guide, Guide::Imitating(..));
+        self.sampler.sample.is_exact_imitation = is_imitation && self.sampler.budget == 0;
 
         if result.is_err() {
             self.record_path();

@@ -7,6 +7,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
+use super::memo::RowHash;
 use super::{Eval, Failed, Layout, Machine};
 use crate::value::{Symbolic, ValueId};
 
@@ -53,6 +54,16 @@ impl ReadSet {
         Self(std::array::from_fn(|at| self.0[at] & other.0[at]))
     }
 
+    /// Returns the positions of the bits that are set, in ascending order.
+    pub(super) fn bits(mut self) -> impl Iterator<Item = usize> {
+        std::iter::from_fn(move || {
+            let at = self.0.iter().position(|word| *word != 0)?;
+            let bit = self.0[at].trailing_zeros() as usize;
+            self.0[at] ^= 1 << bit;
+            Some(64 * at + bit)
+        })
+    }
+
     /// Returns the same slots, all on the given side.
     #[inline(always)]
     pub(crate) fn on_side(self, side: usize) -> Self {
@@ -86,6 +97,8 @@ pub(crate) struct Registers {
     versions: [u64; 2],
     /// For each place, the function that was last built from its slots, and the version of its side at that time.
     built: Vec<(u64, ValueId)>,
+    /// A direct-mapped cache. It belongs to the registers, because a fork counts its own versions.
+    pub(super) row_hashes: Vec<Option<RowHash>>,
 }
 
 /// A point in the history of the next state, to which [`Registers::undo`] returns.
@@ -128,6 +141,7 @@ impl Registers {
             weight: 1,
             label: 0,
             versions: [1; 2],
+            row_hashes: Vec::new(),
             built: vec![(0, ValueId::NONE); 2 * layout.nodes.len()],
             layout,
         }
@@ -216,7 +230,7 @@ impl Registers {
         self.versions[side]
     }
 
-    /// Forgets the functions that have been built from the slots.
+    /// Forgets the functions and row hashes that have been built from the slots.
     pub(super) fn forget_built(&mut self) {
         self.versions = self.versions.map(|version| version + 1);
     }
@@ -287,13 +301,20 @@ impl Machine {
     /// Returns the value of a variable, which is a place if the variable is split.
     #[inline(always)]
     pub(crate) fn variable(&mut self, variable: usize) -> Eval {
+        self.assigned_variable(variable)
+            .ok_or_else(|| self.unassigned(variable))
+    }
+
+    /// Reads a [variable](Self::variable), or returns `None` if it has no value yet.
+    #[inline(always)]
+    pub(super) fn assigned_variable(&mut self, variable: usize) -> Option<ValueId> {
         let register = 2 * variable + self.state.side;
         let value = self.state.values[register];
         if value == ValueId::NONE || self.state.side == NEXT && !self.state.is_assigned(variable) {
-            return Err(self.unassigned(variable));
+            return None;
         }
         self.state.reads.insert(register);
-        Ok(value)
+        Some(value)
     }
 
     #[cold]
@@ -324,12 +345,19 @@ impl Machine {
     /// Returns the value of the child at the position `at` of a place, which is a place again if the child is split.
     #[inline(always)]
     pub(super) fn child(&mut self, place: usize, at: usize) -> Eval {
-        let child = self.state.layout.nodes[place / 2].first_child as usize + at;
-        let node = &self.state.layout.nodes[child];
-        if node.child_count > 0 {
+        let nodes = &self.state.layout.nodes;
+        let parent = &nodes[place / 2];
+        let child = parent.first_child as usize + at;
+
+        // Most functions are flat, which saves the load of the child's node.
+        let slot = if parent.is_flat {
+            parent.slots.start + at as u32
+        } else if nodes[child].child_count == 0 {
+            nodes[child].slots.start
+        } else {
             return Ok(ValueId::place(2 * child + place % 2));
-        }
-        match self.read(node.slots.start, place % 2) {
+        };
+        match self.read(slot, place % 2) {
             value if value.is_lazy() => self.part_of_unsplit(value, child),
             value => Ok(value),
         }

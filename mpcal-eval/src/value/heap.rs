@@ -109,14 +109,25 @@ impl Heap {
         self.table[at] = u64::from(hash) << 32 | u64::from(id.0);
         self.count += 1;
         if self.count * 2 > self.table.len() {
-            self.grow();
+            self.rehash(vec![0; self.table.len() * 2]);
         }
         id
     }
 
+    /// Moves the nodes into the buffers of `old`.
+    pub(super) fn recycle(&mut self, mut old: Self) {
+        old.words.clone_from(&self.words);
+        self.words = old.words;
+
+        if old.table.len() > self.table.len() {
+            old.table.fill(0);
+            self.rehash(old.table);
+        }
+    }
+
+    /// Moves the entries into a larger, empty table.
     #[cold]
-    fn grow(&mut self) {
-        let mut table = vec![0; self.table.len() * 2];
+    fn rehash(&mut self, mut table: Vec<u64>) {
         let mask = table.len() - 1;
         for entry in self.table.iter().filter(|entry| **entry != 0) {
             let mut at = (entry >> 32) as usize & mask;
@@ -191,4 +202,33 @@ fn hash(shape: ValueId, items: &[ValueId]) -> u32 {
         .iter()
         .fold(hash, |hash, item| fold(hash, u64::from(item.0)));
     (hash ^ hash >> 32) as u32
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::SET;
+    use super::*;
+
+    fn singleton(heap: &mut Heap, number: usize) -> ValueId {
+        heap.intern(SET, ValueId::NONE, &[ValueId::index(number)])
+    }
+
+    #[test]
+    fn recycled_buffers_change_no_id() {
+        let mut plain = Heap::new();
+        singleton(&mut plain, 7);
+        let mut old = plain.clone();
+        for number in 0..5000 {
+            singleton(&mut old, number);
+        }
+
+        let mut recycled = plain.clone();
+        recycled.recycle(old);
+        for number in (0..9000).rev() {
+            assert_eq!(
+                singleton(&mut recycled, number),
+                singleton(&mut plain, number)
+            );
+        }
+    }
 }

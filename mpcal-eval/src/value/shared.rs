@@ -104,6 +104,12 @@ impl SharedValues {
         }
     }
 
+    /// Moves the translation into the buffer of `old`.
+    pub(crate) fn recycle(&mut self, mut old: Self) {
+        old.local.clone_from(&self.local);
+        self.local = old.local;
+    }
+
     /// Returns the shared id of the forced value `value`.
     #[inline(always)]
     pub(crate) fn export(&mut self, store: &mut Store, value: ValueId) -> Result<u32, Unstorable> {

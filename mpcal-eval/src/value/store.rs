@@ -106,6 +106,11 @@ impl Store {
         }
     }
 
+    /// Moves the values into the buffers of `old`.
+    pub(crate) fn recycle(&mut self, old: Self) {
+        self.heap.recycle(old.heap);
+    }
+
     pub(crate) fn bytes(&self) -> u64 {
         self.heap.bytes()
     }

@@ -9,6 +9,9 @@ const GROWTH_STEP: u64 = 16 << 20;
 /// The growth in bytes after which a thread restarts whatever that costs.
 const MAX_GROWTH: u64 = 600 << 20;
 
+/// The growth in bytes up to which a restart reuses the buffers.
+const MAX_RECYCLED: u64 = 2 * GROWTH_STEP;
+
 /// The number of loaded states that outweighs refilling the memo tables.
 const MIN_LOADS: u64 = 40_000;
 
@@ -24,10 +27,19 @@ impl Evaluator {
         let max_growth = MAX_GROWTH.min(memory / 4);
 
         let growth = self.machine.store.bytes().saturating_sub(initial_bytes);
-        if growth > max_growth || self.is_restart_cheap(growth) {
+        let kept_growth = if growth > max_growth {
             self.restart();
-        }
-        self.max_bytes = (self.machine.store.bytes() + GROWTH_STEP).min(initial_bytes + max_growth);
+            0
+        } else if self.is_restart_cheap(growth) {
+            let old = self.restart();
+            if growth <= MAX_RECYCLED {
+                self.recycle(old);
+            }
+            0
+        } else {
+            growth
+        };
+        self.max_bytes = initial_bytes + max_growth.min(kept_growth + GROWTH_STEP);
     }
 
     fn is_restart_cheap(&self, growth: u64) -> bool {
@@ -46,11 +58,19 @@ impl Evaluator {
             && (MIN_LOADS..=growth / MIN_GROWTH_PER_LOAD).contains(&self.load_count)
     }
 
-    fn restart(&mut self) {
+    /// Replaces this evaluator by a new one, and returns the old one.
+    fn restart(&mut self) -> Self {
         let mut fresh = Self::new(self.program.clone());
         fresh.machine.level = self.machine.level;
         fresh.machine.is_replaying = self.machine.is_replaying;
         fresh.machine.random = self.machine.random.clone();
-        *self = fresh;
+        std::mem::replace(self, fresh)
+    }
+
+    /// Takes over the large buffers of `old`. Growing new ones by doubling would fragment the allocator's memory.
+    fn recycle(&mut self, old: Self) {
+        self.machine.store.recycle(old.machine.store);
+        self.machine.shared.recycle(old.machine.shared);
+        self.machine.memo.recycle(old.machine.memo);
     }
 }
