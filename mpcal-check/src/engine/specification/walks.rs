@@ -13,6 +13,7 @@ mod policy;
 mod script;
 mod session;
 mod shrink;
+mod snapshots;
 mod trail;
 mod uniform;
 mod walker;
@@ -20,7 +21,6 @@ mod walker;
 use std::ops::ControlFlow;
 use std::sync::atomic::Ordering;
 
-use fastrand::Rng;
 use mpcal_values::EvalError;
 
 use self::session::{Lane, Session};
@@ -136,9 +136,7 @@ impl Specification {
                 .min_by_key(|(step_count, _)| *step_count)
             {
                 finding = Some(match as_tlc.is_none() && self.guides_walks() {
-                    true => {
-                        shrink::shrink(&session, first, step_count, Rng::with_seed(walks.seed))?
-                    }
+                    true => shrink::shrink(&session, first, step_count)?,
                     false => first,
                 });
             }

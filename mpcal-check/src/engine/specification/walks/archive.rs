@@ -11,6 +11,7 @@ use mpcal_eval::Abstraction;
 use super::cells::{Cells, Tournament};
 use super::origin::Origin;
 use super::session::Lane;
+use super::snapshots::Snapshots;
 use super::walker::Walker;
 use crate::model::system::each_difference;
 
@@ -59,20 +60,21 @@ enum Feature {
     Pair([usize; 2]),
 }
 
-struct Dimension<'s> {
+struct Dimension {
     feature: Feature,
     variables: Vec<usize>,
     /// The variables as a [`variable_bit`] set.
     mask: u128,
     weight: u32,
-    cells: Cells<'s>,
+    cells: Cells,
     /// The key of the current walk's latest state.
     current: Option<u32>,
 }
 
 /// One thread's cells.
 pub(super) struct Archive<'s> {
-    dimensions: Vec<Dimension<'s>>,
+    dimensions: Vec<Dimension>,
+    snapshots: Snapshots<'s>,
     capacity: usize,
     /// A direct-mapped cache of signatures, by the key of the projection.
     signatures: Vec<(u32, Option<u32>)>,
@@ -82,7 +84,7 @@ fn variable_bit(variable: usize) -> u128 {
     1 << (variable % 128)
 }
 
-impl Dimension<'_> {
+impl Dimension {
     fn new(feature: Feature, variables: &[usize], weight: u32) -> Self {
         Self {
             feature,
@@ -157,15 +159,14 @@ impl<'s> Archive<'s> {
         Self {
             capacity: MAX_CELLS.min(MAX_TOTAL_CELLS / dimensions.len()),
             dimensions,
+            snapshots: Snapshots::default(),
             signatures: vec![(0, None); CACHED_SIGNATURES],
         }
     }
 
     /// Returns the states of all cells, for a compaction.
     pub(super) fn states_mut(&mut self) -> impl Iterator<Item = &mut [u32]> + use<'_, 's> {
-        self.dimensions
-            .iter_mut()
-            .flat_map(|own| own.cells.states_mut())
+        self.snapshots.states_mut()
     }
 
     /// Prepares for a walk from `state`.
@@ -208,6 +209,7 @@ impl<'s> Archive<'s> {
             },
         );
 
+        let snapshot = self.snapshots.add(state, origin);
         for at in 0..self.dimensions.len() {
             let dimension = &self.dimensions[at];
             if dimension.mask & changed == 0 && dimension.current.is_some() {
@@ -240,11 +242,15 @@ impl<'s> Archive<'s> {
             let dimension = &mut self.dimensions[at];
             let key = point as u32;
             let is_entered = dimension.current.replace(key) != Some(key);
-            let is_new = is_entered && dimension.cells.visit(key, state, origin, self.capacity);
+            let is_new = is_entered
+                && dimension
+                    .cells
+                    .visit(key, snapshot, &mut self.snapshots, self.capacity);
             if is_new && matches!(dimension.feature, Feature::Step | Feature::Signature(_)) {
                 lane.session.cover(point);
             }
         }
+        self.snapshots.release(snapshot);
     }
 
     /// Returns the state of a rarely visited cell, or `None` if there is no cell.
@@ -257,9 +263,9 @@ impl<'s> Archive<'s> {
             ticket < sum
         })?;
 
-        dimension
-            .cells
-            .choose(TOURNAMENTS[usize::from(rng.bool())], rng)
+        let tournament = TOURNAMENTS[usize::from(rng.bool())];
+        let winner = dimension.cells.choose(tournament, rng)?;
+        Some(self.snapshots.get(winner).clone())
     }
 
     /// Returns one hash of what all invariants see in the latest observed state.

@@ -33,16 +33,16 @@ const FRESH_STEPS: u64 = 100;
 const FIRST_STEPS: u64 = 10_000;
 
 /// The least length of a walk from the archive, and the least mean length of a phase. Both go up to eight times that.
-const FEW_STEPS: u64 = 8;
+const FEW_STEPS: u64 = 16;
 
 /// The share of walks that use the archive, without and with liveness properties, which need whole walks.
 const ARCHIVE_PERCENT: [u8; 2] = [85, 50];
 
 /// The share of those that edit a script.
-const EDIT_PERCENT: u8 = 25;
+const EDIT_PERCENT: u8 = 50;
 
 /// The chance that a phase begins with a fault, and that another follows it.
-const FAULT_PERCENT: u8 = 30;
+const FAULT_PERCENT: u8 = 45;
 
 /// The largest number of messages whose senders and recipients form one side of a lasting partition.
 const MAX_RECENT_MESSAGES: usize = 6;
@@ -87,7 +87,7 @@ impl<'l, 's> GuidedSearch<'l, 's> {
 
     fn take_walks(&mut self, max_trail_bytes: usize) -> Option<Finding> {
         let system = self.lane.session.system;
-        let constant_bytes = self.lane.walker.live_bytes;
+        let constant_bytes = self.lane.walker.constant_bytes;
         let mut epoch_end = FIRST_EPOCH;
 
         while self.lane.begin_walk() {
@@ -266,7 +266,7 @@ impl<'l, 's> GuidedSearch<'l, 's> {
         let kept = self
             .archive
             .states_mut()
-            .chain(self.rounds.quiescent.states_mut());
+            .chain(self.rounds.snapshots.states_mut());
         lane.walker.collect_garbage(kept.chain(walk.states_mut()));
 
         if origin.depth >= run.max_depth {

@@ -151,22 +151,12 @@ impl<'s> Lane<'s> {
         })
     }
 
-    /// Creates a lane that looks for a shorter counterexample. It prints nothing, and its states are not counted.
-    pub(super) fn retry(
-        session: &'s Session<'s>,
-        max_depth: u64,
-        step_count: u64,
-        rng: Rng,
-    ) -> Result<Self, EvalError> {
-        let mut lane = Self {
-            rng,
-            walks_left: u64::MAX,
-            max_depth,
-            retry_steps: Some(step_count),
-            ..Self::new(session, 0, 1)?
-        };
-        lane.walker.evaluator().mute(true);
-        Ok(lane)
+    /// Prepares a search for a shorter counterexample. It reports no progress, and its states are not counted.
+    pub(super) fn retry(&mut self, max_depth: u64, step_count: u64) {
+        self.step_count = 0;
+        self.walks_left = u64::MAX;
+        self.max_depth = max_depth;
+        self.retry_steps = Some(step_count);
     }
 
     /// Counts a walk. Returns `false` instead if this thread must stop.
@@ -243,24 +233,30 @@ impl<'s> Lane<'s> {
 
     /// Ends the thread. Returns its finding with shared ids, after the number of steps that it took, and its coverage.
     pub(super) fn finish(mut self, finding: Option<Finding>) -> (Option<(u64, Finding)>, Coverage) {
-        let context = &self.session.system.context;
-        let is_abandoned =
-            |finding: &Finding| context.stop_reason.get().is_some() && finding.fault.is_error();
-        let finding = finding
-            .filter(|finding| !is_abandoned(finding))
-            .map(|mut finding| {
-                self.session.deadline.watch.set();
-                self.session
-                    .first_finding
-                    .fetch_min(self.step_count, Relaxed);
-                if let Some(walk) = &mut finding.walk {
-                    self.reach(walk.steps.len() as u64);
-                    self.walker.export(walk);
-                }
-                (self.step_count, finding)
-            });
+        let finding = finding.and_then(|finding| self.export(finding));
+        if finding.is_some() {
+            self.session.deadline.watch.set();
+            self.session
+                .first_finding
+                .fetch_min(self.step_count, Relaxed);
+        }
 
         self.check_limits();
+        let finding = finding.map(|finding| (self.step_count, finding));
         (finding, self.walker.into_coverage())
+    }
+
+    /// Converts a finding to shared ids. Returns `None` if it is only an evaluation that a limit has stopped.
+    pub(super) fn export(&mut self, mut finding: Finding) -> Option<Finding> {
+        let context = &self.session.system.context;
+        if context.stop_reason.get().is_some() && finding.fault.is_error() {
+            return None;
+        }
+
+        if let Some(walk) = &mut finding.walk {
+            self.reach(walk.steps.len() as u64);
+            self.walker.export(walk);
+        }
+        Some(finding)
     }
 }

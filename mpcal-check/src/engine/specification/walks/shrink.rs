@@ -39,18 +39,21 @@ const EDITS_PER_STEP: usize = 16;
 
 /// The number of fruitless steps that end the annealing, for each step of the search. They mostly hit the memo tables, so
 /// both take a similar time.
-const ANNEALING_FACTOR: u64 = 4;
+const ANNEALING_FACTOR: u64 = 10;
 
 /// The largest number of those steps, divided by the cube of the walk's length, and regardless of that length.
-const ANNEALING_LENGTH_FACTOR: u64 = 16;
-const MAX_ANNEALING_STEPS: u64 = 600_000;
+const ANNEALING_LENGTH_FACTOR: u64 = 24;
+const MAX_ANNEALING_STEPS: u64 = 1_000_000;
+
+/// The chance that a random step follows a script, if the fault does not need one. That step cannot be memoized.
+const EXTRA_STEP_PERCENT: u8 = 25;
 
 /// The distances up to which a step imitates a path: none, other numbers, and other actors.
 const TOLERANCES: [u32; 3] = [0, TOLERANCE, 9];
 
-struct Shrinker<'s> {
+struct Shrinker<'w, 's> {
     session: &'s Session<'s>,
-    walker: Walker<'s>,
+    walker: &'w mut Walker<'s>,
     rng: Rng,
     walk: Walk,
     fault: Fault,
@@ -63,9 +66,13 @@ pub(super) fn shrink<'s>(
     session: &'s Session<'s>,
     finding: Finding,
     search_steps: u64,
-    mut rng: Rng,
 ) -> Result<Finding, EvalError> {
-    let mut best = shrink_by_edits(session, finding, search_steps, rng.clone())?;
+    // All phases share one walker, so that its memo tables stay warm.
+    let lane = &mut Lane::new(session, 0, 1)?;
+    lane.rng = lane.rng.fork();
+    lane.walker.evaluator().mute(true);
+
+    let mut best = shrink_by_edits(lane, finding, search_steps);
     let retry_steps = search_steps.clamp(MIN_RETRY_STEPS, MAX_RETRY_STEPS);
 
     let mut failure_count = 0;
@@ -80,13 +87,12 @@ pub(super) fn shrink<'s>(
 
         let max_depth = session.walks.depth.min(multiple * (len - 1));
         let step_count = retry_steps.min(RETRY_FACTOR * len * len);
-        let mut lane = Lane::retry(session, max_depth, step_count, rng.fork())?;
-        let found = guided::search(&mut lane);
-        let (found, _) = lane.finish(found);
+        lane.retry(max_depth, step_count);
+        let found = guided::search(lane).and_then(|found| lane.export(found));
 
         failure_count += 1;
-        if let Some((_, other)) = found.filter(|(_, other)| other.fault.is_like(&best.fault)) {
-            let other = shrink_by_edits(session, other, retry_steps, rng.fork())?;
+        if let Some(other) = found.filter(|other| other.fault.is_like(&best.fault)) {
+            let other = shrink_by_edits(lane, other, retry_steps);
             if length(&other).is_some_and(|other_len| other_len < len) {
                 best = other;
                 failure_count = 0;
@@ -98,7 +104,9 @@ pub(super) fn shrink<'s>(
     let budget = (ANNEALING_FACTOR * search_steps)
         .min(cubed_len.saturating_mul(ANNEALING_LENGTH_FACTOR))
         .min(MAX_ANNEALING_STEPS);
-    with_shrinker(session, best, budget, rng, Shrinker::anneal)
+    Ok(with_shrinker(lane, best, budget, |shrinker| {
+        shrinker.anneal()
+    }))
 }
 
 /// Returns the number of steps of a finding, or `None` if it has no walk.
@@ -106,14 +114,9 @@ fn length(finding: &Finding) -> Option<u64> {
     finding.walk.as_ref().map(|walk| walk.steps.len() as u64)
 }
 
-fn shrink_by_edits(
-    session: &Session<'_>,
-    finding: Finding,
-    search_steps: u64,
-    rng: Rng,
-) -> Result<Finding, EvalError> {
+fn shrink_by_edits(lane: &mut Lane<'_>, finding: Finding, search_steps: u64) -> Finding {
     let budget = search_steps.clamp(MIN_BUDGET, MAX_BUDGET);
-    with_shrinker(session, finding, budget, rng, |shrinker| {
+    with_shrinker(lane, finding, budget, |shrinker| {
         shrinker.erase_loops();
         shrinker.delete_chunks();
         shrinker.search_locally();
@@ -121,37 +124,31 @@ fn shrink_by_edits(
     })
 }
 
-/// Applies `passes` to `finding` in a new evaluator.
-fn with_shrinker<'s>(
-    session: &'s Session<'s>,
+/// Applies `passes` to `finding`, which has shared ids.
+fn with_shrinker(
+    lane: &mut Lane<'_>,
     finding: Finding,
     budget: u64,
-    rng: Rng,
-    passes: impl FnOnce(&mut Shrinker<'s>),
-) -> Result<Finding, EvalError> {
+    passes: impl FnOnce(&mut Shrinker<'_, '_>),
+) -> Finding {
     let Finding {
         walk: Some(mut walk),
         fault,
     } = finding
     else {
-        return Ok(finding);
+        return finding;
     };
 
-    let mut walker = Walker::new(
-        session.system,
-        session.initial.first(),
-        session.checks_deadlock,
-    )?;
-    walker.evaluator().mute(true);
+    let walker = &mut lane.walker;
     for state in walk.states_mut() {
         let private = walker.import(state);
         state.copy_from_slice(&private);
     }
 
     let mut shrinker = Shrinker {
-        session,
+        session: lane.session,
         walker,
-        rng,
+        rng: lane.rng.fork(),
         walk,
         fault,
         budget,
@@ -159,10 +156,10 @@ fn with_shrinker<'s>(
     passes(&mut shrinker);
 
     shrinker.walker.export(&mut shrinker.walk);
-    Ok(Finding::new(shrinker.walk, shrinker.fault))
+    Finding::new(shrinker.walk, shrinker.fault)
 }
 
-impl Shrinker<'_> {
+impl Shrinker<'_, '_> {
     fn len(&self) -> usize {
         self.walk.steps.len()
     }
@@ -283,6 +280,10 @@ impl Shrinker<'_> {
 
     /// Checks for the faults that show only at the end of a walk.
     fn conclude(&mut self, walk: &mut Walk) -> Result<(), Fault> {
+        if matches!(self.fault, Fault::Check(_)) && self.rng.u8(..100) >= EXTRA_STEP_PERCENT {
+            return Ok(());
+        }
+
         // One more step reveals a deadlock, and may complete another violation.
         self.walker
             .advance(walk, &Guide::Uniform, self.rng.u64(..))?;

@@ -1,5 +1,7 @@
 //! [`Walker`], which extends a walk by one sampled step and checks that step.
 
+mod imitations;
+
 use std::iter::once;
 use std::sync::atomic::Ordering;
 use std::sync::Arc;
@@ -9,6 +11,7 @@ use mpcal_eval::Abstraction;
 use mpcal_eval::Evaluator;
 use mpcal_values::EvalError;
 
+use self::imitations::Imitations;
 use super::lasso;
 use crate::engine::specification::worker::SpecificationWorker;
 use crate::engine::specification::Specification;
@@ -76,7 +79,12 @@ pub(super) struct Walker<'s> {
     pub(super) generated: u64,
     /// The evaluator for states with shared ids.
     public: Evaluator,
+    imitations: Imitations,
+    /// `true` once this walker has noticed a random operator, after which it memoizes no step.
+    has_drawn: bool,
     checks_deadlock: bool,
+    /// The size of the values before the first step.
+    pub(super) constant_bytes: u64,
     /// The size of the values that survived the latest compaction.
     pub(super) live_bytes: u64,
 }
@@ -178,10 +186,13 @@ impl<'s> Walker<'s> {
         Ok(Self {
             system,
             abstraction: Abstraction::new(&mut public, &mut worker.evaluator),
+            constant_bytes: worker.evaluator.value_bytes(),
             live_bytes: worker.evaluator.value_bytes(),
             worker,
             generated: 0,
             public,
+            imitations: Imitations::default(),
+            has_drawn: false,
             checks_deadlock,
         })
     }
@@ -214,17 +225,13 @@ impl<'s> Walker<'s> {
         let limit = self.live_bytes + self.live_bytes.max(NURSERY_BYTES);
         if evaluator.value_bytes() > limit && self.system.context.history.is_none() {
             evaluator.compact(states);
+            self.imitations.clear();
             self.live_bytes = evaluator.value_bytes();
         }
     }
 
-    /// Extends `walk` by a step that the constraints allow, if `guide` leads to one. Returns `false` otherwise.
-    pub(super) fn advance(
-        &mut self,
-        walk: &mut Walk,
-        guide: &Guide,
-        seed: u64,
-    ) -> Result<bool, Fault> {
+    /// [Advances](Self::advance) `walk` without the memo table.
+    fn sample_step(&mut self, walk: &mut Walk, guide: &Guide, seed: u64) -> Result<bool, Fault> {
         // Penalties evaluate a step repeatedly, which would repeat its effects. With effects, stuttering matters too.
         let is_repeatable = self.system.program().is_repeatable();
         let mut request = Request {
@@ -286,9 +293,10 @@ impl<'s> Walker<'s> {
             .program()
             .preserving_registers(|| evaluator.sample(Request::default()));
         evaluator.mute(was_muted);
+        self.note_draws();
 
         match sampled {
-            Ok(()) if evaluator.successors().is_empty() => self.check_deadlock(walk),
+            Ok(()) if self.evaluator().successors().is_empty() => self.check_deadlock(walk),
             _ => Ok(()),
         }
     }
@@ -340,11 +348,13 @@ impl<'s> Walker<'s> {
                     }
                 }
                 Err(failure) => {
+                    self.note_draws();
                     self.push_step(walk, at, level);
                     return Err(Fault::Check(failure));
                 }
             }
         }
+        self.note_draws();
         sampled.map_err(|error| self.step_fault(&error))?;
 
         let Some(at) = chosen else {
@@ -368,6 +378,10 @@ impl<'s> Walker<'s> {
             None => Failure::Step(context.message(error).into()),
         };
         Fault::Step(failure, path)
+    }
+
+    fn note_draws(&mut self) {
+        self.has_drawn |= self.worker.evaluator.has_drawn();
     }
 
     fn count_step(&mut self, label: u32, process: usize) {

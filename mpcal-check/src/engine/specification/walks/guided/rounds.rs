@@ -13,10 +13,11 @@ use super::{GuidedSearch, Run};
 use crate::engine::specification::walks::cells::{Cells, Tournament};
 use crate::engine::specification::walks::origin::Origin;
 use crate::engine::specification::walks::policy;
+use crate::engine::specification::walks::snapshots::Snapshots;
 use crate::engine::specification::walks::walker::Fault;
 
 /// The number of steps before the first round. They show which actions are stimuli, and find the shallow bugs.
-const WARM_UP_STEPS: u64 = 20_000;
+const WARM_UP_STEPS: u64 = 100_000;
 
 /// The share of the later steps that belong to rounds. It must be below half, or rounds that cannot move would never end.
 const STEP_PERCENT: u64 = 48;
@@ -49,7 +50,8 @@ const CHANGE_PERCENT: u8 = 15;
 #[derive(Default)]
 pub(super) struct Rounds<'s> {
     /// The states in which a stimulus was taken, by their [summaries](super::Archive::summary).
-    pub(super) quiescent: Cells<'s>,
+    quiescent: Cells,
+    pub(super) snapshots: Snapshots<'s>,
     step_count: u64,
     /// The value of `step_count` when `quiescent` was last emptied.
     epoch_start: u64,
@@ -62,6 +64,7 @@ impl Rounds<'_> {
 
     pub(super) fn restart(&mut self) {
         self.quiescent = Cells::default();
+        self.snapshots = Snapshots::default();
         self.epoch_start = self.step_count;
     }
 }
@@ -88,7 +91,10 @@ impl<'s> GuidedSearch<'_, 's> {
         }
 
         match self.rounds.quiescent.choose(TOURNAMENT, rng) {
-            Some((state, origin)) => self.new_run(state, origin, MAX_STEPS),
+            Some(winner) => {
+                let (state, origin) = self.rounds.snapshots.get(winner).clone();
+                self.new_run(state, origin, MAX_STEPS)
+            }
             None => self.initial_run(MAX_STEPS),
         }
     }
@@ -136,9 +142,14 @@ impl<'s> GuidedSearch<'_, 's> {
                 self.archive.observe(self.lane, [state, state], 0, &origin);
 
                 let key = self.archive.summary();
-                self.rounds
-                    .quiescent
-                    .visit(key, state, &origin, MAX_QUIESCENT_STATES);
+                let Rounds {
+                    quiescent,
+                    snapshots,
+                    ..
+                } = &mut self.rounds;
+                let snapshot = snapshots.add(state, &origin);
+                quiescent.visit(key, snapshot, snapshots, MAX_QUIESCENT_STATES);
+                snapshots.release(snapshot);
             }
             return Ok(true);
         }

@@ -85,7 +85,7 @@ fn mutate(tail: &mut Vec<ChoicePath>, script: &[ChoicePath], known: &PathsByKind
     }
 }
 
-impl Shrinker<'_> {
+impl Shrinker<'_, '_> {
     /// Looks for a shorter walk, until a whole budget has passed without one.
     pub(super) fn anneal(&mut self) {
         let patience = self.budget;
