@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use fastrand::Rng;
 use foldhash::HashSet;
-use mpcal_eval::sampling::combine;
+use mpcal_eval::sampling::{combine, ArmRecord};
 use mpcal_eval::Evaluator;
 use mpcal_values::EvalError;
 use parking_lot::Mutex;
@@ -157,6 +157,14 @@ impl<'s> Lane<'s> {
         self.walks_left = u64::MAX;
         self.max_depth = max_depth;
         self.retry_steps = Some(step_count);
+
+        // Imitated steps are mostly enabled, so after shrinking every action would look like a stimulus.
+        for record in self.walker.evaluator().arm_records() {
+            *record = ArmRecord {
+                is_first_of_two: record.is_first_of_two,
+                ..ArmRecord::default()
+            };
+        }
     }
 
     /// Counts a walk. Returns `false` instead if this thread must stop.

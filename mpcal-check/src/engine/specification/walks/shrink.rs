@@ -76,6 +76,7 @@ pub(super) fn shrink<'s>(
     let retry_steps = search_steps.clamp(MIN_RETRY_STEPS, MAX_RETRY_STEPS);
 
     let mut failure_count = 0;
+    let mut is_confirmed = false;
     for _ in 0..MAX_RETRIES {
         let (Some(len @ 2..), Some(multiple)) = (length(&best), RETRY_DEPTHS.get(failure_count))
         else {
@@ -93,17 +94,24 @@ pub(super) fn shrink<'s>(
         failure_count += 1;
         if let Some(other) = found.filter(|other| other.fault.is_like(&best.fault)) {
             let other = shrink_by_edits(lane, other, retry_steps);
+            is_confirmed |= length(&other) == Some(len);
             if length(&other).is_some_and(|other_len| other_len < len) {
                 best = other;
+                is_confirmed = false;
                 failure_count = 0;
             }
         }
     }
 
     let cubed_len = length(&best).unwrap_or(0).saturating_pow(3);
-    let budget = (ANNEALING_FACTOR * search_steps)
-        .min(cubed_len.saturating_mul(ANNEALING_LENGTH_FACTOR))
+    let mut budget = cubed_len
+        .saturating_mul(ANNEALING_LENGTH_FACTOR)
         .min(MAX_ANNEALING_STEPS);
+
+    // A length that two searches have reached is probably the least, so it is not worth more time than the search.
+    if is_confirmed {
+        budget = budget.min(ANNEALING_FACTOR * search_steps);
+    }
     Ok(with_shrinker(lane, best, budget, |shrinker| {
         shrinker.anneal()
     }))
@@ -288,7 +296,7 @@ impl Shrinker<'_, '_> {
         self.walker
             .advance(walk, &Guide::Uniform, self.rng.u64(..))?;
         if matches!(self.fault, Fault::Liveness(..)) {
-            lasso::check(&mut self.walker, walk)?;
+            lasso::check(self.walker, walk)?;
         }
         Ok(())
     }
