@@ -121,11 +121,19 @@ pub(crate) struct Lookup {
 }
 
 /// Returns a pseudo-random multiplier that depends only on `seed`.
+///
+/// Keys are sums of multiples, so any simple relation between multipliers makes keys collide. Shifts and multiplications
+/// often commute with doubling, which the addition in each round prevents.
 const fn factor(seed: u64) -> u128 {
-    let mut x = (seed as u128 + 1).wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835);
-    x = (x ^ x >> 67).wrapping_mul(0xd6e8_feb8_6659_fd93_2545_f491_4f6c_dd1d);
-    x = (x ^ x >> 61).wrapping_mul(0xda94_2042_e4dd_58b5_bf58_476d_1ce4_e5b9);
-    x ^ x >> 64 | 1
+    let mut x = seed as u128;
+    let mut round = 0;
+    while round < 5 {
+        x = x.wrapping_add(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835);
+        x = x.wrapping_mul(0xd6e8_feb8_6659_fd93_2545_f491_4f6c_dd1d);
+        x ^= x >> 61;
+        round += 1;
+    }
+    x | 1
 }
 
 /// The multipliers for the parts of a key other than registers: the side, the assigned variables and the locals.
@@ -536,5 +544,25 @@ impl Machine {
         });
         key_set_ids.insert(reads, id);
         id
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn small_combinations_of_multipliers_do_not_collide() {
+        let salts = (0..32).map(|id| (2 << 40) + id);
+        let factors: Vec<_> = (0..256).chain(salts).map(factor).chain(FACTORS).collect();
+
+        let mut hashes = Vec::new();
+        for (at, one) in factors.iter().enumerate() {
+            hashes.extend((1..=64).map(|value| one.wrapping_mul(value)));
+            hashes.extend(factors[..at].iter().map(|other| one.wrapping_add(*other)));
+        }
+
+        hashes.sort_unstable();
+        assert!(hashes.windows(2).all(|pair| pair[1] - pair[0] > 1 << 64));
     }
 }
