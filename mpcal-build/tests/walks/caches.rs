@@ -80,17 +80,3 @@ fn a_blocked_arm_is_tried_again_when_a_slot_or_a_name_changes() {
     assert_eq!(report["error"], Value::Null);
     assert!(report["generated"].as_u64().unwrap() > 500, "{report}");
 }
-
-/// The two steps have the same key if the tenth variable's multiplier is twice the fifth's. TLC reports the violation.
-#[test]
-fn keys_do_not_collide_in_any_search() {
-    let body = r"VARIABLES a, b, c, d, e, f, g, h, i, j
-        Init == a = 0 /\ b = 0 /\ c = 0 /\ d = 0 /\ e = 0 /\ f = 0 /\ g = 0 /\ h = 0 /\ i = 0 /\ j = 0
-        Next == e' = 2 - e /\ j' = e \div 2 /\ UNCHANGED <<a, b, c, d, f, g, h, i>>
-        P == [][\A k \in {1} : e' + 3 * j' # 3 * k]_<<e, j>>";
-    let project = module(body, "INIT Init NEXT Next PROPERTY P");
-    for flags in ["--threads 1", "--simulate --threads 1 --walks 10"] {
-        let error = verify(&project, flags)["error"].to_string();
-        assert!(error.contains("P is violated"), "{flags}: {error}");
-    }
-}

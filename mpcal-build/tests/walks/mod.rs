@@ -1,6 +1,7 @@
 //! Random walks: `verify --simulate` against breadth-first search, and `as-tlc -simulate` against TLC's results.
 
 mod caches;
+mod collisions;
 
 use std::collections::BTreeSet;
 use std::fs;

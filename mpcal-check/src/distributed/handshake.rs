@@ -18,7 +18,7 @@ use crate::store::checkpoint;
 const MAGIC: &[u8; 8] = b"mpcal-ds";
 
 /// The number of the format of messages, portable fingerprints and checkpoints. Raise it when any of them changes.
-const FORMAT: u32 = 1;
+const FORMAT: u32 = 2;
 
 /// The time for which a process waits for one connection attempt, or for the greeting on an accepted connection.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(3);

@@ -356,7 +356,7 @@ impl Machine {
     fn assigned_hash(&self) -> u128 {
         self.state.unassigned.iter().fold(0, |hash: u128, word| {
             let low = FACTORS[1].wrapping_mul(u128::from(*word as u32));
-            hash.rotate_left(37)
+            hash.wrapping_mul(const { factor(3 << 40) })
                 .wrapping_add(low)
                 .wrapping_add(FACTORS[2].wrapping_mul(u128::from(word >> 32)))
         })

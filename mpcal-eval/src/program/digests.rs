@@ -54,7 +54,9 @@ fn mix(mut hash: u128) -> u128 {
 }
 
 fn pair(first: u128, second: u128) -> u128 {
-    mix(mix(first).wrapping_add(second))
+    // The hash of a value is the `mix` of a small number too. Without a tag, an index and a value could change places.
+    const TAG: u128 = 0xbb67_ae85_84ca_a73b_3c6e_f372_fe94_f82b;
+    mix(mix(first ^ TAG).wrapping_add(second))
 }
 
 /// Returns a number that identifies a Boolean, a string or a model value.
