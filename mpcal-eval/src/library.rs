@@ -216,6 +216,17 @@ pub struct LibraryOperator {
     pub is_override: bool,
 }
 
+/// Returns the name of `builtin` if it uses a register, the state of the search, a file, a command or the clock.
+#[doc(hidden)]
+#[must_use]
+pub fn name_if_effectful(builtin: Builtin) -> Option<&'static str> {
+    let Builtin::Native(id) = builtin else {
+        return None;
+    };
+    let native = native(id);
+    (native.effect == Effect::Stateful || native.uses_host()).then_some(native.name)
+}
+
 /// Returns every operator that the evaluator implements for a module.
 pub fn operators() -> impl Iterator<Item = LibraryOperator> {
     let core = CORE

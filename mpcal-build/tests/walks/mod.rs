@@ -2,6 +2,7 @@
 
 mod caches;
 mod collisions;
+mod effects;
 
 use std::collections::BTreeSet;
 use std::fs;

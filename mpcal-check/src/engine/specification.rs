@@ -168,6 +168,7 @@ pub struct Specification {
     /// The system properties that the specification names.
     named_properties: BTreeMap<String, String>,
     details: Mutex<Details>,
+    dependence: walks::Dependence,
     finds_vacuity: bool,
     /// `true` if the search has resumed from a checkpoint that lacks the flags of the probes.
     has_lost_flags: AtomicBool,
@@ -470,6 +471,7 @@ impl Specification {
             program,
         };
         Self {
+            dependence: walks::Dependence::of(&spec, &context),
             context: Arc::new(context),
             properties,
             has_started: AtomicBool::new(false),

@@ -35,6 +35,9 @@ enum Checked<'s> {
     Plain(&'s Specification),
 }
 
+const UNGUIDED: &str = "the walks are not guided and use one thread, because the specification uses registers, \
+    statistics, the trace, files, commands or the clock; without them, deep bugs are found much sooner";
+
 /// A run of `verify`, which may try both engines.
 pub(super) struct Run<'r> {
     flags: &'r Verify,
@@ -304,6 +307,8 @@ impl<'r> Run<'r> {
         search.limits.time = flags.max_time.map(limits::time_left);
         if system.guides_walks() {
             flags.deepen_walks(&mut search);
+        } else if flags.simulate {
+            report::note(self.format, UNGUIDED);
         }
         let on_graph = || match flags.simulate && system.has_deterministic_walks() {
             true => &[],

@@ -1,7 +1,7 @@
 //! Searches for terms and definitions in a resolved specification.
 
 use mpcal_eval::library::operators;
-use mpcal_eval::spec::{Behaviour, Builtin, Definition, Location, Spec, Term, TermKind};
+use mpcal_eval::spec::{Behaviour, Builtin, Definition, Location, NamedTerm, Spec, Term, TermKind};
 use mpcal_values::{EvalError, Value};
 
 use super::Specification;
@@ -23,7 +23,7 @@ impl Specification {
 }
 
 /// Returns a term that satisfies `test`, among `roots`, their parts and the definitions that they use.
-fn find_from<'s>(
+pub(super) fn find_from<'s>(
     spec: &'s Spec,
     mut roots: Vec<&'s Term>,
     test: impl Fn(&Term) -> bool,
@@ -43,8 +43,8 @@ fn find_from<'s>(
     None
 }
 
-/// Returns a term that satisfies `test`, among those that a search may evaluate in a state or on a step.
-fn find(spec: &Spec, test: impl Fn(&Term) -> bool) -> Option<&Term> {
+/// Returns the behaviour and the formulas that are checked in its states and on its steps.
+pub(super) fn checked_entries(spec: &Spec) -> impl Iterator<Item = &NamedTerm> {
     let behaviour = match &spec.behaviour {
         Some(Behaviour::Specification(whole)) => vec![whole],
         Some(Behaviour::InitAndNext(initial, next)) => vec![initial, next],
@@ -58,12 +58,12 @@ fn find(spec: &Spec, test: impl Fn(&Term) -> bool) -> Option<&Term> {
         &spec.possibilities,
     ];
 
-    let entries = checks
-        .into_iter()
-        .flatten()
-        .chain(behaviour)
-        .chain(&spec.view)
-        .chain(&spec.alias);
+    checks.into_iter().flatten().chain(behaviour)
+}
+
+/// Returns a term that satisfies `test`, among those that a search may evaluate in a state or on a step.
+fn find(spec: &Spec, test: impl Fn(&Term) -> bool) -> Option<&Term> {
+    let entries = checked_entries(spec).chain(&spec.view).chain(&spec.alias);
     find_from(spec, entries.map(|entry| &entry.term).collect(), test)
 }
 

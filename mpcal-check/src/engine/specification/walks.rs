@@ -6,6 +6,7 @@
 
 mod archive;
 mod cells;
+mod dependence;
 mod guided;
 mod lasso;
 mod origin;
@@ -23,6 +24,7 @@ use std::sync::atomic::Ordering;
 
 use mpcal_values::EvalError;
 
+pub(super) use self::dependence::Dependence;
 use self::session::{Lane, Session};
 use self::uniform::TlcWalks;
 use self::walker::{Fault, Finding, Walker};
@@ -47,14 +49,26 @@ impl Specification {
     #[doc(hidden)]
     #[must_use]
     pub fn guides_walks(&self) -> bool {
-        self.samples_steps() && self.program().is_repeatable()
+        self.samples_steps() && self.walk_dependence() != Dependence::Effects
     }
 
     /// Returns `true` if guided walks check liveness. A repeated state starts a cycle only if it determines its steps.
     #[doc(hidden)]
     #[must_use]
     pub fn has_deterministic_walks(&self) -> bool {
+        self.can_replay_walks() && self.walk_dependence() == Dependence::Variables
+    }
+
+    fn can_replay_walks(&self) -> bool {
         self.guides_walks() && self.program().used_seed().is_none()
+    }
+
+    fn walk_dependence(&self) -> Dependence {
+        // TLC's walks may evaluate the alias between two walks, and their levels count the deleted stuttering steps.
+        if !self.program().is_repeatable() && self.context.walks_as_tlc.load(Ordering::Relaxed) {
+            return Dependence::Effects;
+        }
+        self.dependence
     }
 
     pub(super) fn samples_steps(&self) -> bool {
@@ -114,10 +128,9 @@ impl Specification {
 
         if finding.is_none() && !session.initial.is_empty() {
             // Registers and files would make the threads interfere.
-            let thread_count = if self.program().is_repeatable() {
-                search.thread_count()
-            } else {
-                1
+            let thread_count = match self.walk_dependence() {
+                Dependence::Variables | Dependence::Level => search.thread_count(),
+                Dependence::Effects => 1,
             };
             let lanes = WorkerPool::new(thread_count - 1).map(0..thread_count, |index| {
                 let mut lane = Lane::new(&session, index, thread_count)?;
@@ -178,7 +191,7 @@ impl Specification {
             let mut walker = Walker::new(self, &walk.first, session.checks_deadlock)?;
             walker.evaluator().mute(true);
 
-            if self.has_deterministic_walks()
+            if self.can_replay_walks()
                 && !walker.confirms(walk, &finding.fault)
                 && self.stop_reason().is_none()
             {

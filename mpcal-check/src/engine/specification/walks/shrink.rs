@@ -196,13 +196,18 @@ impl Shrinker<'_, '_> {
 
         // The last step stays even if it closes a loop, since it may be the one that violates a property.
         let paths = self.script(0);
-        let sources = self.walk.states().take(paths.len());
+        let width = self.session.system.program().width();
+        let sources = self
+            .walk
+            .states()
+            .take(paths.len())
+            .map(|state| &state[..width]);
         let last_visits: HashMap<&[u32], usize> = sources.zip(0..).collect();
 
         let mut script = Vec::new();
         let mut at = 0;
         while at < paths.len() {
-            let last_visit = last_visits[self.walk.state(at)];
+            let last_visit = last_visits[&self.walk.state(at)[..width]];
             script.push(paths[last_visit].clone());
             at = last_visit + 1;
         }

@@ -12,7 +12,7 @@ use mpcal_eval::Evaluator;
 use mpcal_values::EvalError;
 
 use self::imitations::Imitations;
-use super::lasso;
+use super::{lasso, Dependence};
 use crate::engine::specification::worker::SpecificationWorker;
 use crate::engine::specification::Specification;
 use crate::model::report::State;
@@ -232,16 +232,15 @@ impl<'s> Walker<'s> {
 
     /// [Advances](Self::advance) `walk` without the memo table.
     fn sample_step(&mut self, walk: &mut Walk, guide: &Guide, seed: u64) -> Result<bool, Fault> {
-        // Penalties evaluate a step repeatedly, which would repeat its effects. With effects, stuttering matters too.
-        let is_repeatable = self.system.program().is_repeatable();
+        // Penalties evaluate a step repeatedly, which would repeat its effects. Stuttering changes the level.
+        let dependence = self.system.walk_dependence();
         let mut request = Request {
             seed,
-            guide: if is_repeatable {
-                guide.clone()
-            } else {
-                Guide::Uniform
+            guide: match dependence {
+                Dependence::Variables | Dependence::Level => guide.clone(),
+                Dependence::Effects => Guide::Uniform,
             },
-            skips_stuttering: is_repeatable,
+            skips_stuttering: dependence == Dependence::Variables,
             ..Request::default()
         };
         let outcome = self.persist(walk, &mut request)?;
@@ -489,9 +488,16 @@ impl<'s> Walker<'s> {
 
     fn replay(&mut self, replayed: &mut Walk, walk: &Walk, fault: &Fault) -> Result<(), Fault> {
         let context = &self.system.context;
+
+        // A muted evaluator skips the invariants of a stateful specification when it enters a state.
+        let level = self.load(&replayed.first);
+        context
+            .check_current(self.evaluator(), None, level)
+            .map_err(Fault::Check)?;
         context
             .enter(self.evaluator(), &replayed.first)
             .map_err(Fault::Check)?;
+
         for step in &walk.steps {
             if !self.repeat(replayed, &step.path)? {
                 return Ok(());
@@ -502,7 +508,7 @@ impl<'s> Walker<'s> {
             Fault::Step(_, path) => self.repeat(replayed, path).map(drop),
             Fault::Liveness(..) => lasso::check(self, replayed),
             Fault::Deadlock | Fault::Check(_) => {
-                if fault.is_error() {
+                if fault.is_error() && self.system.has_deterministic_walks() {
                     lasso::check(self, replayed)?;
                 }
                 let request = Request {
