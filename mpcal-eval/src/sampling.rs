@@ -89,6 +89,8 @@ pub struct Request {
     pub is_exhaustive: bool,
     /// `true` to record the arguments of each step's action.
     pub keeps_arguments: bool,
+    /// The work after which the evaluation is [stopped](crate::ErrorKind::Stopped). The work depends on the caches.
+    pub max_work: Option<u64>,
 }
 
 /// The result of sampling, apart from the [successors](crate::Evaluator::successors).

@@ -74,6 +74,11 @@ impl InitialSample {
         &self.ids[..self.width]
     }
 
+    #[cfg(feature = "interpret")]
+    pub(crate) fn states(&self) -> impl ExactSizeIterator<Item = &[u32]> {
+        self.ids.chunks_exact(self.width)
+    }
+
     pub(crate) fn choose(&self, rng: &mut Rng) -> &[u32] {
         &self.ids[rng.usize(..self.ids.len() / self.width) * self.width..][..self.width]
     }

@@ -37,7 +37,7 @@ pub(super) fn coverage_summary() -> String {
 ///
 /// JSON output gets one object per call. Human-readable output is a line that is updated in place on a terminal, and
 /// one line per minute otherwise.
-pub(super) fn show(progress: Progress, format: MessageFormat) {
+pub(super) fn show(progress: Progress, has_violation: bool, format: MessageFormat) {
     static MINUTES: AtomicU64 = AtomicU64::new(0);
     let Progress {
         phase,
@@ -72,6 +72,9 @@ pub(super) fn show(progress: Progress, format: MessageFormat) {
         let line = match phase {
             Phase::States => {
                 format!("{generated} states generated, {distinct} distinct, {rate:.0} per second; {left} left at depth {depth}")
+            }
+            Phase::Walks if has_violation => {
+                "shrinking a counterexample; press Ctrl-C to see it now".to_owned()
             }
             Phase::Walks => {
                 let mut parts = vec![format!("{generated} states visited by random walks")];

@@ -427,7 +427,7 @@ impl<'r> Run<'r> {
     fn on_progress(&self, progress: Progress) {
         *lock(&self.counts) = Some([progress.generated, progress.distinct, progress.depth]);
         limits::memory::record(&progress);
-        progress::show(progress, self.format);
+        progress::show(progress, self.watch.has_violation(), self.format);
     }
 
     /// Records that the result is known, after which `--max-time` no longer ends the process.

@@ -88,7 +88,8 @@ impl Evaluator {
             (None, Some((_, next))) => next.run(m, &accept),
             (None, None) => Ok(false),
         };
-        let sampled = m.enter(|m| m.sample(&relation));
+        let max_work = m.sampler.request.max_work.unwrap_or(u64::MAX);
+        let sampled = m.enter_bounded(max_work, |m| m.sample(&relation));
         m.is_strict = false;
         m.memo.is_tracing = false;
         m.keeps_arguments = false;

@@ -2,6 +2,7 @@
 
 use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::time::Duration;
 
 use fastrand::Rng;
 use foldhash::HashSet;
@@ -57,7 +58,7 @@ pub(super) struct Lane<'s> {
     retry_steps: Option<u64>,
     depth: u64,
     is_stopped: bool,
-    reporter: ProgressReporter<'s>,
+    pub(super) reporter: ProgressReporter<'s>,
 }
 
 impl<'s> Session<'s> {
@@ -115,6 +116,26 @@ impl<'s> Session<'s> {
         listed.map(|()| finding)
     }
 
+    /// Reports progress if that is due. Returns `false` if a limit has been reached.
+    pub(super) fn poll(&self, reporter: &ProgressReporter<'_>) -> bool {
+        reporter.tick(|elapsed| self.progress(elapsed));
+        !self.deadline.stops(self.system)
+    }
+
+    fn progress(&self, elapsed: Duration) -> Progress {
+        Progress {
+            phase: Phase::Walks,
+            generated: self.generated.load(Relaxed),
+            distinct: self.coverage.lock().len() as u64,
+            depth: self.depth.load(Relaxed),
+            left: self
+                .walks
+                .count
+                .saturating_sub(self.walk_count.load(Relaxed)),
+            elapsed,
+        }
+    }
+
     /// Counts a coverage point for the progress reports.
     pub(super) fn cover(&self, point: u64) {
         let mut coverage = self.coverage.lock();
@@ -151,7 +172,7 @@ impl<'s> Lane<'s> {
         })
     }
 
-    /// Prepares a search for a shorter counterexample. It reports no progress, and its states are not counted.
+    /// Prepares a search for a shorter counterexample. Its walks and states are not counted.
     pub(super) fn retry(&mut self, max_depth: u64, step_count: u64) {
         self.step_count = 0;
         self.walks_left = u64::MAX;
@@ -174,6 +195,10 @@ impl<'s> Lane<'s> {
             return false;
         }
 
+        if self.retry_steps.is_some() {
+            return true;
+        }
+
         self.walks_left -= 1;
         self.session.walk_count.fetch_add(1, Relaxed);
         self.session
@@ -185,8 +210,10 @@ impl<'s> Lane<'s> {
 
     /// Exempts the current walk from the limit on the number of walks.
     pub(super) fn refund_walk(&mut self) {
-        self.walks_left += 1;
-        self.session.walk_count.fetch_sub(1, Relaxed);
+        if self.retry_steps.is_none() {
+            self.walks_left += 1;
+            self.session.walk_count.fetch_sub(1, Relaxed);
+        }
     }
 
     /// Counts a step from a state at this depth. Returns `false` if this thread must stop.
@@ -200,15 +227,8 @@ impl<'s> Lane<'s> {
         }
 
         let session = self.session;
-        if self.index == 0 && self.retry_steps.is_none() {
-            self.reporter.tick(|elapsed| Progress {
-                phase: Phase::Walks,
-                generated: session.generated.load(Relaxed),
-                distinct: session.coverage.lock().len() as u64,
-                depth: session.depth.load(Relaxed),
-                left: session.walks.count - session.walk_count.load(Relaxed),
-                elapsed,
-            });
+        if self.index == 0 {
+            self.reporter.tick(|elapsed| session.progress(elapsed));
         }
         !self.is_stopped
     }

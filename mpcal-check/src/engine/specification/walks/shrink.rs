@@ -1,44 +1,38 @@
 //! The shrinking of a counterexample, by delta debugging and then by local search on its [script](super::script).
 //!
-//! Edits seldom turn one scenario into another, so the search is also *retried* with short walks, and each new
-//! finding is shrunk in turn. The shortest result is then improved by [annealing].
+//! Edits seldom turn one scenario into another, so [retries] follow. The shortest result is then improved by a
+//! [breadth-first search](breadth_first) if that is affordable, and otherwise by [annealing].
 
 mod annealing;
+mod breadth_first;
+mod retries;
 
 use fastrand::Rng;
 use foldhash::HashMap;
 use mpcal_eval::sampling::{ChoicePath, Guide};
 use mpcal_values::EvalError;
 
+use super::lasso;
 use super::script::{edit, TOLERANCE};
 use super::session::{Lane, Session};
 use super::walker::{Fault, Finding, Walk, Walker};
-use super::{guided, lasso};
+use crate::search::limits::ProgressReporter;
 
 /// The least and the largest number of steps for the edits of a walk. In between, they get as many as the search took.
 const MIN_BUDGET: u64 = 40_000;
 const MAX_BUDGET: u64 = 400_000;
 
-/// The least and the largest number of steps of one retry.
-const MIN_RETRY_STEPS: u64 = 6_000;
-const MAX_RETRY_STEPS: u64 = 40_000;
+/// The number of steps of the passes that ignore the script, divided by the square of the walk's length, and at most.
+const SEARCH_FACTOR: u64 = 120;
+const MAX_SEARCH_STEPS: u64 = 40_000;
 
-/// The largest number of steps of a retry, divided by the square of the walk's length. A short walk has little to gain.
-const RETRY_FACTOR: u64 = 60;
-
-/// The depth limits of consecutive fruitless retries, as multiples of the length that would be an improvement.
-///
-/// A random walk wastes about half of its steps, so a tight limit hides most scenarios that shrink to a shorter one. The
-/// last retry is tight nevertheless, because only that excludes a scenario which nearly every walk finds first.
-const RETRY_DEPTHS: [u64; 4] = [2, 2, 2, 1];
-
-const MAX_RETRIES: usize = 16;
+const WALKS_PER_INITIAL_STATE: usize = 4;
 
 /// The number of fruitless edits for each step of the walk, after which the local search ends.
 const EDITS_PER_STEP: usize = 16;
 
-/// The number of fruitless steps that end the annealing, for each step of the search. They mostly hit the memo tables, so
-/// both take a similar time.
+/// The number of fruitless steps that end the annealing of a confirmed length, for each step of the search. They mostly
+/// hit the memo tables, so both take a similar time.
 const ANNEALING_FACTOR: u64 = 10;
 
 /// The largest number of those steps, divided by the cube of the walk's length, and regardless of that length.
@@ -54,6 +48,7 @@ const TOLERANCES: [u32; 3] = [0, TOLERANCE, 9];
 struct Shrinker<'w, 's> {
     session: &'s Session<'s>,
     walker: &'w mut Walker<'s>,
+    reporter: &'w ProgressReporter<'s>,
     rng: Rng,
     walk: Walk,
     fault: Fault,
@@ -72,49 +67,35 @@ pub(super) fn shrink<'s>(
     lane.rng = lane.rng.fork();
     lane.walker.evaluator().mute(true);
 
-    let mut best = shrink_by_edits(lane, finding, search_steps);
-    let retry_steps = search_steps.clamp(MIN_RETRY_STEPS, MAX_RETRY_STEPS);
+    let edited = shrink_by_edits(lane, finding, search_steps);
+    let (mut best, is_confirmed) = retries::retry(lane, edited, search_steps);
 
-    let mut failure_count = 0;
-    let mut is_confirmed = false;
-    for _ in 0..MAX_RETRIES {
-        let (Some(len @ 2..), Some(multiple)) = (length(&best), RETRY_DEPTHS.get(failure_count))
-        else {
-            break;
-        };
-        if session.deadline.stops(session.system) {
-            break;
-        }
-
-        let max_depth = session.walks.depth.min(multiple * (len - 1));
-        let step_count = retry_steps.min(RETRY_FACTOR * len * len);
-        lane.retry(max_depth, step_count);
-        let found = guided::search(lane).and_then(|found| lane.export(found));
-
-        failure_count += 1;
-        if let Some(other) = found.filter(|other| other.fault.is_like(&best.fault)) {
-            let other = shrink_by_edits(lane, other, retry_steps);
-            is_confirmed |= length(&other) == Some(len);
-            if length(&other).is_some_and(|other_len| other_len < len) {
-                best = other;
-                is_confirmed = false;
-                failure_count = 0;
-            }
-        }
+    let squared_len = length(&best).unwrap_or(0).saturating_pow(2);
+    let budget = MAX_SEARCH_STEPS.min(squared_len.saturating_mul(SEARCH_FACTOR));
+    let mut is_shortest = false;
+    best = with_shrinker(lane, best, budget, |shrinker| {
+        is_shortest = shrinker.search_breadth_first();
+    });
+    if is_shortest {
+        return Ok(best);
     }
+    best = with_shrinker(lane, best, budget, |shrinker| shrinker.try_initial_states());
 
-    let cubed_len = length(&best).unwrap_or(0).saturating_pow(3);
-    let mut budget = cubed_len
-        .saturating_mul(ANNEALING_LENGTH_FACTOR)
-        .min(MAX_ANNEALING_STEPS);
-
-    // A length that two searches have reached is probably the least, so it is not worth more time than the search.
+    // A confirmed length is probably the least, so it is not worth more time than the search.
+    let mut budget = annealing_budget(length(&best).unwrap_or(0));
     if is_confirmed {
         budget = budget.min(ANNEALING_FACTOR * search_steps);
     }
     Ok(with_shrinker(lane, best, budget, |shrinker| {
         shrinker.anneal()
     }))
+}
+
+/// Returns the number of fruitless steps that end the annealing of a walk of this length.
+fn annealing_budget(len: u64) -> u64 {
+    len.saturating_pow(3)
+        .saturating_mul(ANNEALING_LENGTH_FACTOR)
+        .min(MAX_ANNEALING_STEPS)
 }
 
 /// Returns the number of steps of a finding, or `None` if it has no walk.
@@ -156,6 +137,7 @@ fn with_shrinker(
     let mut shrinker = Shrinker {
         session: lane.session,
         walker,
+        reporter: &lane.reporter,
         rng: lane.rng.fork(),
         walk,
         fault,
@@ -172,8 +154,9 @@ impl Shrinker<'_, '_> {
         self.walk.steps.len()
     }
 
+    /// Reports progress if that is due. Returns `false` once the budget or the time is spent.
     fn may_continue(&self) -> bool {
-        self.budget > 0 && self.len() > 0 && !self.session.deadline.stops(self.session.system)
+        self.budget > 0 && self.len() > 0 && self.session.poll(self.reporter)
     }
 
     /// Returns the paths from the step `start` on, including that of a failing step.
@@ -246,6 +229,32 @@ impl Shrinker<'_, '_> {
             } else {
                 failure_count + 1
             };
+        }
+    }
+
+    /// Looks for a shorter walk from other initial states, such as smaller inputs. Edits never change the first state.
+    fn try_initial_states(&mut self) {
+        let initial = &self.session.initial;
+        for _ in 0..WALKS_PER_INITIAL_STATE * (initial.states().len() - 1) {
+            if !self.may_continue() {
+                break;
+            }
+            self.walker.collect_garbage(self.walk.states_mut());
+            self.budget = self.budget.saturating_sub(self.len() as u64);
+
+            let len = self.len();
+            let script = if self.rng.bool() {
+                self.script(0)
+            } else {
+                vec![ChoicePath::default(); len]
+            };
+            let mut walk = Walk::new(self.walker.import(initial.choose(&mut self.rng)));
+            if let Err(fault) = self.imitate(&mut walk, &script, TOLERANCE) {
+                self.accept(walk, fault, len);
+            }
+            if self.len() < len {
+                self.delete_chunks();
+            }
         }
     }
 

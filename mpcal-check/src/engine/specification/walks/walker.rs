@@ -1,5 +1,6 @@
 //! [`Walker`], which extends a walk by one sampled step and checks that step.
 
+mod expansion;
 mod imitations;
 
 use std::iter::once;
