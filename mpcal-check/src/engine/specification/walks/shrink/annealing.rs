@@ -5,7 +5,7 @@
 
 use fastrand::Rng;
 use foldhash::HashMap;
-use mpcal_eval::sampling::{ChoicePath, Guide};
+use mpcal_eval::sampling::{combine, ChoicePath, Guide};
 
 use super::{Shrinker, TOLERANCES};
 use crate::engine::specification::walks::script::{actors, edit};
@@ -59,7 +59,7 @@ fn mutate(tail: &mut Vec<ChoicePath>, script: &[ChoicePath], known: &PathsByKind
     };
 
     let window_len = rng.usize(1..=tail.len());
-    match rng.u8(..13) {
+    match rng.u8(..17) {
         0..3 => {
             for _ in 0..rng.usize(1..=3) {
                 let repeated = rng.bool().then(|| any_path(rng).clone());
@@ -75,6 +75,16 @@ fn mutate(tail: &mut Vec<ChoicePath>, script: &[ChoicePath], known: &PathsByKind
             .extract_if(..window_len, |_| rng.u8(..4) == 0)
             .for_each(drop),
         6..10 => edit(tail, rng),
+        10..14 => {
+            // A detour, such as a replica that joins and is wiped, has most actions of one actor and a few of the others.
+            let actor = any_actor(rng);
+            let seed = rng.u64(..);
+            let is_deleted = |path: &mut ChoicePath| {
+                let percent = if actors(path) & actor == 0 { 10 } else { 70 };
+                combine(seed, path.branches.into()) % 100 < percent
+            };
+            tail.extract_if(..window_len, is_deleted).for_each(drop);
+        }
         _ => {
             // The deleted steps may have handed a role from one of the actors to the other.
             if rng.bool() {
@@ -123,11 +133,11 @@ impl Shrinker<'_, '_> {
         let original = self.script(0);
         let mut script = original.clone();
         let mut start = self.len();
-        for _ in 0..self.rng.u8(1..=2) {
+        for _ in 0..self.rng.u8(1..=3) {
             let Some(at) = self.rng.choice(0..script.len()) else {
                 break;
             };
-            let at = if self.rng.u8(..8) == 0 { 0 } else { at };
+            let at = if self.rng.u8(..3) == 0 { 0 } else { at };
 
             let mut tail = script.split_off(at);
             mutate(&mut tail, &original, known, &mut self.rng);

@@ -65,9 +65,9 @@ pub(super) fn retry(lane: &mut Lane<'_>, mut best: Finding, search_steps: u64) -
     (best, is_confirmed(&lengths))
 }
 
-/// Returns `true` if several findings have all shrunk to nearly the same length. Where they differ, edits have many local
+/// Returns `true` if three or more findings have all shrunk to nearly the same length. Where they differ, edits have many local
 /// minima, and two can agree by chance.
 fn is_confirmed(lengths: &[u64]) -> bool {
     let least = lengths.iter().copied().min().unwrap_or(0);
-    lengths.len() > 1 && lengths.iter().all(|len| *len <= least + 1)
+    lengths.len() > 2 && lengths.iter().all(|len| *len <= least + 1)
 }
