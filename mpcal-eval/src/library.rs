@@ -156,8 +156,8 @@ pub(crate) enum Effect {
     /// Every use is evaluated, as for `Print` and `RandomElement`. As in TLC, a constant definition without parameters
     /// is still evaluated only once.
     Impure,
-    /// Every use is evaluated, and none is constant, as for `TLCGet`. A specification with such an operator is checked
-    /// on one thread, and keeps track of [`Machine::level`].
+    /// Every use is evaluated, and none is constant, as for `TLCGet`. A specification with such an operator is searched
+    /// exhaustively on one thread, and keeps track of [`Machine::level`].
     Stateful,
 }
 

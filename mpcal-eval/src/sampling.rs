@@ -29,6 +29,8 @@ pub struct Choice {
     pub(crate) index: u64,
     /// A summary of the chosen element, by which a similar one can be found in another state.
     pub(crate) sketch: u64,
+    /// The two actors that take each other's place when this choice is imitated, as a bit set, or 0.
+    pub(crate) exchanged: u16,
 }
 
 /// The path of a step.
@@ -138,6 +140,17 @@ impl ArmRecord {
 }
 
 impl ChoicePath {
+    /// Makes an imitation of this path exchange the two actors in the bit set `pair`. Only the first exchange applies.
+    pub fn exchange_actors(&mut self, pair: u16) {
+        let choices = Arc::make_mut(&mut self.choices).iter_mut();
+        for choice in choices.filter(|choice| choice.exchanged == 0 && pair.count_ones() == 2) {
+            choice.exchanged = pair;
+            if (choice.actors & pair).count_ones() == 1 {
+                choice.actors ^= pair;
+            }
+        }
+    }
+
     /// Returns the index of the process that takes the step, in a program of processes.
     #[must_use]
     pub fn process(&self) -> usize {

@@ -3,6 +3,7 @@
 mod caches;
 mod collisions;
 mod effects;
+mod shrinking;
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -388,38 +389,4 @@ fn rounds_do_not_use_up_the_walks() {
         with_rounds > without + without / 5,
         "{with_rounds}, {without}"
     );
-}
-
-/// Nearly every walk takes the long way, and edits of that seldom open the lock.
-#[test]
-fn shrinking_finds_a_shorter_scenario() {
-    let body = r"VARIABLES x, lock
-        Init == x = 0 /\ lock = 0
-        Next == \/ x' = x + 1 /\ lock' = 0
-                \/ \E digit \in 1..4 : x = 0 /\ digit # lock + 1 /\ x' = 1 /\ lock' = 0
-                \/ \E digit \in 1..4 : x = 0 /\ digit = lock + 1 /\ x' = 0 /\ lock' = digit
-        Inv == x < 15 /\ lock < 4";
-    for seed in 0..4 {
-        let report = verify(
-            &module(body, PLAIN),
-            &format!("--simulate --threads 1 --seed {seed}"),
-        );
-        assert_eq!(length(&report), 5, "{report}");
-    }
-}
-
-/// Edits keep the initial state, and a walk that is shorter than the first result cannot afford any step backwards.
-#[test]
-fn shrinking_finds_a_scenario_that_is_shorter_only_after_edits() {
-    let body = r"VARIABLES goal, x
-        Init == goal \in {40, 41} /\ x = 0
-        Next == \E d \in 1..5 : x' = (IF (d + x) % 5 = 0 THEN x - 1 ELSE x + 1) /\ goal' = goal
-        Inv == x < goal";
-    let project = module(body, PLAIN);
-
-    // Each retry draws its goal at random, so a few seeds may miss the nearer one.
-    let reports =
-        (0..8).map(|seed| verify(&project, &format!("--simulate --threads 1 --seed {seed}")));
-    let shortest_count = reports.filter(|report| length(report) == 41).count();
-    assert!(shortest_count >= 6, "{shortest_count} of 8");
 }

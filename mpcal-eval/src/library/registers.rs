@@ -96,7 +96,7 @@ fn configuration(m: &mut Machine) -> ValueId {
             }),
         ),
         ("deadlock", Value::Bool(true)),
-        // A specification that calls `TLCGet` in a step is checked on one thread.
+        // A specification that could observe other threads is checked on one.
         ("worker", Value::Int(1)),
         ("seed", string(&options.seed.to_string())),
         ("fingerprint", string("")),

@@ -379,6 +379,7 @@ impl Machine {
             arm: is_arm.then(|| cursor.arm_entry(index) as u16),
             index,
             sketch: 0,
+            exchanged: 0,
         };
 
         // After an error, the path stays as that of the failed step.

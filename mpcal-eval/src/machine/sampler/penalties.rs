@@ -114,7 +114,10 @@ impl Machine {
             };
         }
 
-        let difference = self.sketch(element) ^ imitated.sketch;
+        let difference = match imitated.exchanged {
+            0 => self.sketch(element) ^ imitated.sketch,
+            _ => self.difference_after_exchange(imitated, element),
+        };
         if difference == 0 {
             return 0;
         }
@@ -138,19 +141,66 @@ impl Machine {
         distances.sum::<u32>().max(OTHER_VALUE)
     }
 
+    /// Compares the sketch of `imitated` with that of `element` under its exchange of actors. Equal parts are zero.
+    #[cold]
+    fn difference_after_exchange(&self, imitated: Choice, element: ValueId) -> u64 {
+        let pair = imitated.exchanged;
+        let [one, other] =
+            [pair.trailing_zeros(), pair.ilog2()].map(|at| self.sampler.actors[at as usize]);
+        let image = |value| match value {
+            _ if value == one => other,
+            _ if value == other => one,
+            _ => value,
+        };
+        if !element.is_collection() {
+            return self.sketch(image(element)) ^ imitated.sketch;
+        }
+
+        let mut images: Vec<_> = self
+            .store
+            .items(element)
+            .iter()
+            .take(SKETCHED_ITEMS)
+            .copied()
+            .collect();
+        for (at, item) in images.iter_mut().enumerate() {
+            // A number in a record may be a term or an index, so it stays if it matches already.
+            let is_number = element.is_function() && !is_name(*item);
+            if !is_number || self.sketch_items(&[*item]) != imitated.sketch >> (4 * at) & 15 {
+                *item = image(*item);
+            }
+        }
+
+        if element.is_set() {
+            images.sort_by(|one, other| self.store.compare(*one, *other));
+        }
+        self.sketch_items(&images) ^ imitated.sketch
+    }
+
     /// Returns a summary of `element` that is the same in every store: a scalar's id, or four bits for each item.
     #[inline]
     pub(super) fn sketch(&self, element: ValueId) -> u64 {
-        let summary = |value: ValueId| match value {
+        if element.is_collection() {
+            self.sketch_items(self.store.items(element))
+        } else {
+            self.id_or_size(element)
+        }
+    }
+
+    #[inline]
+    fn sketch_items(&self, items: &[ValueId]) -> u64 {
+        let items = items.iter().take(SKETCHED_ITEMS);
+        items.rfold(0, |sketch, item| {
+            sketch << 4 | (self.id_or_size(*item) + 1) & 15
+        })
+    }
+
+    #[inline]
+    fn id_or_size(&self, value: ValueId) -> u64 {
+        match value {
             _ if value.is_immediate() => u64::from(value.0),
             _ if value.is_collection() => self.store.len(value) as u64,
             _ => 0,
-        };
-        if !element.is_collection() {
-            return summary(element);
         }
-
-        let items = self.store.items(element).iter().take(SKETCHED_ITEMS);
-        items.rfold(0, |sketch, item| sketch << 4 | (summary(*item) + 1) & 15)
     }
 }

@@ -311,12 +311,8 @@ impl<'l, 's> GuidedSearch<'l, 's> {
 
 #[cfg(test)]
 mod tests {
-    use mpcal_compiler::{Source, SpecCompilation, SpecOptions};
-
-    use super::super::session::Session;
+    use super::super::session::with_lane;
     use super::*;
-    use crate::search::walks::Walks;
-    use crate::{SearchOptions, Specification, SpecificationOptions};
 
     /// Returns the size of the trails after a search in which nearly every state is new.
     fn kept_bytes(max_trail_bytes: usize) -> usize {
@@ -325,24 +321,11 @@ mod tests {
             VARIABLE x
             Spec == x = 0 /\ [][\E d \in 1..100 : x' = (31 * x + d) % 1000003]_x
             ====";
-        let mut options = SpecOptions::default();
-        options.configuration = Some(Source::new("M.cfg", "SPECIFICATION Spec"));
-        let compilation =
-            SpecCompilation::new(Source::new("M.tla", module), &|_| Ok(None), options);
-        let system = Specification::new(&compilation, SpecificationOptions::default()).unwrap();
-
-        let mut session = Session::new(
-            &system,
-            &SearchOptions::default(),
-            Walks::default(),
-            &|_| {},
-        );
-        session.list_initial_states().unwrap();
-        let mut lane = Lane::new(&session, 0, 1).unwrap();
-
-        let mut search = GuidedSearch::new(&mut lane);
-        assert!(search.take_walks(max_trail_bytes).is_none());
-        search.trails.bytes()
+        with_lane(module, |lane| {
+            let mut search = GuidedSearch::new(lane);
+            assert!(search.take_walks(max_trail_bytes).is_none());
+            search.trails.bytes()
+        })
     }
 
     #[test]

@@ -288,3 +288,27 @@ impl<'s> Lane<'s> {
         Some(finding)
     }
 }
+
+/// Calls `test` with the only lane of a search through `Spec` of the module `M`.
+#[cfg(test)]
+pub(super) fn with_lane<T>(module: &str, test: impl FnOnce(&mut Lane<'_>) -> T) -> T {
+    use mpcal_compiler::{Source, SpecCompilation, SpecOptions};
+
+    let mut options = SpecOptions::default();
+    options.configuration = Some(Source::new("M.cfg", "SPECIFICATION Spec"));
+    let compilation = SpecCompilation::new(Source::new("M.tla", module), &|_| Ok(None), options);
+    let system = Specification::new(&compilation, crate::SpecificationOptions::default())
+        .expect("the module is valid");
+
+    let mut session = Session::new(
+        &system,
+        &SearchOptions::default(),
+        Walks::default(),
+        &|_| {},
+    );
+    session
+        .list_initial_states()
+        .expect("the module has initial states");
+    let mut lane = Lane::new(&session, 0, 1).expect("the module has a worker");
+    test(&mut lane)
+}

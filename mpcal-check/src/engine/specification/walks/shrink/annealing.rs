@@ -4,7 +4,6 @@
 //! restart that makes an election unnecessary, so this phase also inserts steps and accepts slightly longer walks.
 
 use fastrand::Rng;
-use foldhash::HashMap;
 use mpcal_eval::sampling::{combine, ChoicePath, Guide};
 
 use super::{Shrinker, TOLERANCES};
@@ -23,40 +22,16 @@ const REPAIR_PERCENT: u8 = 35;
 /// The limit on the steps of the phase, as a multiple of those that it may take without an improvement.
 const MAX_EXTENSION: u64 = 2;
 
-/// The latest path that a proposal has taken for each [`kind`].
-type PathsByKind = HashMap<(u32, [u16; 2]), ChoicePath>;
-
-/// Returns the branches of a step, and its first actor and all its actors as bit sets.
-fn kind(path: &ChoicePath) -> (u32, [u16; 2]) {
+/// Returns the first actor of a step, as a bit set. A message brings in two at once.
+fn first_actors(path: &ChoicePath) -> u16 {
     let mut sets = path.choices.iter().map(|choice| choice.actors);
-    let first = sets.find(|set| *set != 0).unwrap_or(0);
-    (path.branches, [first, actors(path)])
-}
-
-/// Exchanges the two actors in the bit set `pair`, in each step whose counterpart is known.
-fn exchange_actors(script: &mut [ChoicePath], pair: u16, known: &PathsByKind) {
-    let exchanged = |set: u16| {
-        if (set & pair).count_ones() == 1 {
-            set ^ pair
-        } else {
-            set
-        }
-    };
-    for path in script.iter_mut().filter(|path| actors(path) & pair != 0) {
-        let (branches, sets) = kind(path);
-        if let Some(other) = known.get(&(branches, sets.map(exchanged))) {
-            path.clone_from(other);
-        }
-    }
+    sets.find(|set| *set != 0).unwrap_or(0)
 }
 
 /// Changes `tail`, a non-empty end of a variation of `script`.
-fn mutate(tail: &mut Vec<ChoicePath>, script: &[ChoicePath], known: &PathsByKind, rng: &mut Rng) {
+fn mutate(tail: &mut Vec<ChoicePath>, script: &[ChoicePath], rng: &mut Rng) {
     let any_path = |rng: &mut Rng| &script[rng.usize(..script.len())];
-    let any_actor = |rng: &mut Rng| {
-        let (_, [first, _]) = kind(any_path(rng));
-        first
-    };
+    let any_actor = |rng: &mut Rng| first_actors(any_path(rng));
 
     let window_len = rng.usize(1..=tail.len());
     match rng.u8(..17) {
@@ -90,7 +65,10 @@ fn mutate(tail: &mut Vec<ChoicePath>, script: &[ChoicePath], known: &PathsByKind
             if rng.bool() {
                 tail.drain(..window_len / 2);
             }
-            exchange_actors(tail, any_actor(rng) ^ any_actor(rng), known);
+            let pair = any_actor(rng) ^ any_actor(rng);
+            for path in tail {
+                path.exchange_actors(pair);
+            }
         }
     }
 }
@@ -102,7 +80,6 @@ impl Shrinker<'_, '_> {
         let mut reserve = (MAX_EXTENSION - 1) * patience;
         let mut shortest = self.walk.clone();
         let mut shortest_fault = self.fault.clone();
-        let mut known = PathsByKind::default();
 
         while self.may_continue() {
             let states = self.walk.states_mut().chain(shortest.states_mut());
@@ -112,7 +89,7 @@ impl Shrinker<'_, '_> {
             while max_len < shortest.steps.len() + SLACK && self.rng.u8(..100) < GROWTH_PERCENT {
                 max_len += 1;
             }
-            self.propose(max_len, &mut known);
+            self.propose(max_len);
 
             if self.len() < shortest.steps.len() {
                 shortest = self.walk.clone();
@@ -129,7 +106,7 @@ impl Shrinker<'_, '_> {
     }
 
     /// Imitates a variation of the current walk, and keeps it if it has the fault within `max_len` steps.
-    fn propose(&mut self, max_len: usize, known: &mut PathsByKind) {
+    fn propose(&mut self, max_len: usize) {
         let original = self.script(0);
         let mut script = original.clone();
         let mut start = self.len();
@@ -140,16 +117,13 @@ impl Shrinker<'_, '_> {
             let at = if self.rng.u8(..3) == 0 { 0 } else { at };
 
             let mut tail = script.split_off(at);
-            mutate(&mut tail, &original, known, &mut self.rng);
+            mutate(&mut tail, &original, &mut self.rng);
             script.extend(tail);
             start = start.min(at);
         }
 
         let mut walk = self.prefix(start);
         let result = self.imitate_and_repair(&mut walk, &script[start..], max_len);
-        for step in walk.steps.iter().skip(start) {
-            known.insert(kind(&step.path), step.path.clone());
-        }
         if let Err(fault) = result {
             self.accept(walk, fault, max_len);
         }
@@ -190,5 +164,35 @@ impl Shrinker<'_, '_> {
             imitate(self, path)?;
         }
         self.conclude(walk)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::engine::specification::walks::session::with_lane;
+
+    /// Each actor has one step, with its own set and message. The term stays 1, although that is also an actor.
+    #[test]
+    fn an_exchange_applies_to_actors_in_sets_and_records() {
+        let module = r"---- MODULE M ----
+            VARIABLE done
+            Next == \E a \in {1, 3} : \E peers \in {{a, 2}}, message \in {[from |-> a, term |-> 1]} :
+                done' = [done EXCEPT ![a] = <<peers, message>>]
+            Spec == done = [a \in {1, 2, 3} |-> <<>>] /\ [][Next]_done
+            ====";
+        with_lane(module, |lane| {
+            let walker = &mut lane.walker;
+            let first = walker.import(lane.session.initial.first());
+            let steps = walker.expand(first.clone(), 2, || true).unwrap().steps;
+
+            let mut path = steps[0].path.clone();
+            path.exchange_actors(0b101);
+            let mut walk = Walk::new(first);
+            walker
+                .advance(&mut walk, &Guide::Imitating(path.choices, 0), 0)
+                .unwrap();
+            assert_eq!(walk.last(), steps[1].state);
+        });
     }
 }

@@ -1,0 +1,68 @@
+//! The passes that shrink a counterexample, on models whose shortest one is known.
+
+use super::{length, module, verify, PLAIN};
+
+/// Nearly every walk takes the long way, and edits of that seldom open the lock.
+#[test]
+fn shrinking_finds_a_shorter_scenario() {
+    let body = r"VARIABLES x, lock
+        Init == x = 0 /\ lock = 0
+        Next == \/ x' = x + 1 /\ lock' = 0
+                \/ \E digit \in 1..4 : x = 0 /\ digit # lock + 1 /\ x' = 1 /\ lock' = 0
+                \/ \E digit \in 1..4 : x = 0 /\ digit = lock + 1 /\ x' = 0 /\ lock' = digit
+        Inv == x < 15 /\ lock < 4";
+    for seed in 0..4 {
+        let report = verify(
+            &module(body, PLAIN),
+            &format!("--simulate --threads 1 --seed {seed}"),
+        );
+        assert_eq!(length(&report), 5, "{report}");
+    }
+}
+
+/// Edits keep the initial state, and a walk that is shorter than the first result cannot afford any step backwards.
+#[test]
+fn shrinking_finds_a_scenario_that_is_shorter_only_after_edits() {
+    let body = r"VARIABLES goal, x
+        Init == goal \in {40, 41} /\ x = 0
+        Next == \E d \in 1..5 : x' = (IF (d + x) % 5 = 0 THEN x - 1 ELSE x + 1) /\ goal' = goal
+        Inv == x < goal";
+    let project = module(body, PLAIN);
+
+    // Each retry draws its goal at random, so a few seeds may miss the nearer one.
+    let reports =
+        (0..8).map(|seed| verify(&project, &format!("--simulate --threads 1 --seed {seed}")));
+    let shortest_count = reports.filter(|report| length(report) == 41).count();
+    assert!(shortest_count >= 6, "{shortest_count} of 8");
+}
+
+fn shrunk_length(body: &str) -> usize {
+    length(&verify(&module(body, PLAIN), "--simulate --threads 1"))
+}
+
+#[test]
+fn breadth_first_search_finds_a_shortcut_that_walks_miss() {
+    let body = r"VARIABLES x, code
+        Init == x = 0 /\ code = 0
+        Next == x' = x + 1 /\ code' \in (IF x = 0 THEN 1..9000 ELSE {0})
+        Inv == x < 25 /\ code # 4321";
+    assert_eq!(shrunk_length(body), 2);
+}
+
+#[test]
+fn other_initial_states_are_tried_if_the_steps_cannot_be_enumerated() {
+    let body = r"VARIABLES n, x, noise
+        Init == n \in 1..300 /\ x = 0 /\ noise = {}
+        Next == x' = x + 1 /\ n' = n /\ noise' \in SUBSET (1..70)
+        Inv == x < (IF n = 77 THEN 4 ELSE 25)";
+    assert_eq!(shrunk_length(body), 5);
+}
+
+#[test]
+fn a_set_that_is_too_large_to_enumerate_is_not_a_shorter_error() {
+    let body = r#"VARIABLES x, noise
+        Init == x = 0 /\ noise = <<>>
+        Next == x' = x + 1 /\ noise' \in [1..3 -> SUBSET (1..70)] /\ Assert(x < 4, "too far")
+        Inv == TRUE"#;
+    assert_eq!(shrunk_length(body), 5);
+}
