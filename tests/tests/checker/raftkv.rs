@@ -429,9 +429,18 @@ fn random_walks_find_a_dismissal_that_can_be_undone() {
 
 #[test]
 fn random_walks_find_no_bug_with_all_features() {
+    assert_walks_pass("all-features");
+}
+
+#[test]
+fn random_walks_find_no_bug_with_a_lost_disk_and_all_commands() {
+    assert_walks_pass("all-faults");
+}
+
+fn assert_walks_pass(config: &str) {
     let seed = std::env::var("SEED").unwrap_or_else(|_| "0".to_owned());
     let walk_count = scale(100, 20_000);
-    let flags = format!("--simulate --threads 2 --seed {seed} --walks {walk_count} --config simulation/all-features.cfg");
+    let flags = format!("--simulate --threads 2 --seed {seed} --walks {walk_count} --config simulation/{config}.cfg");
 
     let output = Command::new(env!("CARGO_BIN_EXE_mpcal"))
         .args(["verify", "raftkv.tla"])
