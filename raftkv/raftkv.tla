@@ -2210,8 +2210,10 @@ IsRetired(disk) ==
      \/ /\ crashes < Crashes
         /\ \E s \in Servers : CouldLead(s)
         /\ \A s \in Servers : CouldLead(s) => Has(s)
-     \* The loss of that server's disk can also leave no server that could be elected.
-     \/ losses < Losses /\ \A s \in Servers : CouldLead(s) => Has(s)
+     \* The loss of a disk has the same effect as a crash, but may leave no server that could be elected.
+     \/ /\ losses < Losses
+        /\ \E s \in Servers : Has(s)
+        /\ \A s \in Servers : CouldLead(s) => Has(s)
 
 \* The operator has made enough requests to remove server `s` and add it again, after which its disk may be bound and so no
 \* longer retired. Removing a sole founder, or a server that is no founder, needs an addition first.
