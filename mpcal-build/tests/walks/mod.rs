@@ -390,3 +390,14 @@ fn rounds_do_not_use_up_the_walks() {
         "{with_rounds}, {without}"
     );
 }
+
+#[test]
+fn a_search_with_a_time_limit_reaches_a_large_depth() {
+    let body = "VARIABLE x Init == x = 0 Next == x' = x + 1 Inv == x < 12000";
+    let report = verify(
+        &module(body, PLAIN),
+        "--simulate --threads 1 --depth 50000 --max-time 5m",
+    );
+    assert_eq!(length(&report), 12_001);
+    assert!(report["generated"].as_u64().unwrap() < 1_000_000);
+}

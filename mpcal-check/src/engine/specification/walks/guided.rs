@@ -32,6 +32,10 @@ const FRESH_STEPS: u64 = 100;
 /// The length of the first walk. The last has the full depth, which could take all the time.
 const FIRST_STEPS: u64 = 10_000;
 
+/// The steps of the search, as a multiple of the longest walk's, after which a walk is twice as long. A search with only
+/// a time limit has no last walk.
+const DEEPENING_FACTOR: u64 = 8;
+
 /// The least length of a walk from the archive, and the least mean length of a phase. Both go up to eight times that.
 const FEW_STEPS: u64 = 16;
 
@@ -67,6 +71,8 @@ struct GuidedSearch<'l, 's> {
     trails: TrailMeter,
     /// The number of walks that have not used the archive.
     fresh_count: u64,
+    /// The length that [`DEEPENING_FACTOR`] has allowed so far.
+    longest: u64,
 }
 
 /// Takes the walks of one thread, and returns its first violation.
@@ -82,6 +88,7 @@ impl<'l, 's> GuidedSearch<'l, 's> {
             rounds: Rounds::default(),
             trails: TrailMeter::default(),
             fresh_count: 0,
+            longest: FIRST_STEPS,
         }
     }
 
@@ -164,6 +171,10 @@ impl<'l, 's> GuidedSearch<'l, 's> {
         let step_count = match self.fresh_count {
             _ if lane.walks_left == 0 || !lane.session.system.guides_walks() => u64::MAX,
             0 => FIRST_STEPS,
+            _ if self.longest < lane.max_depth.min(lane.step_count / DEEPENING_FACTOR) => {
+                self.longest *= 2;
+                self.longest
+            }
             count => FRESH_STEPS << (count.trailing_zeros() / 2),
         };
         self.fresh_count += 1;

@@ -22,8 +22,10 @@ use crate::search::limits::ProgressReporter;
 const MIN_BUDGET: u64 = 40_000;
 const MAX_BUDGET: u64 = 400_000;
 
-/// The number of steps of the passes that ignore the script, divided by the square of the walk's length, and at most.
+/// The budget of the breadth-first search, and that for other initial states, divided by the square of the walk's length.
 const SEARCH_FACTOR: u64 = 120;
+
+/// The limit on those budgets.
 const MAX_SEARCH_STEPS: u64 = 40_000;
 
 const WALKS_PER_INITIAL_STATE: usize = 4;
@@ -76,7 +78,9 @@ pub(super) fn shrink<'s>(
     best = with_shrinker(lane, best, budget, |shrinker| {
         is_shortest = shrinker.search_breadth_first();
     });
-    if is_shortest {
+
+    // The search merges states across levels, which hides walks if a step reads the level.
+    if is_shortest && session.system.has_deterministic_walks() {
         return Ok(best);
     }
     best = with_shrinker(lane, best, budget, |shrinker| shrinker.try_initial_states());

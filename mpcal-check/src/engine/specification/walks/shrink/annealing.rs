@@ -22,7 +22,7 @@ const REPAIR_PERCENT: u8 = 35;
 /// The limit on the steps of the phase, as a multiple of those that it may take without an improvement.
 const MAX_EXTENSION: u64 = 2;
 
-/// Returns the first actor of a step, as a bit set. A message brings in two at once.
+/// Returns the first actor of a step, as a bit set. A record that names two actors sets both bits.
 fn first_actors(path: &ChoicePath) -> u16 {
     let mut sets = path.choices.iter().map(|choice| choice.actors);
     sets.find(|set| *set != 0).unwrap_or(0)

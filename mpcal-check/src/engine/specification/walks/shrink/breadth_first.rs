@@ -66,7 +66,7 @@ fn estimate_cost(latest_cost: u64, mut growth: f64, level_count: usize) -> u64 {
 }
 
 impl Shrinker<'_, '_> {
-    /// Returns `true` if the walk is then as short as that of an exhaustive search, and `false` if this one has given up.
+    /// Replaces the walk with a shortest one. Returns `false` if the search gives up.
     pub(super) fn search_breadth_first(&mut self) -> bool {
         let system = self.session.system;
         let initial = self.session.initial.states();
@@ -79,11 +79,19 @@ impl Shrinker<'_, '_> {
             return false;
         }
 
+        let max_value_bytes = self.walker.evaluator().value_bytes() + MAX_BYTES as u64;
+        let must_stop = |own: &mut Self| {
+            !own.may_continue() || own.walker.evaluator().value_bytes() > max_value_bytes
+        };
+
         let mut tree = Tree {
             width: system.program().width(),
             ..Tree::default()
         };
         for state in initial {
+            if must_stop(self) {
+                return false;
+            }
             let root = Step {
                 path: ChoicePath::default(),
                 label: 0,
@@ -96,12 +104,11 @@ impl Shrinker<'_, '_> {
         let needs_step = matches!(self.fault, Fault::Check(_)) && !self.fault.is_error();
         let depth_limit = self.len().saturating_sub(needs_step.into());
 
-        let max_value_bytes = self.walker.evaluator().value_bytes() + MAX_BYTES as u64;
         let mut level = 0..tree.nodes.len();
         for depth in 0..depth_limit {
             let budget_before = self.budget;
             for node in level.clone() {
-                if !self.may_continue() || self.walker.evaluator().value_bytes() > max_value_bytes {
+                if must_stop(self) {
                     return false;
                 }
                 let Some(expansion) =

@@ -36,7 +36,7 @@ pub(super) fn retry(lane: &mut Lane<'_>, mut best: Finding, search_steps: u64) -
             break;
         };
 
-        // An unconfirmed length gets the whole annealing, and retries are worth as much time.
+        // An unconfirmed length gets the whole annealing, and the searches are worth as much time.
         let is_settled =
             is_confirmed(&lengths) || fruitless_steps * STEP_COST >= annealing_budget(len);
         if is_settled && fruitless_count >= DEPTH_PERCENTS.len()

@@ -13,7 +13,7 @@ const MAX_WORK: u64 = 200_000;
 pub(in super::super) struct Expansion {
     /// The steps that pass all checks and constraints.
     pub(in super::super) steps: Vec<Step>,
-    /// Each fault, after the step that fails a check if there is one.
+    /// Each fault, with the step that fails a check, or `None` if the fault is in the state.
     pub(in super::super) faults: Vec<(Option<Step>, Fault)>,
     /// The number of successors that have been checked.
     pub(in super::super) generated: usize,
