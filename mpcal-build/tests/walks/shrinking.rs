@@ -1,6 +1,10 @@
 //! The passes that shrink a counterexample, on models whose shortest one is known.
 
+use std::fs;
+use std::path::PathBuf;
+
 use super::{length, module, verify, PLAIN};
+use crate::project::Project;
 
 /// Nearly every walk takes the long way, and edits of that seldom open the lock.
 #[test]
@@ -65,4 +69,33 @@ fn a_set_that_is_too_large_to_enumerate_is_not_a_shorter_error() {
         Next == x' = x + 1 /\ noise' \in [1..3 -> SUBSET (1..70)] /\ Assert(x < 4, "too far")
         Inv == TRUE"#;
     assert_eq!(shrunk_length(body), 5);
+}
+
+#[test]
+#[ignore = "needs TLA_CORPUS: cargo xtask corpus"]
+fn published_violations_shrink_to_the_length_of_the_shortest() {
+    let corpus = PathBuf::from(std::env::var_os("TLA_CORPUS").expect("TLA_CORPUS is set"));
+    for (directory, name) in [
+        ("acp", "ACP_NB_WRONG_TLC"),
+        ("DieHard", "MCDieHarder"),
+        ("MissionariesAndCannibals", "MissionariesAndCannibals"),
+        ("tower_of_hanoi", "Hanoi_anim"),
+    ] {
+        // An alias may write files, so check a copy.
+        let project = Project::new(&[(
+            "M.tla",
+            &format!("---- MODULE M ----\nEXTENDS {name}\n===="),
+        )]);
+        for entry in fs::read_dir(corpus.join(directory)).unwrap() {
+            let entry = entry.unwrap();
+            if entry.path().is_file() {
+                fs::copy(entry.path(), project.path("").join(entry.file_name())).unwrap();
+            }
+        }
+
+        let flags = format!("--threads 1 --config {name}.cfg");
+        let shortest = verify(&project, &flags);
+        let shrunk = verify(&project, &format!("{flags} --simulate --max-time 1m"));
+        assert_eq!(length(&shrunk), length(&shortest), "{name}");
+    }
 }
