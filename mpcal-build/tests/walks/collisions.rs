@@ -25,7 +25,10 @@ fn a_digest_tells_the_index_of_a_variable_from_its_value() {
         V == <<a, b, c, e, f>>
         Inv == f = Nil";
     let project = module(body, &format!("{PLAIN} CONSTANT Nil = Nil VIEW V"));
-    assert_eq!(verify(&project, "")["error"], "invariant Inv is violated");
+    assert_eq!(
+        verify(&project, "--threads 1")["error"],
+        "invariant Inv is violated"
+    );
 }
 
 /// The last conjuncts are evaluated once with only the first variable unassigned, and once with only the last.
@@ -44,7 +47,7 @@ fn a_key_tells_distant_unassigned_variables_apart() {
         names[1..].join(", "),
         names[..276].join(", "),
     );
-    let error = verify(&module(&body, PLAIN), "")["error"].to_string();
+    let error = verify(&module(&body, PLAIN), "--threads 1")["error"].to_string();
     assert!(
         error.contains("before the action gives it a value"),
         "{error}"
