@@ -54,3 +54,26 @@ fn an_invariant_about_the_level_fails_initially_or_by_stuttering() {
         assert_eq!(length(&report) == 1, is_initial);
     }
 }
+
+/// Each thread has its own seed, so the number of steps shows how many there were.
+#[test]
+fn a_specification_that_reads_the_worker_count_gets_one_thread() {
+    for (field, has_one_thread) in [("worker = 1", true), ("deadlock", false)] {
+        let body = format!(
+            r#"VARIABLE x ASSUME TLCGet("config").{field}
+            Init == x = 0 Next == x' \in 0..99 Inv == TRUE"#
+        );
+        let project = module(&body, PLAIN);
+        let [one, three] = [1, 3].map(|count| {
+            verify(
+                &project,
+                &format!("--simulate --walks 30 --threads {count}"),
+            )
+        });
+        assert_eq!(
+            one["generated"] == three["generated"],
+            has_one_thread,
+            "{field}"
+        );
+    }
+}

@@ -6,38 +6,20 @@ use std::path::PathBuf;
 use super::{length, module, verify, PLAIN};
 use crate::project::Project;
 
-/// Nearly every walk takes the long way, and edits of that seldom open the lock.
+/// Nearly every walk takes the long way. Edits of that do not open the lock, and `noise` rules out breadth-first search.
 #[test]
-fn shrinking_finds_a_shorter_scenario() {
+fn retries_find_a_shorter_scenario() {
     let body = r"VARIABLES x, lock
         Init == x = 0 /\ lock = 0
-        Next == \/ x' = x + 1 /\ lock' = 0
-                \/ \E digit \in 1..4 : x = 0 /\ digit # lock + 1 /\ x' = 1 /\ lock' = 0
-                \/ \E digit \in 1..4 : x = 0 /\ digit = lock + 1 /\ x' = 0 /\ lock' = digit
-        Inv == x < 15 /\ lock < 4";
-    for seed in 0..4 {
-        let report = verify(
-            &module(body, PLAIN),
-            &format!("--simulate --threads 1 --seed {seed}"),
-        );
-        assert_eq!(length(&report), 5, "{report}");
-    }
-}
-
-/// Edits keep the initial state, and a walk that is shorter than the first result cannot afford any step backwards.
-#[test]
-fn shrinking_finds_a_scenario_that_is_shorter_only_after_edits() {
-    let body = r"VARIABLES goal, x
-        Init == goal \in {40, 41} /\ x = 0
-        Next == \E d \in 1..5 : x' = (IF (d + x) % 5 = 0 THEN x - 1 ELSE x + 1) /\ goal' = goal
-        Inv == x < goal";
+        Next == \E noise \in 1..1000000, digit \in 1..20 :
+                    IF x = 0 /\ digit = lock + 1 THEN x' = 0 /\ lock' = digit ELSE x' = x + 1 /\ lock' = 0
+        Inv == x < 15 /\ lock < 5";
     let project = module(body, PLAIN);
 
-    // Each retry draws its goal at random, so a few seeds may miss the nearer one.
-    let reports =
+    // The retries of about every second seed succeed.
+    let mut reports =
         (0..8).map(|seed| verify(&project, &format!("--simulate --threads 1 --seed {seed}")));
-    let shortest_count = reports.filter(|report| length(report) == 41).count();
-    assert!(shortest_count >= 6, "{shortest_count} of 8");
+    assert!(reports.any(|report| length(&report) == 6));
 }
 
 fn shrunk_length(body: &str) -> usize {

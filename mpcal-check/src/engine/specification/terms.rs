@@ -92,6 +92,18 @@ pub(super) fn reads_action(spec: &Spec) -> bool {
         .is_some()
 }
 
+/// Returns `true` if any formula has the field name of `TLCGet("config").worker`.
+pub(super) fn may_read_workers(spec: &Spec) -> bool {
+    let field = Value::Str("worker".into());
+    let is_field = |term: &Term| matches!(&term.kind, TermKind::Literal(own) if *own == field);
+
+    let entries = checked_entries(spec)
+        .chain(&spec.assumptions)
+        .chain(&spec.postconditions)
+        .chain(&spec.alias);
+    find_from(spec, entries.map(|entry| &entry.term).collect(), is_field).is_some()
+}
+
 fn callee<'s>(spec: &'s Spec, term: &Term) -> Option<&'s Definition> {
     let TermKind::Call(id, _) = &term.kind else {
         return None;

@@ -28,7 +28,7 @@ pub(super) use self::dependence::Dependence;
 use self::session::{Lane, Session};
 use self::uniform::TlcWalks;
 use self::walker::{Fault, Finding, Walker};
-use super::Specification;
+use super::{terms, Specification};
 use crate::model::report::{Report, State, Verdict};
 use crate::model::system::{Failure, System, Worker};
 use crate::search::breadth_first::merge_coverage;
@@ -127,10 +127,14 @@ impl Specification {
         let mut taken = vec![self.worker()?.taken()];
 
         if finding.is_none() && !session.initial.is_empty() {
-            // Registers and files would make the threads interfere.
-            let thread_count = match self.walk_dependence() {
-                Dependence::Variables | Dependence::Level => search.thread_count(),
-                Dependence::Effects => 1,
+            // Registers and files would make the threads interfere, and `TLCGet("config").worker` is always 1.
+            let may_read_workers =
+                self.program().is_stateful() && terms::may_read_workers(&self.spec);
+            let thread_count = if may_read_workers || self.walk_dependence() == Dependence::Effects
+            {
+                1
+            } else {
+                search.thread_count()
             };
             let lanes = WorkerPool::new(thread_count - 1).map(0..thread_count, |index| {
                 let mut lane = Lane::new(&session, index, thread_count)?;
