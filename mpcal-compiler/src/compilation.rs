@@ -27,6 +27,7 @@ use std::sync::OnceLock;
 
 use crate::back::pluscal;
 use crate::base::diagnostic::{Diagnostic, Diagnostics, Severity};
+use crate::base::edition::{self, Edition};
 use crate::base::source::{MappedText, Source, Sources, Span};
 use crate::base::stack::with_stack;
 use crate::base::symbol::Symbol;
@@ -281,9 +282,10 @@ impl Compilation {
         if self.tla_is_replaced() {
             all.retain(|d| d.code != "stale-translation");
         }
+        let edition = Edition::of(&self.sources);
         for d in all
             .iter_mut()
-            .filter(|d| self.options.deny.iter().any(|code| *code == d.code))
+            .filter(|d| edition.denies(&self.options.deny, d.code))
         {
             d.severity = Severity::Error;
         }
@@ -781,6 +783,7 @@ fn parse(
         sources
             .files()
             .for_each(|file| crate::syntax::portability::warn_legacy_strings(file, out));
+        edition::check(sources, out);
         let seams = block
             .iter()
             .flat_map(|block| crate::front::seam::parse(block, &modules, sources, out))

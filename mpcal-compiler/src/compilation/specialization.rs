@@ -6,6 +6,7 @@ use std::sync::OnceLock;
 use super::Compilation;
 use crate::back::pluscal;
 use crate::base::diagnostic::Diagnostics;
+use crate::base::edition::Edition;
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::{Argument, Process};
 use crate::ir::translated::RefArgument;
@@ -39,8 +40,10 @@ impl Compilation {
                 mut normal,
             } = self.with_assertions(out)?;
             model.is_closed = self.options.closed;
-            model.specializes_operators =
-                self.specializes_operators || self.sources.model().text.lines().any(has_annotation);
+            model.edition = Edition::of(&self.sources);
+            model.specializes_operators = self.specializes_operators
+                || model.edition >= Edition::Second
+                || self.sources.model().text.lines().any(has_annotation);
             specialize(&mut model, &mut normal);
 
             if model

@@ -134,6 +134,8 @@ pub struct Model {
     pub(crate) observed: super::observed::ObservedState,
     /// `true` if each use of an operator is typed separately.
     pub(crate) specializes_operators: bool,
+    /// The edition. It is set only in the specialized form, from which types and Rust are derived.
+    pub(crate) edition: crate::base::edition::Edition,
     /// One more than the largest [`ExprId`].
     pub expr_count: u32,
 }

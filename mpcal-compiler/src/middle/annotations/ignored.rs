@@ -16,6 +16,7 @@ enum Keyword {
     Crashes,
     Default,
     Durable,
+    Edition,
     Resource,
     Open,
     Rust,
@@ -33,7 +34,7 @@ struct Form {
     place: &'static str,
 }
 
-static FORMS: [Form; 9] = [
+static FORMS: [Form; 10] = [
     Form {
         keyword: Keyword::Crashes,
         name: "crashes",
@@ -51,6 +52,12 @@ static FORMS: [Form; 9] = [
         name: "durable",
         value: "",
         place: "directly above a variable or an archetype",
+    },
+    Form {
+        keyword: Keyword::Edition,
+        name: "edition",
+        value: ": 2;",
+        place: "in the model's file",
     },
     Form {
         keyword: Keyword::Resource,
@@ -356,7 +363,9 @@ impl Context<'_> {
             warning
                 .because("the argument of the import is not a constant, so the set is closed")
                 .help("declare a constant in the importing module, and pass its name")
-        } else if mention.form.keyword == Keyword::Specialize && self.is_library(mention.file) {
+        } else if matches!(mention.form.keyword, Keyword::Edition | Keyword::Specialize)
+            && self.is_library(mention.file)
+        {
             warning.because("an importer does not inherit it")
         } else {
             warning
@@ -421,6 +430,7 @@ impl Context<'_> {
             Keyword::Open => self.model.constants.iter().any(|constant| {
                 open::marker_above(self.sources, constant.span) == Some(mention.span)
             }),
+            Keyword::Edition => crate::base::edition::is_in_effect(self.sources, mention.span),
             Keyword::Rust => {
                 self.model
                     .constants
