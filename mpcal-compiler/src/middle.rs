@@ -10,10 +10,12 @@
 //! 6. `fingerprint` computes `MODEL_HASH`.
 //!
 //! `environment` adds the environment's steps for the checker and the translations.
+//! `blockers` finds the elements of a `with` that the runtime may skip.
 //! `recorded` is a separate pass over the normal form that prepares a model for trace validation with TLC.
 
 pub(crate) mod annotations;
 pub(crate) mod assertions;
+pub(crate) mod blockers;
 pub(crate) mod environment;
 pub(crate) mod fingerprint;
 pub(crate) mod infer;

@@ -8,6 +8,8 @@ pub use crate::deploy::{self, wiring};
 pub use crate::exec::initial::initial;
 pub use crate::resource::{Hears, Says, Shared};
 pub use crate::standard;
+pub use crate::txn::choices;
+pub use crate::txn::subscription::Subscriber;
 pub use crate::{
     Abort, Archetype, Bound, Durability as Class, Fairness, Identity, MappingMacro, Node,
     PlainVariable, Resource, Section, Spawn, StepResult as Step,

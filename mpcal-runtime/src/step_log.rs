@@ -513,6 +513,11 @@ impl Recorder {
         }
     }
 
+    /// Returns `true` if the log records blocked attempts.
+    pub(crate) fn logs_blocked(&self) -> bool {
+        self.log.logs_blocked
+    }
+
     /// Logs how many times each blocked execution of a critical section was repeated, and then forgets those
     /// executions.
     fn flush_blocked(&mut self) {

@@ -22,6 +22,7 @@
 
 mod accesses;
 mod archetype;
+mod choices;
 mod code;
 mod comparison;
 mod compat;

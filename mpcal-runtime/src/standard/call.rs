@@ -22,6 +22,7 @@ use crate::resource::{Durable, Shared};
 use crate::txn::cell::{Cell, CellHeader};
 use crate::txn::mapping::{Durability, MappingMacro};
 use crate::txn::section::Section;
+use crate::txn::subscription::{Subscriber, Subscriptions};
 use crate::value::{Data, Function, Set, Str, Value};
 use crate::wal::{FlushBarrier, Wal};
 
@@ -222,6 +223,7 @@ pub(crate) struct CallTable<I: Data> {
     /// The indices whose results have not been read, if they must survive a crash. The log has a set for each
     /// parameter, and the table uses their union.
     awaited: Mutex<Vec<Durable<Set<I>>>>,
+    subscriptions: Subscriptions<I>,
 }
 
 struct StagedCall<I> {
@@ -268,16 +270,20 @@ impl<I: Data> Cell for CallTable<I> {
         } in staged.calls.drain(..)
         {
             let calls = self.calls.clone();
+            let subscriptions = self.subscriptions.clone();
             let barrier = staged.barrier.clone();
             host::spawn(async move {
                 barrier.flushed().await;
                 let result = result.await;
+
+                let finished = index.clone();
                 calls.update(move |calls| {
                     calls.get(&index).filter(|(latest, _)| *latest == number)?;
                     let mut calls = calls.clone();
                     calls.insert(index.clone(), (number, result.clone()));
                     Some(calls)
                 });
+                subscriptions.wake(&finished);
                 unfinished.update(|count| Some(count - 1));
             });
         }
@@ -291,6 +297,7 @@ impl<I: Data> CallTable<I> {
             calls: Shared::new(Function::new()),
             next_number: AtomicI64::new(0),
             awaited: Mutex::default(),
+            subscriptions: Subscriptions::new(),
         })
     }
 
@@ -359,6 +366,20 @@ impl<I: Data, A: Data, O: Data> MappingMacro for Caller<I, A, O> {
                  return a value like those in the `Results` of the mapping macro `Call`"
             );
             Error::Resource(message).into()
+        })
+    }
+
+    fn is_pending(&self, subscriber: &mut Subscriber, index: &I) -> bool {
+        self.table.subscriptions.add(index, subscriber);
+        let is_running = self
+            .table
+            .calls
+            .inspect(|calls| calls.get(index).map(|(_, result)| *result == RUNNING));
+
+        // A call that only the log knows has been ended by a crash, and so has a result.
+        is_running.unwrap_or_else(|| {
+            let awaited = self.table.awaited.lock();
+            !awaited.iter().any(|indices| indices.load().contains(index))
         })
     }
 

@@ -9,6 +9,7 @@ use super::TimerTable;
 use crate::base::error::StepResult;
 use crate::txn::mapping::MappingMacro;
 use crate::txn::section::Section;
+use crate::txn::subscription::Subscriber;
 
 /// Settings for a lease, which must be the same on all nodes.
 #[derive(Clone, Copy, Debug)]
@@ -79,6 +80,10 @@ impl MappingMacro for GrantorTimer {
 
     fn read(&mut self, section: &mut Section, (): &()) -> StepResult<bool> {
         self.0.read(section, &())
+    }
+
+    fn is_pending(&self, subscriber: &mut Subscriber, (): &()) -> bool {
+        self.0.is_pending(subscriber, &())
     }
 
     fn write(&mut self, section: &mut Section, (): &(), start: bool) -> StepResult<()> {

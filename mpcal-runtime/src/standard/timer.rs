@@ -10,6 +10,7 @@ use super::TimerTable;
 use crate::base::error::StepResult;
 use crate::txn::mapping::MappingMacro;
 use crate::txn::section::Section;
+use crate::txn::subscription::Subscriber;
 
 /// A timer that runs from its creation. A read returns `TRUE` once the timer has fired.
 ///
@@ -44,6 +45,10 @@ impl MappingMacro for Countdown {
 
     fn read(&mut self, section: &mut Section, (): &()) -> StepResult<bool> {
         self.0.read(section, &())
+    }
+
+    fn is_pending(&self, subscriber: &mut Subscriber, (): &()) -> bool {
+        self.0.is_pending(subscriber, &())
     }
 
     fn write(&mut self, section: &mut Section, (): &(), start: bool) -> StepResult<()> {

@@ -18,6 +18,7 @@ use crate::host;
 use crate::txn::cell::{Cell, CellHeader};
 use crate::txn::mapping::MappingMacro;
 use crate::txn::section::Section;
+use crate::txn::subscription::{Subscriber, Subscriptions};
 use crate::value::Data;
 
 /// The mapping macro that a table implements.
@@ -64,6 +65,7 @@ struct Schedule<K> {
     initial: Option<Period>,
     running: BTreeMap<K, Period>,
     by_deadline: BTreeSet<(Instant, K)>,
+    subscriptions: Subscriptions<K>,
     /// The task that expires timers, and the time at which it wakes up.
     alarm: Option<(Instant, AbortHandle)>,
 }
@@ -108,11 +110,17 @@ impl<K: Data> Schedule<K> {
             .initial
             .take_if(|period| period.deadline <= now)
             .is_some();
+        if has_expired {
+            self.subscriptions.wake_all();
+        }
+
         while let Some((_, index)) = self
             .by_deadline
             .first()
             .filter(|(deadline, _)| *deadline <= now)
         {
+            // The subscriber needs the schedule's lock, so it cannot see the timer before its removal.
+            self.subscriptions.wake(index);
             self.set(index.clone(), None);
             has_expired = true;
         }
@@ -151,6 +159,7 @@ impl<K: Data> TimerTable<K> {
             initial,
             running: BTreeMap::new(),
             by_deadline: BTreeSet::new(),
+            subscriptions: Subscriptions::new(),
             alarm: None,
         };
         let cell = Arc::new_cyclic(|this| TableCell {
@@ -255,6 +264,13 @@ impl<K: Data> MappingMacro for TimerTable<K> {
             }
             Role::Countdown | Role::Grantor => Ok(period.is_none()),
         }
+    }
+
+    fn is_pending(&self, subscriber: &mut Subscriber, index: &K) -> bool {
+        // Staged changes do not matter, because a step can only postpone these timers.
+        let schedule = self.0.schedule.lock();
+        schedule.subscriptions.add(index, subscriber);
+        self.0.role != Role::Holder && schedule.period(index).is_some()
     }
 
     fn write(&mut self, section: &mut Section, index: &K, start: bool) -> StepResult<()> {

@@ -13,6 +13,7 @@ use crate::base::error::{Abort, StepResult};
 use crate::txn::explanation::{Explanation, Obstacle};
 use crate::txn::mapping::MappingMacro;
 use crate::txn::section::Section;
+use crate::txn::subscription::Subscriber;
 use crate::value::{Data, Value};
 
 /// A resource that can be bound to a `ref` parameter with index type `I`, read type `R` and write type `W`.
@@ -110,6 +111,12 @@ impl<I: Data, R: Data, W: Data> Resource<I, R, W> {
             self.observe(section, false, index, &value);
         }
         Ok(value)
+    }
+
+    /// Calls [`MappingMacro::is_pending`].
+    #[doc(hidden)]
+    pub fn is_pending(&self, subscriber: &mut Subscriber, index: &I) -> bool {
+        self.bound.is_pending(subscriber, index)
     }
 
     /// Writes `value` to the resource at `index`.

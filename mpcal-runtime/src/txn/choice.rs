@@ -131,20 +131,42 @@ impl Chooser {
     /// on. If there is none, returns the last branch. A branch that the caller forced with `begin_at` is returned even
     /// if it is disabled.
     pub(crate) fn choose_enabled(&mut self, enabled: &[bool]) -> usize {
+        if self.is_forced && self.trace.len() < self.plan.len() {
+            return self.choose(enabled.len());
+        }
+
         let last = enabled.len() - 1;
+        self.choose_next(enabled.len(), |planned| {
+            (planned..last).find(|at| enabled[*at])
+        })
+        .unwrap_or(last)
+    }
+
+    /// Chooses an index in `0..count`, which must not be empty, and skips those that are known to block.
+    ///
+    /// `find` receives the index whose turn it is, and returns the first from there on that may be enabled. If it
+    /// returns `None`, the path blocks, and counts as having taken the last index.
+    pub(crate) fn choose_next(
+        &mut self,
+        count: usize,
+        find: impl FnOnce(usize) -> Option<usize>,
+    ) -> Option<usize> {
+        let last = count - 1;
         let planned = self.planned().min(last);
-        let is_given = self.is_forced && self.trace.len() < self.plan.len();
-        let chosen = if is_given {
-            planned
-        } else {
-            (planned..last).find(|at| enabled[*at]).unwrap_or(last)
-        };
+        let found = find(planned);
+
+        let chosen = found.unwrap_or(last);
         if chosen > planned {
-            // The rest of the plan belongs to the skipped branch.
+            // The rest of the plan belongs to the skipped alternative.
             self.plan.truncate(self.trace.len());
         }
-        self.trace.push((chosen, enabled.len()));
-        chosen
+        self.trace.push((chosen, count));
+        found
+    }
+
+    /// Returns `true` if the caller has dictated the current path.
+    pub(crate) fn is_forced(&self) -> bool {
+        self.is_forced
     }
 
     fn planned(&self) -> usize {

@@ -2,6 +2,7 @@
 
 use crate::base::error::StepResult;
 use crate::txn::section::Section;
+use crate::txn::subscription::Subscriber;
 use crate::value::{Data, Value};
 
 /// The behaviour of a resource's state when the process crashes.
@@ -102,6 +103,13 @@ pub trait MappingMacro: Send + 'static {
         index: &Self::Index,
         value: Self::Write,
     ) -> StepResult<()>;
+
+    /// Returns `true` if the timer at `index` has not fired, or the call at `index` has no result. The resource must
+    /// then wake `subscriber` once that changes. `false` is always correct.
+    #[doc(hidden)]
+    fn is_pending(&self, _subscriber: &mut Subscriber, _index: &Self::Index) -> bool {
+        false
+    }
 
     /// Returns the resource's behaviour in a crash. The default is [`Durability::Volatile`].
     fn class(&self) -> Durability {

@@ -1,5 +1,7 @@
 //! The transaction handle through which a critical section accesses shared state and makes choices.
 
+mod pick;
+
 use std::future::poll_fn;
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -15,8 +17,9 @@ use crate::txn::cell::Cell;
 use crate::txn::choice::Chooser;
 use crate::txn::explanation::{Explanation, Obstacle};
 use crate::txn::footprint::Footprint;
+use crate::txn::ready_set::ReadySets;
 use crate::txn::wait_list::WatchSet;
-use crate::value::{Data, Set, Value};
+use crate::value::{Data, Value};
 use crate::wal::{DeferredNotify, FlushBarrier};
 
 /// The transaction handle for one attempt at a critical section.
@@ -50,6 +53,7 @@ pub struct Section {
     process_hash: Option<u64>,
     footprint: Footprint,
     chooser: Chooser,
+    ready_sets: ReadySets,
     watch_set: WatchSet,
     prints: Vec<Value>,
     /// The write-ahead log records that must be flushed before the archetype's output may leave the node. They record
@@ -77,6 +81,7 @@ impl Section {
             process_hash: None,
             footprint: Footprint::default(),
             chooser: Chooser::default(),
+            ready_sets: ReadySets::default(),
             watch_set: WatchSet::default(),
             prints: Vec::new(),
             barrier: FlushBarrier::default(),
@@ -212,23 +217,6 @@ impl Section {
         self.chooser.choose_enabled(enabled)
     }
 
-    /// Implements `with (x \in set)`. Returns the chosen element.
-    ///
-    /// # Errors
-    /// Returns [`Abort::Retry`] if the set is empty.
-    pub fn pick<T: Data>(&mut self, set: &Set<T>) -> StepResult<T> {
-        if set.is_empty() {
-            self.blame(|| Obstacle::EmptySet);
-            return Err(Abort::Retry);
-        }
-        let chosen = if set.len() == 1 {
-            0
-        } else {
-            self.chooser.choose(set.len())
-        };
-        set.iter().nth(chosen).cloned().ok_or(Abort::Retry)
-    }
-
     /// Implements `assert condition`. `expression` and `place` are the assertion's source text and location.
     ///
     /// # Errors
@@ -254,6 +242,7 @@ impl Section {
     #[inline]
     pub(crate) fn begin(&mut self, label: &'static str) {
         self.chooser.begin(label);
+        self.ready_sets.begin_step();
         self.watch_set.clear();
     }
 

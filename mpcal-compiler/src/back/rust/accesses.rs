@@ -15,7 +15,7 @@ use crate::ir::resolved::{BoundId, Expr, ExprKind, PathStep, VariableId};
 
 impl Emitter<'_> {
     /// Returns the resource or variable that a `ref` parameter is bound to in `scope`.
-    fn target(parameter: VariableId, scope: &Scope) -> RefTarget {
+    pub(super) fn target(parameter: VariableId, scope: &Scope) -> RefTarget {
         scope
             .refs
             .get(&parameter)
@@ -181,7 +181,12 @@ impl Emitter<'_> {
 
     /// Generates the index argument for a read or write of the resource `parameter`. The argument is `&()` for `r`,
     /// `&i` for `r[i]`, and `&(i, j)` for `r[i][j]`.
-    fn resource_index(&self, parameter: VariableId, indices: &[Expr], scope: &Scope) -> Rust {
+    pub(super) fn resource_index(
+        &self,
+        parameter: VariableId,
+        indices: &[Expr],
+        scope: &Scope,
+    ) -> Rust {
         let types = &self.types.refs[&parameter].indices;
         match (indices, &types[..]) {
             ([one], [t]) => self.by_ref(one, t, scope),

@@ -44,6 +44,8 @@ pub(super) struct Members {
     pub(super) names_only: RefCell<HashSet<RegionId>>,
     /// The constant sets that the archetype keeps in fields.
     pub(super) sets: RefCell<Vec<OperatorId>>,
+    /// The number of `with` statements so far that skip their blocked elements.
+    pub(super) ready_set_count: Cell<usize>,
 }
 
 /// A generated method.

@@ -324,12 +324,7 @@ impl Emitter<'_> {
     ) -> TokenStream {
         match step {
             Step::Let { bound, value, .. } => self.let_step(*bound, value, rest, context, scope),
-            Step::Pick { bound, set } => {
-                let t = self.types.bounds[bound.index()].clone();
-                let set = self.by_ref(set, &Type::Set(Box::new(t.clone())), scope);
-                let name = self.bind(*bound, t, scope);
-                quote!(let #name = section.pick(#set)?;)
-            }
+            Step::Pick { bound, set } => self.pick(*bound, set, (rest, context.end), scope),
             Step::Read {
                 bound, parameter, ..
             } if scope.mapped.is_some() => self.read_global(*bound, *parameter, scope),

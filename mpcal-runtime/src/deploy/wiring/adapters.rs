@@ -7,6 +7,7 @@ use crate::base::error::{Error, StepResult};
 use crate::txn::binding::erased::cast;
 use crate::txn::mapping::{Durability, MappingMacro};
 use crate::txn::section::Section;
+use crate::txn::subscription::Subscriber;
 use crate::value::{Data, Eval, Slot, Value};
 
 /// Erases the type of `resource`. It is wrapped only if its types differ from those of the parameter.
@@ -44,6 +45,10 @@ impl<T: MappingMacro, I: Data, R: Data, W: Data> MappingMacro for Converted<T, I
         Ok(convert(
             self.inner.read(section, &convert(index.clone())?)?,
         )?)
+    }
+
+    fn is_pending(&self, subscriber: &mut Subscriber, index: &I) -> bool {
+        convert(index.clone()).is_ok_and(|index| self.inner.is_pending(subscriber, &index))
     }
 
     fn write(&mut self, section: &mut Section, index: &I, value: W) -> StepResult<()> {

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use crate::base::error::StepResult;
 use crate::txn::mapping::{Durability, MappingMacro, PlainVariable};
 use crate::txn::section::Section;
+use crate::txn::subscription::Subscriber;
 use crate::value::{Data, EvalError, Value};
 
 /// An indexed resource with one independent member per index. Critical sections that use different indices do not
@@ -62,6 +63,11 @@ impl<K: Data, R: MappingMacro<Index = ()>> MappingMacro for Family<K, R> {
 
     fn read(&mut self, section: &mut Section, index: &K) -> StepResult<R::Read> {
         self.find(index)?.read(section, &())
+    }
+
+    fn is_pending(&self, subscriber: &mut Subscriber, index: &K) -> bool {
+        self.at(index)
+            .is_some_and(|member| member.is_pending(subscriber, &()))
     }
 
     fn write(&mut self, section: &mut Section, index: &K, value: R::Write) -> StepResult<()> {

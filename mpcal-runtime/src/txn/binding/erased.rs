@@ -5,6 +5,7 @@ use std::any::Any;
 use crate::base::error::StepResult;
 use crate::txn::mapping::{Durability, MappingMacro, PlainVariable};
 use crate::txn::section::Section;
+use crate::txn::subscription::Subscriber;
 use crate::value::{Data, Value};
 
 pub(super) type Boxed<I, R, W> = Box<dyn MappingMacro<Index = I, Read = R, Write = W>>;
@@ -44,6 +45,10 @@ impl<I: Data, R: Data, W: Data> MappingMacro for Erased<I, R, W> {
 
     fn read(&mut self, section: &mut Section, index: &I) -> StepResult<R> {
         self.0.read(section, index)
+    }
+
+    fn is_pending(&self, subscriber: &mut Subscriber, index: &I) -> bool {
+        self.0.is_pending(subscriber, index)
     }
 
     fn write(&mut self, section: &mut Section, index: &I, value: W) -> StepResult<()> {
