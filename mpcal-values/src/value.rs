@@ -5,6 +5,7 @@ pub(crate) mod atom;
 pub mod changes;
 pub(crate) mod convert;
 pub(crate) mod dynamic;
+mod field_index;
 pub(crate) mod function;
 pub mod opaque;
 pub(crate) mod print;

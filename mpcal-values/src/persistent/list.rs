@@ -1,381 +1,264 @@
-//! A persistent list made of copy-on-write chunks. It is cheap to clone, to update at any index, and to extend or
-//! shorten at either end.
+//! A persistent list: the typed interface of a [`Tree`].
 
 use std::marker::PhantomData;
+use std::ops::Range;
 
-use super::chunks::{capacity, Chunk, Chunks, Item, Iter};
+use super::chunk::{capacity, Chunk, Item};
+use super::iter::Iter;
+use super::node::{ItemType, Node};
+use super::sharing::{self, Run};
+use super::tree::Tree;
 
-/// The chunk length at which a push stops copying a shared last chunk.
-///
-/// A list cannot modify a chunk that it shares with another list. If its last chunk is shared and shorter than this
-/// limit, a push copies that chunk. Otherwise the push puts the item into a new *overflow chunk*, which avoids the
-/// copy. Once the overflow chunk reaches this length, it is merged into the chunk before it.
-const OVERFLOW_LIMIT: usize = 8;
+/// The length up to which an operand of a concatenation is added item by item, which is faster than joining trees.
+const MAX_COPIED: usize = 4;
 
-/// A persistent list, stored as a sequence of chunks.
-///
-/// Normally all chunks except the first and the last are full, so a division finds the chunk that holds a given index.
-///
-/// The exception arises when the last chunk is shared with another list. To avoid copying that chunk on each push, new
-/// items collect in a short *overflow chunk* after it. The overflow chunk and its predecessor together hold fewer items
-/// than one full chunk.
+/// A persistent list. Access, insertion and removal at any position, slicing and concatenation take logarithmic time.
 #[derive(Clone)]
 pub struct List<T> {
-    chunks: Chunks,
-    /// [`len`](Self::len) in the high bits, and [`first_len`](Self::first_len) in the low byte. They share a word because
-    /// records with several lists are copied often.
-    lengths: u64,
+    tree: Tree,
     items: PhantomData<fn() -> T>,
 }
 
 impl<T: Item> List<T> {
-    /// The capacity of each chunk, in items. A chunk is one of the arrays in which the list stores its items.
-    const CHUNK: usize = capacity::<T>();
+    pub(super) const ITEM_TYPE: ItemType = ItemType {
+        capacity: capacity::<T>(),
+        join: join::<T>,
+        first_items: None,
+    };
 
     pub(crate) fn new() -> Self {
-        Self::of(Chunks::new(), 0, 0)
+        Self::of(Tree { root: Node::Empty })
     }
 
-    fn of(chunks: Chunks, first_len: usize, len: usize) -> Self {
-        let mut list = Self {
-            chunks,
-            lengths: 0,
+    fn of(tree: Tree) -> Self {
+        Self {
+            tree,
             items: PhantomData,
-        };
-        list.set_lengths(first_len, len);
-        list
+        }
     }
 
     pub(crate) fn unit(item: T) -> Self {
-        Self::of(Chunks::One(Chunk::one(item)), 1, 1)
+        let root = Node::leaf(Chunk::one(item), 1);
+        Self::of(Tree { root })
+    }
+
+    pub(super) fn root(&self) -> &Node {
+        &self.tree.root
     }
 
     pub(crate) fn len(&self) -> usize {
-        (self.lengths >> 8) as usize
-    }
-
-    /// Returns the number of items in the first chunk that are still part of the list.
-    ///
-    /// Removing items from the front of the list only lowers this count, and copies nothing. The removed items stay at
-    /// the start of the chunk.
-    fn first_len(&self) -> usize {
-        (self.lengths & 0xff) as usize
-    }
-
-    fn set_lengths(&mut self, first_len: usize, len: usize) {
-        debug_assert!(first_len <= Self::CHUNK);
-        self.lengths = (len as u64) << 8 | first_len as u64;
+        self.tree.root.len()
     }
 
     /// Returns a key that identifies the list by its location in memory, for use in a [`crate::Address`]. Two live
     /// lists with the same key are equal.
     pub(crate) fn address(&self) -> [usize; 3] {
-        [self.chunks.address(), self.first_len(), self.len()]
+        let (address, start) = self.tree.root.address();
+        [address, start, self.len()]
     }
 
     pub(crate) fn iter(&self) -> Iter<'_, T> {
-        Iter::new(self.first_items(), &self.chunks, self.len())
+        self.range(0..self.len())
     }
 
-    /// Returns the items of the first chunk, without those that were removed from the front of the list. Removed items
-    /// stay in the chunk, so only its last `first_len` items count.
-    #[inline]
-    fn first_items(&self) -> &[T] {
-        self.chunks.get(0).map_or(&[], |chunk| {
-            let items = chunk.items();
-            &items[items.len() - self.first_len()..]
-        })
+    /// Iterates over the items in `range`, which must be within bounds.
+    pub(crate) fn range(&self, range: Range<usize>) -> Iter<'_, T> {
+        Iter::new(&self.tree.root, range)
     }
 
     #[inline]
     pub(crate) fn get(&self, at: usize) -> Option<&T> {
-        match at.checked_sub(self.first_len()) {
-            None => self.first_items().get(at),
-            Some(offset) => {
-                let chunk = 1 + offset / Self::CHUNK;
-                let at = offset % Self::CHUNK;
-                let items = self.chunks.get(chunk)?.items();
-                items
-                    .get(at)
-                    .or_else(|| self.chunks.get(chunk + 1)?.items().get(at - items.len()))
-            }
-        }
+        let (leaf, offset) = self.tree.root.leaf_at(at);
+        leaf.items().get(offset)
     }
 
-    /// Finds where an item is stored, and returns `(index of the chunk, index within that chunk)`.
-    ///
-    /// The item must lie beyond the first chunk. `offset` is its index in the list minus `first_len`.
-    #[inline]
-    fn locate(&self, offset: usize) -> Option<(usize, usize)> {
-        let chunk = 1 + offset / Self::CHUNK;
-        let at = offset % Self::CHUNK;
-        let length = self.chunks.get(chunk)?.items::<T>().len();
-        Some(if at < length {
-            (chunk, at)
-        } else {
-            (chunk + 1, at - length)
-        })
+    /// Returns the item at a position that is within bounds.
+    pub(crate) fn at(&self, at: usize) -> &T {
+        self.get(at).expect("the position is within bounds")
     }
 
-    /// Returns `true` if the list ends in an *overflow chunk*. A push starts such a chunk to avoid copying a partly
-    /// filled last chunk that another list shares.
-    ///
-    /// Chunks in the middle of a list are otherwise full, so a partly filled second-to-last chunk reveals the overflow
-    /// chunk.
-    fn has_overflow(&self) -> bool {
-        let count = self.chunks.len();
-        count > 2
-            && self
-                .chunks
-                .get(count - 2)
-                .is_some_and(|chunk| chunk.items::<T>().len() < Self::CHUNK)
-    }
-
-    #[inline]
     pub(crate) fn get_mut(&mut self, at: usize) -> Option<&mut T> {
-        let Some(offset) = at.checked_sub(self.first_len()) else {
-            let first_len = self.first_len();
-            let items = self.chunks.get_mut(0)?.slice_mut(first_len);
-            let skipped = items.len() - first_len;
-            return items.get_mut(skipped + at);
-        };
         if at >= self.len() {
             return None;
         }
-        let (chunk, at) = self.locate(offset)?;
-        self.chunks
-            .get_mut(chunk)?
-            .slice_mut(Self::CHUNK)
-            .get_mut(at)
+        let (leaf, offset) = self.tree.root.leaf_at_mut(at);
+        leaf.items_mut(leaf.len()).as_mut_slice().get_mut(offset)
     }
 
     pub(crate) fn push_back(&mut self, item: T) {
+        self.insert(self.len(), item);
+    }
+
+    /// Inserts `item` at a position that does not exceed the length.
+    pub(crate) fn insert(&mut self, at: usize, item: T) {
+        self.insert_as(at, item, &Self::ITEM_TYPE);
+    }
+
+    pub(super) fn insert_as(&mut self, at: usize, item: T, item_type: &ItemType) {
         if self.len() == 0 {
             *self = Self::unit(item);
             return;
         }
-        self.set_lengths(self.first_len(), self.len() + 1);
-        let count = self.chunks.len();
-        let has_overflow = self.has_overflow();
-        let used = if count == 1 {
-            self.first_len()
-        } else {
-            Self::CHUNK
-        };
-        let Some(last) = self.chunks.get_mut(count - 1) else {
-            return;
-        };
-        let length = last.items::<T>().len().min(used);
-        let starts_chunk = if count == 1 {
-            // A full chunk that consists mostly of removed items is compacted below instead.
-            length > Self::CHUNK / 2 && last.items::<T>().len() >= Self::CHUNK
-        } else {
-            // If the new item fills the last chunk, push it there: a chunk and its overflow must stay below the
-            // capacity.
-            !has_overflow
-                && (length == Self::CHUNK
-                    || length >= OVERFLOW_LIMIT && length + 1 < Self::CHUNK && last.is_shared())
-        };
-        if starts_chunk {
-            self.chunks.insert(count, Chunk::one(item));
-            return;
-        }
-        let items = last.vec_mut(used);
-        if items.len() >= Self::CHUNK {
-            *items = items.split_off(items.len() - used);
-        }
-        items.push(item);
-        if count == 1 {
-            self.set_lengths(self.len(), self.len());
-        } else if has_overflow {
-            self.merge_overflow();
-        }
+
+        let mut item = Some(item);
+        self.tree.edit(at, item_type, &mut |leaf, offset| {
+            insert_in_leaf(leaf, offset, item.take()?, at == 0)
+        });
     }
 
-    /// Merges the last chunk, which must be an overflow chunk, into the chunk before it. Does so only if the overflow
-    /// chunk has reached `OVERFLOW_LIMIT` items, or if the two chunks together have enough items for a full chunk.
-    fn merge_overflow(&mut self) {
-        let count = self.chunks.len();
-        let (Some(before), Some(overflow)) =
-            (self.chunks.get(count - 2), self.chunks.get(count - 1))
-        else {
-            return;
-        };
-        let length = overflow.items::<T>().len();
-        if length < OVERFLOW_LIMIT && before.items::<T>().len() + length < Self::CHUNK {
-            return;
-        }
-        let overflow = overflow.clone();
-        self.chunks.remove(count - 1);
-        if let Some(before) = self.chunks.get_mut(count - 2) {
-            let items = before.vec_mut(Self::CHUNK);
-            items.reserve_exact(length);
-            for item in overflow.items::<T>() {
-                items.push(item.clone());
+    /// Removes the item at a position that is within bounds.
+    pub(crate) fn remove(&mut self, at: usize) {
+        self.remove_as(at, &Self::ITEM_TYPE);
+    }
+
+    pub(super) fn remove_as(&mut self, at: usize, item_type: &ItemType) {
+        self.tree.edit(at, item_type, &mut |leaf, offset| {
+            let len = leaf.len();
+            if at == 0 || len == 1 {
+                *leaf = leaf.slice(1..len, item_type);
+            } else {
+                leaf.items_mut::<T>(len - 1).as_mut_vec().remove(offset);
             }
-        }
+            None
+        });
     }
 
-    /// Removes the first `count` items. `count` must not exceed the length.
-    pub(crate) fn skip(&mut self, count: usize) {
-        if count == self.len() {
-            *self = Self::new();
-            return;
-        }
-        let len = self.len() - count;
-        let Some(offset) = count.checked_sub(self.first_len()) else {
-            return self.set_lengths(self.first_len() - count, len);
-        };
-        let Some((chunk, at)) = self.locate(offset) else {
-            return;
-        };
-        self.chunks.retain_range(chunk, self.chunks.len());
-        self.set_lengths(
-            self.chunks
-                .get(0)
-                .map_or(0, |chunk| chunk.items::<T>().len() - at),
-            len,
-        );
+    /// Returns the items in `range`, which must be within bounds.
+    pub(crate) fn slice(&self, range: Range<usize>) -> Self {
+        self.slice_as(range, &Self::ITEM_TYPE)
     }
 
-    /// Keeps only the first `len` items. `len` must not exceed the length.
-    pub(crate) fn truncate(&mut self, len: usize) {
-        if len == 0 {
-            *self = Self::new();
-            return;
-        }
-        let first_len = self.first_len();
-        // Locate the last remaining item. `None` means that it is in the first chunk.
-        let location = len
-            .checked_sub(first_len + 1)
-            .and_then(|offset| self.locate(offset));
-        let count = location.map_or(1, |(chunk, _)| chunk + 1);
-        self.chunks.retain_range(0, count);
-        let Some(last) = self.chunks.get_mut(count - 1) else {
-            return;
-        };
-        let items = last.items::<T>();
-        let kept = match location {
-            None => &items[items.len() - first_len..][..len],
-            Some((_, at)) => &items[..=at],
-        };
-        if kept.len() < items.len() {
-            *last = Chunk::new(kept.to_vec());
-        }
-        self.set_lengths(first_len.min(len), len);
+    pub(super) fn slice_as(&self, range: Range<usize>, item_type: &ItemType) -> Self {
+        Self::of(self.tree.slice(range, item_type))
     }
 
-    /// Appends the items of `other`, in time linear in the length of the shorter list.
     pub(crate) fn append(&mut self, other: &Self) {
+        if self.len() > MAX_COPIED && other.len() > MAX_COPIED {
+            return self.tree.append(&other.tree, &Self::ITEM_TYPE);
+        }
+
         if self.len() >= other.len() {
             for item in other.iter() {
                 self.push_back(item.clone());
             }
-            return;
+        } else {
+            let prefix = std::mem::replace(self, other.clone());
+            for at in (0..prefix.len()).rev() {
+                self.insert(0, prefix.at(at).clone());
+            }
         }
-        // Share the chunks of `other`, and prepend this list together with the first chunk of `other`. The prefix is
-        // split into chunks from the back, so that only the new first chunk is partial.
-        let mut front = Vec::with_capacity(self.len() + other.first_len());
-        for item in self.iter() {
-            front.push(item.clone());
-        }
-        for item in other.first_items() {
-            front.push(item.clone());
-        }
-        let len = self.len() + other.len();
-        self.chunks = other.chunks.clone();
-        self.chunks.remove(0);
-        while front.len() > Self::CHUNK {
-            let chunk = front.split_off(front.len() - Self::CHUNK);
-            self.chunks.insert(0, Chunk::new(chunk));
-        }
-        self.set_lengths(front.len(), len);
-        self.chunks.insert(0, Chunk::new(front));
+    }
+
+    /// Returns runs of items that this list shares in memory with `old`, in the order of this list.
+    pub(crate) fn shared_runs(&self, old: &Self) -> Vec<Run> {
+        sharing::shared_runs(old.root(), self.root())
     }
 }
 
-impl<T: Item + PartialEq> List<T> {
-    /// Returns the length of the longest common prefix. Chunks that both lists share are skipped without comparing
-    /// their items.
-    pub(crate) fn common_prefix(&self, other: &Self) -> usize {
-        let mut count = 0;
-        self.zip_slices(other, |ours, theirs| {
-            let shared = std::ptr::eq(ours, theirs);
-            let equal = if shared {
-                ours.len()
-            } else {
-                ours.iter().zip(theirs).take_while(|(a, b)| a == b).count()
-            };
-            count += equal;
-            equal == ours.len()
-        });
-        count
-    }
+fn join<T: Item>(left: &Node, right: &Node) -> Node {
+    let mut items = Vec::<T>::with_capacity(left.len() + right.len());
+    items.extend_from_slice(left.items());
+    items.extend_from_slice(right.items());
+    Node::of(items)
+}
 
-    /// Compares two lists position by position, up to the length of the shorter one. Returns `true` for each position
-    /// at which the items are equal. Items in chunks that both lists share are known to be equal without a comparison.
-    pub(crate) fn equal_positions(&self, other: &Self) -> Vec<bool> {
-        let mut equal = Vec::with_capacity(self.len().min(other.len()));
-        self.zip_slices(other, |ours, theirs| {
-            let shared = std::ptr::eq(ours, theirs);
-            equal.extend(ours.iter().zip(theirs).map(|(a, b)| shared || a == b));
-            true
-        });
-        equal
-    }
-
-    /// Walks through both lists in step, and calls `each` with one slice from each list. The two slices always cover
-    /// the same indices. Stops when `each` returns `false` or a list ends.
-    fn zip_slices(&self, other: &Self, mut each: impl FnMut(&[T], &[T]) -> bool) {
-        let mut ours = self.iter();
-        let mut theirs = other.iter();
-        let (mut a, mut b): (&[T], &[T]) = (&[], &[]);
-        loop {
-            if a.is_empty() {
-                a = ours.next_slice().unwrap_or_default();
-            }
-            if b.is_empty() {
-                b = theirs.next_slice().unwrap_or_default();
-            }
-            let length = a.len().min(b.len());
-            if length == 0 || !each(&a[..length], &b[..length]) {
-                return;
-            }
-            (a, b) = (&a[length..], &b[length..]);
+/// Inserts `item` into a leaf, and returns the leaf's new right sibling if it was full.
+fn insert_in_leaf<T: Item>(
+    leaf: &mut Node,
+    offset: usize,
+    item: T,
+    is_first: bool,
+) -> Option<Node> {
+    let len = leaf.len();
+    if len < capacity::<T>() {
+        let items = leaf.items_mut(len + 1).as_mut_vec();
+        if items.capacity() == len {
+            items.reserve_exact(len.min(capacity::<T>() - len));
         }
+        items.insert(offset, item);
+        return None;
+    }
+
+    // A list that grows at one end leaves full leaves behind.
+    if offset == len {
+        return Some(Node::leaf(Chunk::one(item), 1));
+    }
+    if is_first {
+        return Some(std::mem::replace(leaf, Node::leaf(Chunk::one(item), 1)));
+    }
+
+    let half = len / 2;
+    let items = leaf.items_mut::<T>(half).as_mut_vec();
+    let mut sibling = Node::of(items.split_off(half));
+    items.shrink_to(half + 1);
+    match offset.checked_sub(half) {
+        None => insert_in_leaf(leaf, offset, item, false),
+        Some(offset) => insert_in_leaf(&mut sibling, offset, item, false),
+    };
+    Some(sibling)
+}
+
+impl<T: Item + PartialEq> List<T> {
+    /// Returns the number of leading positions of `run` at which this list and `old` have equal items. Items that they
+    /// share in memory are skipped.
+    pub(crate) fn count_equal(&self, old: &Self, run: Run) -> usize {
+        sharing::count_equal(old.root(), self.root(), run, |old, new, run| {
+            let old = &old.items::<T>()[run.old..][..run.len];
+            let new = &new.items::<T>()[run.new..][..run.len];
+
+            // A plain loop generates less code per type than iterator adapters.
+            let mut count = 0;
+            while count < run.len && old[count] == new[count] {
+                count += 1;
+            }
+            count
+        })
+    }
+
+    /// Returns the length of the longest common prefix.
+    pub(crate) fn common_prefix(&self, other: &Self) -> usize {
+        self.count_equal(other, Run::prefix(self.len().min(other.len())))
+    }
+
+    /// Returns the first unequal items that both lists have at the same position.
+    pub(crate) fn first_difference<'l>(&'l self, other: &'l Self) -> Option<(&'l T, &'l T)> {
+        let at = self.common_prefix(other);
+        Some((self.get(at)?, other.get(at)?))
     }
 }
 
 impl<T: Item + PartialEq> PartialEq for List<T> {
     fn eq(&self, other: &Self) -> bool {
-        self.len() == other.len()
-            && (self.address() == other.address() || self.common_prefix(other) == self.len())
+        self.len() == other.len() && self.common_prefix(other) == self.len()
     }
 }
 
 impl<T: Item> FromIterator<T> for List<T> {
     fn from_iter<I: IntoIterator<Item = T>>(items: I) -> Self {
-        let mut list = Self::new();
-        let mut items = items.into_iter().fuse();
+        let mut items = items.into_iter();
+        let mut leaves = Vec::new();
         loop {
-            let chunk: Vec<T> = items.by_ref().take(Self::CHUNK).collect();
-            if chunk.is_empty() {
-                return list;
+            let leaf = Node::of::<T>(items.by_ref().take(capacity::<T>()).collect());
+            let is_last = leaf.len() < capacity::<T>();
+            if is_last && leaves.is_empty() {
+                return Self::of(Tree { root: leaf });
             }
-            let len = list.len() + chunk.len();
-            list.set_lengths(len.min(Self::CHUNK), len);
-            list.chunks.insert(list.chunks.len(), Chunk::new(chunk));
+
+            leaves.push(leaf);
+            if is_last {
+                return Self::of(Tree::from_pieces(leaves, &Self::ITEM_TYPE));
+            }
         }
     }
 }
 
 impl<T: Item> From<Vec<T>> for List<T> {
     fn from(items: Vec<T>) -> Self {
-        if items.is_empty() || items.len() > Self::CHUNK {
+        if items.len() > capacity::<T>() {
             return items.into_iter().collect();
         }
-        let len = items.len();
-        Self::of(Chunks::One(Chunk::new(items)), len, len)
+        let root = Node::of(items);
+        Self::of(Tree { root })
     }
 }
 
@@ -385,11 +268,9 @@ mod tests {
 
     #[test]
     fn random_operations_match_vec() {
-        // These item sizes give chunk capacities of 64, 32, 16 and 8.
+        // These item sizes give chunk capacities of 64 and 8.
         compare::<1>();
-        compare::<4>();
-        compare::<8>();
-        compare::<16>();
+        compare::<9>();
     }
 
     #[test]
@@ -406,58 +287,67 @@ mod tests {
         let item = |n: usize| [n; SIZE];
         let mut rng = fastrand::Rng::with_seed(1);
         let mut list = List::new();
-        let mut vector = Vec::new();
-        let mut saved = Vec::new();
-        for round in 0..3_000 {
-            let length = vector.len();
+        let mut vector = Vec::<[usize; SIZE]>::new();
+        let mut saved = (list.clone(), vector.clone());
+
+        for round in 0..5_000 {
+            let len = vector.len();
+            let at = [0, len, rng.usize(..=len), rng.usize(..=len)][rng.usize(..4)];
+            let count = [1, 3, rng.usize(..150)][rng.usize(..3)];
             match rng.usize(..12) {
-                0..=3 => {
-                    list.push_back(item(round));
-                    vector.push(item(round));
+                0..=2 => {
+                    (0..count).for_each(|n| list.insert(at, item(round + n)));
+                    vector.splice(at..at, (round..round + count).rev().map(item));
                 }
-                4 => {
-                    let mut longer: List<_> = [item(round)].into_iter().collect();
-                    longer.append(&list);
-                    list = longer;
-                    vector.insert(0, item(round));
+                3 | 4 => {
+                    let from = at.min(len.saturating_sub(count));
+                    let removed = vector.drain(from..len.min(from + count));
+                    removed.for_each(|_| list.remove(from));
                 }
-                5 if length > 0 => {
-                    list.skip(1);
-                    vector.remove(0);
-                }
-                6 if length > 0 => {
-                    let at = rng.usize(..length);
+                5 if at < len => {
                     *list.get_mut(at).unwrap() = item(round);
                     vector[at] = item(round);
                 }
-                7 => {
-                    let count = rng.usize(..100);
-                    list.append(&(0..count).map(item).collect());
+                6 => {
+                    let mut rotated = list.slice(at..len);
+                    rotated.append(&(0..count).map(item).collect());
+                    rotated.append(&list.slice(0..at));
+                    list = rotated;
                     vector.extend((0..count).map(item));
+                    vector.rotate_left(at);
                 }
-                8 if rng.usize(..8) == 0 => {
-                    let from = rng.usize(..=length);
-                    list.skip(from);
-                    vector.drain(..from);
+                7 if len < 3_000 => {
+                    list.append(&saved.0);
+                    vector.extend(&saved.1);
                 }
-                9 if rng.usize(..8) == 0 => {
-                    let to = rng.usize(..=length);
-                    list.truncate(to);
-                    vector.truncate(to);
+                8 if rng.usize(..4) == 0 => {
+                    let range = at..rng.usize(at..=len);
+                    list = list.slice(range.clone());
+                    vector = vector[range].to_vec();
                 }
-                10 => saved.push((list.clone(), vector.clone())),
-                11 if !saved.is_empty() => {
-                    (list, vector) = saved.swap_remove(rng.usize(..saved.len()))
-                }
-                _ => assert!(list.get(length).is_none() && list.get_mut(length).is_none()),
+                9 => saved = (list.clone(), vector.clone()),
+                10 => (list, vector) = saved.clone(),
+                _ => assert!(list.get(len).is_none() && list.get_mut(len).is_none()),
             }
-            assert_eq!(list.len(), vector.len());
-            assert!(list.iter().eq(&vector), "{vector:?}");
-            assert!(
-                (0..vector.len()).all(|at| list.get(at) == vector.get(at)),
-                "{vector:?}"
-            );
-            assert!(list == vector.iter().copied().collect());
+
+            assert!(list.iter().eq(&vector), "round {round}");
+            if !vector.is_empty() {
+                list.root().pieces().iter().for_each(Node::assert_balanced);
+            }
+
+            let mut found = list.iter();
+            let mut expected = vector.iter();
+            while expected.len() > 0 {
+                assert_eq!(found.next_back(), expected.next_back());
+                assert_eq!(found.nth(count), expected.nth(count));
+                assert_eq!(found.len(), expected.len());
+            }
+
+            let prefix = vector.iter().zip(&saved.1).take_while(|(a, b)| a == b);
+            assert_eq!(list.common_prefix(&saved.0), prefix.count());
+            for run in list.shared_runs(&saved.0) {
+                assert!(vector[run.new..][..run.len] == saved.1[run.old..][..run.len]);
+            }
         }
     }
 }

@@ -3,17 +3,11 @@
 //! [`Data::tell`] diffs a value against an earlier version and writes the delta to a [`Changes`] sink.
 //! [`Data::take_in`] applies a decoded [`Change`] to rebuild the value.
 //!
-//! A collection on which [`Data::mark`] was called tracks its own modifications, so a diff visits only the modified
-//! parts. Other collections are compared item by item, except for the chunks that both versions share in memory.
-
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::Arc;
+//! A diff skips the parts that both versions share in memory.
 
 use serde::de::DeserializeOwned;
 use serde::Serialize;
 
-use crate::persistent::chunks::Item;
-use crate::persistent::list::List;
 use crate::Data;
 
 /// A receiver for the differences between two versions of a value, such as the encoder of a write-ahead log.
@@ -101,91 +95,4 @@ pub trait Parts: Sized {
 
     /// Decodes the change to one field of a record. Call this on the data of a `Change::Field`.
     fn change(self) -> Option<Change<Self>>;
-}
-
-/// Returns a unique, non-zero id for the current version of a collection, at the moment when change tracking starts.
-///
-/// Clones inherit the id. Two collections with the same id therefore descend from the same version, and can be diffed
-/// by their tracked changes alone.
-pub(crate) fn new_mark() -> u64 {
-    static NEXT: AtomicU64 = AtomicU64::new(1);
-    NEXT.fetch_add(1, Ordering::Relaxed)
-}
-
-/// The keys whose entries may have changed since `mark` started change tracking on a collection. Holds `None` if
-/// changes are not tracked.
-#[derive(Clone)]
-pub(crate) struct DirtyKeys<K: Clone>(Option<Arc<KeyLog<K>>>);
-
-/// The keys of a set or function that were modified since change tracking started. A diff needs to visit only these
-/// keys. A key may appear more than once.
-///
-/// `mark` is the id of the collection's version at which tracking started.
-#[derive(Clone)]
-struct KeyLog<K: Clone> {
-    mark: u64,
-    keys: List<K>,
-}
-
-/// The number of key modifications that a collection can always track, however small it is.
-///
-/// A collection tracks up to `max(MIN_TRACKED_KEYS, number of entries)` modifications. After that, tracking stops, and
-/// the next diff compares the two collections entry by entry.
-const MIN_TRACKED_KEYS: usize = 64;
-
-impl<K: Item> DirtyKeys<K> {
-    /// The tracker of a collection that does not record which of its keys are modified.
-    pub(crate) const UNTRACKED: Self = Self(None);
-
-    /// Starts a new, empty list of modified keys, so that later changes are tracked relative to the collection's
-    /// current contents. Does nothing if there already is an empty list.
-    pub(crate) fn mark(&mut self) {
-        if self.0.as_ref().is_some_and(|since| since.keys.len() == 0) {
-            return;
-        }
-        self.0 = Some(Arc::new(KeyLog {
-            mark: new_mark(),
-            keys: List::new(),
-        }));
-    }
-
-    /// Adds `key` to the modified keys, so that the next diff visits its entry. Does nothing if changes are not
-    /// tracked.
-    ///
-    /// `size` is the number of entries in the collection. It limits how many modifications are worth tracking.
-    #[inline]
-    pub(crate) fn record(&mut self, key: &K, size: usize) {
-        if self.0.is_some() {
-            self.add(key, size);
-        }
-    }
-
-    #[cold]
-    fn add(&mut self, key: &K, size: usize) {
-        let Some(since) = &mut self.0 else { return };
-        if since.keys.len() >= size.max(MIN_TRACKED_KEYS) {
-            self.0 = None;
-        } else {
-            Arc::make_mut(since).keys.push_back(key.clone());
-        }
-    }
-}
-
-impl<K: Item + Ord> DirtyKeys<K> {
-    /// Returns the keys that a diff of two collections has to compare, in sorted order. These are the keys that either
-    /// collection has modified.
-    ///
-    /// Returns `None` unless both collections started tracking changes at the same version.
-    pub(crate) fn possibly_different<'t>(&'t self, other: &'t Self) -> Option<Vec<&'t K>> {
-        let (Some(a), Some(b)) = (&self.0, &other.0) else {
-            return None;
-        };
-        if a.mark != b.mark {
-            return None;
-        }
-        let mut keys: Vec<&K> = a.keys.iter().chain(b.keys.iter()).collect();
-        keys.sort_unstable();
-        keys.dedup();
-        Some(keys)
-    }
 }

@@ -112,8 +112,8 @@ pub trait Data:
 
     /// Starts tracking modifications, so that a later diff against the current value is cheap.
     ///
-    /// From now on, this value and its clones record which of their parts are modified. [`tell`](Self::tell) then
-    /// visits only those parts instead of comparing entire collections.
+    /// From now on, a sequence and its clones record how many items they lose at the front, which
+    /// [`tell`](Self::tell) then reports. Sets and functions need no tracking.
     fn mark(&mut self) {}
 }
 
@@ -336,9 +336,6 @@ impl<T: Data> Data for Set<T> {
         }
         self.apply_elements(change)
     }
-    fn mark(&mut self) {
-        Self::mark(self);
-    }
 }
 
 impl<K: Data, V: Data> Data for Function<K, V> {
@@ -387,9 +384,6 @@ impl<K: Data, V: Data> Data for Function<K, V> {
             return replace(self, change);
         }
         self.apply_entries(change)
-    }
-    fn mark(&mut self) {
-        Self::mark(self);
     }
 }
 

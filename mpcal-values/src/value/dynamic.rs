@@ -7,7 +7,7 @@ use std::collections::HashMap;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 
-use crate::persistent::sorted::Sorted;
+use super::field_index::FieldIndex;
 use crate::{fail, Eval, Function, Seq, Set, Str};
 
 /// A dynamically typed TLA+ value, in canonical form.
@@ -56,23 +56,9 @@ pub enum Value {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Address(u8, [usize; 2], [usize; 3]);
 
-/// Returns a map from each name in `fields` to its index in that slice. A record uses this map to find the value of a
-/// field. The map is cached per thread and shared by all records with the same fields.
-fn field_index(fields: &[&'static str]) -> Sorted<Value, usize> {
-    thread_local! {
-        static CACHE: RefCell<HashMap<Vec<&'static str>, Sorted<Value, usize>>> = RefCell::default();
-    }
-    CACHE.with_borrow_mut(|cache| {
-        if let Some(index) = cache.get(fields) {
-            return index.clone();
-        }
-        let mut index = Sorted::new();
-        for (at, name) in fields.iter().enumerate() {
-            index.insert(Value::Str(Str::literal(name)), at);
-        }
-        cache.insert(fields.to_vec(), index.clone());
-        index
-    })
+thread_local! {
+    /// The index of each list of field names from which this thread has built a record.
+    static FIELD_INDICES: RefCell<HashMap<Vec<&'static str>, FieldIndex>> = RefCell::default();
 }
 
 impl Value {
@@ -111,22 +97,28 @@ impl Value {
             values.len(),
             "each field of a record has one value"
         );
-        if names.is_empty() {
-            return Value::Seq(Seq::new());
-        }
-        Value::Function(Function::with_index(field_index(names), values.into()))
+
+        FIELD_INDICES.with_borrow_mut(|indices| {
+            if let Some(index) = indices.get(names) {
+                return index.record(values);
+            }
+            let index = FieldIndex::new(names.iter().copied().map(Str::literal));
+            indices
+                .entry(names.to_vec())
+                .or_insert(index)
+                .record(values)
+        })
     }
 
     /// Converts a function to its canonical form: [`Value::Seq`] if the domain is `1..n`, and [`Value::Function`]
     /// otherwise.
     #[must_use]
     pub fn function(function: Function<Value, Value>) -> Value {
-        let is_seq = function
-            .keys()
-            .enumerate()
-            .all(|(i, k)| k == Value::Int(i as i64 + 1));
-        if is_seq {
-            Value::Seq(function.values().cloned().collect())
+        // Only integers sort between two integers, so the least and the greatest key decide.
+        let has_index_at =
+            |at: usize| function.key_set().get(at) == Some(&Value::Int(at as i64 + 1));
+        if function.is_empty() || has_index_at(0) && has_index_at(function.len() - 1) {
+            Value::Seq(function.value_list().clone().into())
         } else {
             Value::Function(function)
         }
@@ -189,24 +181,23 @@ impl Value {
         match (self, other) {
             (Value::Model(_), _) | (_, Value::Model(_)) => Ok(false),
             (Value::Set(a), Value::Set(b)) if a.len() == b.len() => {
-                compare_first_unequal(a.iter().zip(b.iter()))
+                compare_first_unequal(a.first_difference(b))
             }
             (Value::Seq(a), Value::Seq(b)) if a.len() == b.len() => {
-                compare_first_unequal(a.iter().zip(b.iter()))
+                compare_first_unequal(a.list().first_difference(b.list()))
             }
             (Value::Function(a), Value::Function(b)) if a.len() == b.len() => {
-                let keys: Vec<_> = a.keys().zip(b.keys()).collect();
+                let keys = a.key_set().first_difference(b.key_set());
                 compare_first_unequal(
-                    keys.iter()
-                        .map(|(a, b)| (a, b))
-                        .chain(a.values().zip(b.values())),
+                    keys.or_else(|| a.value_list().first_difference(b.value_list())),
                 )
             }
             (Value::Seq(s), Value::Function(f)) | (Value::Function(f), Value::Seq(s))
                 if s.len() == f.len() =>
             {
-                let keys: Vec<_> = (1..).map(Value::Int).zip(f.keys()).collect();
-                compare_first_unequal(keys.iter().map(|(a, b)| (a, b)))
+                let mut keys = (1..).map(Value::Int).zip(f.key_set().iter());
+                keys.find(|(index, key)| index != *key)
+                    .map_or(Ok(false), |(index, key)| index.compare_unequal(key))
             }
             (a, b) if a.rank() == b.rank() => Ok(false),
             (a, b) => fail(format!("{a} and {b} cannot be compared")),
@@ -254,16 +245,11 @@ impl Ord for Value {
     }
 }
 
-/// Evaluates `=` for two unequal collections, given the pairs of their corresponding elements.
+/// Evaluates `=` for two unequal collections, given the first pair of corresponding elements that differ.
 ///
-/// As in TLC, only the first pair that differs matters. Returns an error if TLC cannot compare the two values of that
-/// pair, and `Ok(false)` otherwise.
-fn compare_first_unequal<'v>(
-    mut pairs: impl Iterator<Item = (&'v Value, &'v Value)>,
-) -> Eval<bool> {
-    pairs
-        .find(|(a, b)| a != b)
-        .map_or(Ok(false), |(a, b)| a.compare_unequal(b))
+/// As in TLC, only that pair matters. Returns an error if TLC cannot compare its values, and `Ok(false)` otherwise.
+fn compare_first_unequal(pair: Option<(&Value, &Value)>) -> Eval<bool> {
+    pair.map_or(Ok(false), |(a, b)| a.compare_unequal(b))
 }
 
 /// Iterates over a sequence as the entries of a function with domain `1..n`.

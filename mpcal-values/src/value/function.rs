@@ -1,9 +1,7 @@
 //! TLA+ functions with a finite domain, as persistent ordered maps.
 //!
-//! The values are stored in a persistent list, and an index maps each key to a position in that list. If the keys have
-//! consecutive [ordinals](Data::ordinal), such as `1..n` or all variants of an enum, the index is just the first
-//! ordinal. Otherwise it is a sorted map from keys to positions. That map is generic only over the key type, and a
-//! model has few key types, so there is little code to monomorphize.
+//! A function is its domain and a list of the values in key order. `DOMAIN f` therefore takes constant time, functions
+//! can share a domain, and updating a value clones no key.
 
 mod range;
 
@@ -15,10 +13,11 @@ use std::marker::PhantomData;
 use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::changes::{Change, Changes, DirtyKeys, Parts};
-use crate::persistent::chunks;
+use super::changes::{Change, Changes, Parts};
+use super::set::{self, Difference};
+use crate::persistent::iter;
 use crate::persistent::list::List;
-use crate::persistent::sorted::Sorted;
+use crate::persistent::sharing::Run;
 use crate::{Data, Eval, EvalError, Set};
 
 /// A TLA+ function with a finite domain: a persistent map that iterates in key order.
@@ -40,109 +39,53 @@ use crate::{Data, Eval, EvalError, Set};
 /// ```
 #[derive(Clone)]
 pub struct Function<K: Data, V: Data> {
-    index: KeyIndex<K>,
-    /// The function's values. `index` maps each key to the position of its value in this list. The value of a removed
-    /// key may stay in the list, unused.
+    keys: Set<K>,
     values: List<V>,
-    dirty: DirtyKeys<K>,
+    /// The [ordinal](Data::ordinal) of the first key, if the keys are known to be consecutive, like `1..n`. A lookup
+    /// then needs no search. The type is narrow to keep [`Value`](crate::Value) small.
+    dense_from: Option<i32>,
 }
 
-/// A lookup structure that finds the value for a key. A function stores its values in one list, and this structure maps
-/// each key to an index into that list.
-#[derive(Clone)]
-enum KeyIndex<K: Data> {
-    /// The compact form, for consecutive keys such as `3..7`. It stores only the first key, as an integer (see
-    /// `Data::ordinal`). The index of a key's value is the distance from the first key.
-    Dense(i64),
-    /// The general form, for keys that need not be consecutive. It is a sorted map from each key to an index into the
-    /// function's list of values.
-    Sorted(Sorted<K, usize>),
-}
-
-impl<K: Data> KeyIndex<K> {
-    /// Returns the position at which the function's list of values stores the value for `key`.
-    ///
-    /// For consecutive keys, the position is computed by subtracting the first key, without a check against the last
-    /// key. It may therefore be past the end of the list.
-    fn position(&self, key: &K) -> Option<usize> {
-        match self {
-            KeyIndex::Dense(first) => usize::try_from(key.ordinal()?.checked_sub(*first)?).ok(),
-            KeyIndex::Sorted(sorted) => sorted.get(key).copied(),
-        }
-    }
+/// Returns the ordinal of the first key if the ordinals of `keys` are consecutive.
+fn dense_from<K: Data>(keys: &Set<K>) -> Option<i32> {
+    let first = keys.get(0)?.ordinal()?;
+    let last = keys.iter().next_back()?.ordinal()?;
+    let is_dense = last.abs_diff(first) == keys.len() as u64 - 1;
+    i32::try_from(first).ok().filter(|_| is_dense)
 }
 
 impl<K: Data, V: Data> Function<K, V> {
     /// Creates the function with an empty domain.
     #[must_use]
     pub fn new() -> Self {
+        Self::from_columns(Set::new(), List::new())
+    }
+
+    fn from_columns(keys: Set<K>, values: List<V>) -> Self {
+        debug_assert_eq!(keys.len(), values.len());
         Self {
-            index: KeyIndex::Dense(0),
-            values: List::new(),
-            dirty: DirtyKeys::UNTRACKED,
+            dense_from: dense_from(&keys),
+            keys,
+            values,
         }
     }
 
     /// Creates the function that maps only `key`, to `value`.
     pub(crate) fn unit(key: K, value: V) -> Self {
-        let index = match key.ordinal().filter(|n| K::from_ordinal(*n).is_some()) {
-            Some(first) => KeyIndex::Dense(first),
-            None => KeyIndex::Sorted(Sorted::unit(key, 0)),
-        };
-        Self {
-            index,
-            values: List::unit(value),
-            dirty: DirtyKeys::UNTRACKED,
-        }
+        let mut keys = Set::new();
+        keys.insert_at(0, key);
+        Self::from_columns(keys, List::unit(value))
     }
 
     /// Creates a function from its domain and one value for each key, in key order.
     pub(crate) fn from_domain(domain: &Set<K>, values: Vec<V>) -> Self {
-        if values.is_empty() {
-            return Self::new();
-        }
-        let ordinal = |key: &K| key.ordinal().filter(|n| K::from_ordinal(*n).is_some());
-        let first = domain.iter().next().and_then(ordinal);
-        let is_at =
-            |first: i64, at, key| ordinal(key).and_then(|n| n.checked_sub(first)) == Some(at);
-        let index = match first.filter(|first| {
-            (0..)
-                .zip(domain.iter())
-                .all(|(at, key)| is_at(*first, at, key))
-        }) {
-            Some(first) => KeyIndex::Dense(first),
-            None => {
-                let mut sorted = Sorted::new();
-                for (at, key) in domain.iter().enumerate() {
-                    sorted.insert(key.clone(), at);
-                }
-                KeyIndex::Sorted(sorted)
-            }
-        };
-        Self {
-            index,
-            values: values.into(),
-            dirty: DirtyKeys::UNTRACKED,
-        }
-    }
-
-    /// Creates a function from an existing key index, which lets records with the same fields share one index. `places`
-    /// maps each key to the position of its value in `values`.
-    pub(crate) fn with_index(places: Sorted<K, usize>, values: List<V>) -> Self {
-        Self {
-            index: KeyIndex::Sorted(places),
-            values,
-            dirty: DirtyKeys::UNTRACKED,
-        }
+        Self::from_columns(domain.clone(), values.into())
     }
 
     /// Returns the number of keys in the domain.
     #[must_use]
     pub fn len(&self) -> usize {
-        match &self.index {
-            KeyIndex::Dense(_) => self.values.len(),
-            KeyIndex::Sorted(sorted) => sorted.len(),
-        }
+        self.values.len()
     }
 
     /// Returns `true` if the domain is empty.
@@ -154,159 +97,89 @@ impl<K: Data, V: Data> Function<K, V> {
     /// Returns the memory addresses of the function's keys and of its values. [`crate::Address`] uses them to recognize
     /// a function without comparing its entries.
     pub(crate) fn address(&self) -> ([usize; 2], [usize; 3]) {
-        let index = match &self.index {
-            KeyIndex::Dense(first) => [0, *first as usize],
-            KeyIndex::Sorted(sorted) => [1, sorted.address()],
-        };
-        (index, self.values.address())
+        (self.keys.address(), self.values.address())
     }
 
     /// Iterates over the keys and their values, in key order.
     pub fn iter(&self) -> Iter<'_, K, V> {
-        match &self.index {
-            KeyIndex::Dense(first) => Iter::From(*first, self.values.iter()),
-            KeyIndex::Sorted(sorted) => Iter::Sorted(sorted.iter(), &self.values),
-        }
+        Iter::Columns(self.keys.iter(), self.values.iter())
     }
 
     /// Iterates over the domain in ascending order.
     pub fn keys(&self) -> impl Iterator<Item = K> + '_ {
-        self.iter().map(|(k, _)| k)
+        self.keys.iter().cloned()
     }
 
-    /// Returns the domain as a set.
+    /// Returns the domain, in constant time.
     pub(crate) fn domain(&self) -> Set<K> {
-        match &self.index {
-            KeyIndex::Dense(_) => self.keys().collect(),
-            KeyIndex::Sorted(sorted) => Set::from_sorted(sorted.keys()),
-        }
+        self.keys.clone()
+    }
+
+    pub(crate) fn key_set(&self) -> &Set<K> {
+        &self.keys
+    }
+
+    pub(crate) fn value_list(&self) -> &List<V> {
+        &self.values
     }
 
     /// Iterates over the values in key order.
     pub fn values(&self) -> impl Iterator<Item = &V> + '_ {
-        self.iter().map(|(_, v)| v)
+        self.values.iter()
     }
 
-    /// Returns the function restricted to the keys in the half-open range `from..to`.
-    ///
-    /// Only the entries in the range are visited.
-    #[must_use]
-    pub fn between(&self, from: &K, to: &K) -> Self {
-        match &self.index {
-            KeyIndex::Dense(first) => {
-                let entry = |at: usize| {
-                    Some((
-                        K::from_ordinal(first.wrapping_add(at as i64))?,
-                        self.values.get(at)?,
-                    ))
-                };
-                let mut start = 0;
-                let mut end = self.len();
-                while start < end {
-                    let middle = usize::midpoint(start, end);
-                    match entry(middle).is_some_and(|(key, _)| key < *from) {
-                        true => start = middle + 1,
-                        false => end = middle,
-                    }
-                }
-                let entries = (start..self.len())
-                    .map_while(entry)
-                    .take_while(|(key, _)| key < to);
-                entries.map(|(key, value)| (key, value.clone())).collect()
-            }
-            KeyIndex::Sorted(sorted) => {
-                let entries = sorted.range(from, to);
-                entries
-                    .filter_map(|(key, at)| Some((key.clone(), self.values.get(*at)?.clone())))
-                    .collect()
-            }
+    /// Returns `Ok` with the position of `key`, or `Err` with the position at which it belongs.
+    #[inline]
+    fn search(&self, key: &K) -> Result<usize, usize> {
+        let (Some(first), Some(ordinal)) = (self.dense_from, key.ordinal()) else {
+            return self.keys.search(key);
+        };
+        match ordinal.saturating_sub(first.into()) {
+            ..0 => Err(0),
+            at if at < self.len() as i64 => Ok(at as usize),
+            _ => Err(self.len()),
         }
     }
 
     /// Returns the value for `key`, or `None` if `key` is not in the domain.
     #[must_use]
     pub fn get(&self, key: &K) -> Option<&V> {
-        self.values.get(self.index.position(key)?)
+        self.values.get(self.search(key).ok()?)
     }
 
     /// Returns a mutable reference to the value for `key`, or `None` if `key` is not in the domain.
     pub fn get_mut(&mut self, key: &K) -> Option<&mut V> {
-        let position = self.index.position(key)?;
-        self.dirty.record(key, self.values.len());
-        self.values.get_mut(position)
+        self.values.get_mut(self.search(key).ok()?)
     }
 
     /// Sets the value for `key`, and adds `key` to the domain if necessary.
     pub fn insert(&mut self, key: K, value: V) {
-        if let Some(existing) = self.get_mut(&key) {
-            *existing = value;
-            return;
-        }
-        let at = self.values.len();
-        self.dirty.record(&key, at);
-        let ordinal = key.ordinal().filter(|n| K::from_ordinal(*n).is_some());
-        // The index stays dense if the key is the only one, or directly follows or precedes the existing keys.
-        match (&mut self.index, ordinal) {
-            (KeyIndex::Dense(first), Some(n)) if at == 0 => *first = n,
-            (KeyIndex::Dense(first), Some(n))
-                if n.checked_sub(*first) == i64::try_from(at).ok() => {}
-            (KeyIndex::Dense(first), Some(n)) if n.checked_add(1) == Some(*first) => {
-                *first = n;
-                let mut values = List::new();
-                values.push_back(value);
-                values.append(&self.values);
-                self.values = values;
-                return;
+        self.insert_at(self.search(&key), key, value);
+    }
+
+    /// Inserts a key that probably exceeds all others, as when a function is decoded.
+    fn insert_ascending(&mut self, key: K, value: V) {
+        self.insert_at(self.keys.search_from_end(&key), key, value);
+    }
+
+    fn insert_at(&mut self, position: Result<usize, usize>, key: K, value: V) {
+        match position {
+            Ok(at) => *self.values.get_mut(at).expect("each key has a value") = value,
+            Err(at) => {
+                self.keys.insert_at(at, key);
+                self.values.insert(at, value);
+                self.dense_from = dense_from(&self.keys);
             }
-            (KeyIndex::Dense(_), _) => self.make_index_sorted().insert(key, at),
-            (KeyIndex::Sorted(sorted), _) => sorted.insert(key, at),
         }
-        self.values.push_back(value);
     }
 
     /// Removes `key` from the domain, if it is present.
     pub fn remove(&mut self, key: &K) {
-        let Some(at) = self
-            .index
-            .position(key)
-            .filter(|at| *at < self.values.len())
-        else {
-            return;
-        };
-        self.dirty.record(key, self.values.len());
-        match &mut self.index {
-            KeyIndex::Dense(first) if at == 0 => {
-                *first = first.wrapping_add(1);
-                self.values.skip(1);
-            }
-            KeyIndex::Dense(_) if at + 1 == self.values.len() => self.values.truncate(at),
-            KeyIndex::Dense(_) => self.make_index_sorted().remove(key),
-            KeyIndex::Sorted(sorted) => sorted.remove(key),
+        if let Ok(at) = self.search(key) {
+            self.keys.remove_at(at);
+            self.values.remove(at);
+            self.dense_from = dense_from(&self.keys);
         }
-        // Removal can leave a stale value in the list. Compact the list once stale values outnumber live ones.
-        if self.values.len() > 2 * self.len() {
-            let dirty = std::mem::replace(&mut self.dirty, DirtyKeys::UNTRACKED);
-            *self = self.iter().map(|(k, v)| (k, v.clone())).collect();
-            self.dirty = dirty;
-        }
-    }
-
-    /// Returns the map from each key to the position of its value, so that the caller can modify it.
-    ///
-    /// A function with consecutive keys, such as `1..n`, stores only its first key. In that case the map is built
-    /// first.
-    fn make_index_sorted(&mut self) -> &mut Sorted<K, usize> {
-        if let KeyIndex::Dense(_) = self.index {
-            let mut sorted = Sorted::new();
-            for (at, key) in self.keys().enumerate() {
-                sorted.insert(key, at);
-            }
-            self.index = KeyIndex::Sorted(sorted);
-        }
-        let KeyIndex::Sorted(sorted) = &mut self.index else {
-            unreachable!("a dense index was converted above")
-        };
-        sorted
     }
 
     /// Evaluates `self @@ other`: the union of both functions, with the value from `self` for keys that both define.
@@ -324,12 +197,6 @@ impl<K: Data, V: Data> Function<K, V> {
             }
         }
         self
-    }
-
-    /// Starts recording which keys are modified in this function and its later clones. A diff against the current
-    /// version then needs to visit only those keys.
-    pub(crate) fn mark(&mut self) {
-        self.dirty.mark();
     }
 
     /// Evaluates the function application `f[key]`.
@@ -350,41 +217,47 @@ impl<K: Data, V: Data> Function<K, V> {
 }
 
 impl<K: Data, V: Data> Function<K, V> {
+    /// Calls `each` with every key at which the two functions differ. Skips what they share in memory.
+    #[doc(hidden)]
+    pub fn changed_keys(&self, earlier: &Self, mut each: impl FnMut(&K)) {
+        self.changed_entries(earlier, |key, _, _| each(key));
+    }
+
+    /// Calls `each` with every key at which the two functions differ, its new value and its earlier value. The earlier
+    /// value is `None` unless both functions have the key.
+    pub(crate) fn changed_entries(
+        &self,
+        earlier: &Self,
+        mut each: impl FnMut(&K, Option<&V>, Option<&V>),
+    ) {
+        let mut visit = |difference: Difference<'_, K>| match difference {
+            Difference::Added(key, at) => each(key, self.values.get(at), None),
+            Difference::Removed(key) => each(key, None, None),
+            Difference::Kept(mut run) => loop {
+                run = run.skip(self.values.count_equal(&earlier.values, run));
+                if run.len == 0 {
+                    break;
+                }
+
+                let key = self.keys.get(run.new).expect("each value has a key");
+                each(key, self.values.get(run.new), earlier.values.get(run.old));
+                run = run.skip(1);
+            },
+        };
+        self.keys.compare_with(&earlier.keys, &mut visit);
+    }
+
     /// Writes the delta from `earlier` to `self` into `sink`.
-    ///
-    /// If both functions have tracked their changes since the same version, only the modified keys are visited.
-    /// Otherwise the functions are compared in full: by a merge join if both store their keys in a sorted map, or else
-    /// by looking up every key.
     pub(crate) fn diff_entries(&self, earlier: Option<&Self>, sink: &mut impl Changes) {
+        // Clearing a function need not list its keys.
+        let earlier = earlier.filter(|earlier| earlier.is_empty() || !self.is_empty());
         sink.entries(earlier.is_none());
         let Some(earlier) = earlier else {
-            return self.iter().for_each(|(k, v)| sink.entry(&k, Some(v)));
+            let entries = self.keys.iter().zip(self.values.iter());
+            return entries.for_each(|(key, value)| sink.entry(key, Some(value)));
         };
-        if let Some(keys) = self.dirty.possibly_different(&earlier.dirty) {
-            return keys.into_iter().for_each(|k| sink.entry(k, self.get(k)));
-        }
-        if let (KeyIndex::Sorted(ours), KeyIndex::Sorted(theirs)) = (&self.index, &earlier.index) {
-            let equal = self.values.equal_positions(&earlier.values);
-            return ours.merge_join(theirs, |k, new_position, old_position| {
-                let is_unchanged = new_position == old_position
-                    && new_position.is_some_and(|at| equal.get(*at) == Some(&true));
-                let value = new_position.and_then(|at| self.values.get(*at));
-                if !is_unchanged
-                    && (value.is_none()
-                        || value != old_position.and_then(|at| earlier.values.get(*at)))
-                {
-                    sink.entry(k, value);
-                }
-            });
-        }
-        let is_new = |k: &K, v: &V| earlier.get(k) != Some(v);
-        self.iter()
-            .filter(|(k, v)| is_new(k, v))
-            .for_each(|(k, v)| sink.entry(&k, Some(v)));
-        earlier
-            .keys()
-            .filter(|k| self.get(k).is_none())
-            .for_each(|k| sink.entry(&k, None::<&V>));
+
+        self.changed_entries(earlier, |key, value, _| sink.entry(key, value));
     }
 
     /// Updates this function by inserting, replacing and removing the entries that the delta `change` lists. Returns
@@ -398,7 +271,7 @@ impl<K: Data, V: Data> Function<K, V> {
         }
         while !changed.is_empty() {
             match changed.entry()? {
-                (key, Some(value)) => self.insert(key, value),
+                (key, Some(value)) => self.insert_ascending(key, value),
                 (key, None) => self.remove(&key),
             }
         }
@@ -409,12 +282,13 @@ impl<K: Data, V: Data> Function<K, V> {
 /// An iterator over the keys and values of a function, in key order.
 #[non_exhaustive]
 pub enum Iter<'f, K: Data, V: Data> {
-    /// The iterator for a function with consecutive keys, such as `1..n`, which computes the keys by counting. The
-    /// first field is the next key as an integer. The second field yields the values.
+    // This crate no longer creates the first two variants, but earlier releases have published them.
     #[doc(hidden)]
-    From(i64, chunks::Iter<'f, V>),
+    From(i64, iter::Iter<'f, V>),
     #[doc(hidden)]
-    Sorted(chunks::Iter<'f, (K, usize)>, &'f List<V>),
+    Sorted(iter::Iter<'f, (K, usize)>, &'f List<V>),
+    #[doc(hidden)]
+    Columns(set::Iter<'f, K>, iter::Iter<'f, V>),
 }
 
 impl<'f, K: Data, V: Data> Iterator for Iter<'f, K, V> {
@@ -422,6 +296,7 @@ impl<'f, K: Data, V: Data> Iterator for Iter<'f, K, V> {
 
     fn next(&mut self) -> Option<Self::Item> {
         match self {
+            Iter::Columns(keys, values) => Some((keys.next()?.clone(), values.next()?)),
             Iter::From(next, values) => {
                 let value = values.next()?;
                 let key = K::from_ordinal(*next)?;
@@ -435,9 +310,19 @@ impl<'f, K: Data, V: Data> Iterator for Iter<'f, K, V> {
         }
     }
 
+    fn nth(&mut self, skipped: usize) -> Option<Self::Item> {
+        if let Iter::Columns(keys, values) = self {
+            return keys.nth(skipped).cloned().zip(values.nth(skipped));
+        }
+        for _ in 0..skipped {
+            self.next()?;
+        }
+        self.next()
+    }
+
     fn size_hint(&self) -> (usize, Option<usize>) {
         match self {
-            Iter::From(_, values) => values.size_hint(),
+            Iter::Columns(_, values) | Iter::From(_, values) => values.size_hint(),
             Iter::Sorted(places, _) => places.size_hint(),
         }
     }
@@ -459,30 +344,7 @@ impl<K: Data, V: Data> Default for Function<K, V> {
 
 impl<K: Data, V: Data> PartialEq for Function<K, V> {
     fn eq(&self, other: &Self) -> bool {
-        if self.len() != other.len() {
-            return false;
-        }
-        match (&self.index, &other.index) {
-            (KeyIndex::Dense(a), KeyIndex::Dense(b)) => {
-                return (a == b || self.is_empty()) && self.values == other.values
-            }
-            (KeyIndex::Sorted(a), KeyIndex::Sorted(b)) if a.ptr_eq(b) => {
-                // Unequal lists prove nothing if they contain stale values, because those may be the only difference.
-                let is_equal = self.values == other.values;
-                if is_equal || (self.values.len() == a.len() && other.values.len() == b.len()) {
-                    return is_equal;
-                }
-            }
-            _ => {}
-        }
-        // Explicit loops, here and below, generate less code per type than iterator adapters.
-        let mut others = other.iter();
-        for entry in self.iter() {
-            if others.next() != Some(entry) {
-                return false;
-            }
-        }
-        others.next().is_none()
+        self.keys == other.keys && self.values == other.values
     }
 }
 
@@ -491,13 +353,17 @@ impl<K: Data, V: Data> Eq for Function<K, V> {}
 impl<K: Data, V: Data> Ord for Function<K, V> {
     /// Compares by the size of the domain, then entry by entry, key before value.
     fn cmp(&self, other: &Self) -> Ordering {
-        let mut order = self.len().cmp(&other.len());
-        let mut entries = self.iter();
-        let mut others = other.iter();
-        while let (Ordering::Equal, Some(a), Some(b)) = (order, entries.next(), others.next()) {
-            order = a.cmp(&b);
+        if self.len() != other.len() {
+            return self.len().cmp(&other.len());
         }
-        order
+
+        let equal_keys = Run::prefix(self.keys.common_prefix(&other.keys));
+        let at = self.values.count_equal(&other.values, equal_keys);
+        if at < equal_keys.len {
+            self.values.at(at).cmp(other.values.at(at))
+        } else {
+            self.keys.get(at).cmp(&other.keys.get(at))
+        }
     }
 }
 
@@ -526,7 +392,7 @@ impl<K: Data, V: Data> FromIterator<(K, V)> for Function<K, V> {
     fn from_iter<I: IntoIterator<Item = (K, V)>>(items: I) -> Self {
         let mut function = Self::new();
         for (k, v) in items {
-            function.insert(k, v);
+            function.insert_ascending(k, v);
         }
         function
     }
@@ -564,7 +430,7 @@ impl<'de, K: Data, V: Data> Visitor<'de> for FunctionVisitor<K, V> {
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
         let mut function = Function::new();
         while let Some((k, v)) = map.next_entry()? {
-            function.insert(k, v);
+            function.insert_ascending(k, v);
         }
         Ok(function)
     }
@@ -579,19 +445,11 @@ mod tests {
     }
 
     #[test]
-    fn dense_and_sorted_representations_are_equal() {
-        let dense = of([(2, 20), (3, 30), (1, 10)]);
-        let sorted = of([(1, 10), (3, 30), (2, 20)]);
-        assert!(matches!(
-            (&dense.index, &sorted.index),
-            (KeyIndex::Dense(1), KeyIndex::Sorted(_))
-        ));
-        assert_eq!(dense, sorted);
-        assert_eq!(dense.cmp(&sorted), Ordering::Equal);
-        assert_eq!(
-            dense.iter().collect::<Vec<_>>(),
-            [(1, &10), (2, &20), (3, &30)]
-        );
+    fn the_order_of_insertion_does_not_matter() {
+        let f = of([(2, 20), (3, 30), (1, 10)]);
+        let g = of([(1, 10), (3, 30), (2, 20)]);
+        assert_eq!(f, g);
+        assert_eq!(f.iter().collect::<Vec<_>>(), [(1, &10), (2, &20), (3, &30)]);
         assert_eq!(Function::<i64, i64>::new(), of([]));
     }
 
@@ -623,12 +481,12 @@ mod tests {
 
     #[test]
     fn remove_matches_btree_map() {
-        // The index starts dense, becomes sorted when gaps appear, and may become dense again.
+        // The keys are consecutive until gaps appear.
         let mut f: Function<i64, i64> = (0..200).map(|n| (n, 10 * n)).collect();
         let mut entries: std::collections::BTreeMap<i64, i64> =
             f.iter().map(|(k, v)| (k, *v)).collect();
         let saved = (f.clone(), entries.clone());
-        for key in [0, 199, 5]
+        for key in [199, 5, 0]
             .into_iter()
             .chain((0..200).step_by(3))
             .chain(150..260)
@@ -643,7 +501,7 @@ mod tests {
             assert!(f.iter().eq(entries.iter().map(|(k, v)| (*k, v))), "{key}");
             assert_eq!(f, entries.clone().into_iter().collect());
             assert_eq!((f.len(), f.get(&key)), (entries.len(), None));
-            assert!(f.values.len() <= 2 * f.len());
+            assert!(entries.iter().all(|(key, value)| f.get(key) == Some(value)));
         }
         assert!(
             saved.0.iter().eq(saved.1.iter().map(|(k, v)| (*k, v))),
@@ -670,16 +528,12 @@ mod tests {
     }
 
     #[test]
-    fn equality_ignores_the_values_of_removed_keys() {
-        // The last key is alone in its chunk of the index, so after its removal both functions share all chunks.
-        let last = 2 * chunks::CHUNK as i64;
-        let mut f = of((0..=last).step_by(2).map(|key| (key, 0)));
-        let mut g = f.clone();
-        g.insert(last, 1);
-        f.remove(&last);
-        g.remove(&last);
-        assert_eq!(f, g);
-        g.insert(0, 1);
-        assert_ne!(f, g);
+    fn functions_compare_entry_by_entry() {
+        let mut rng = fastrand::Rng::with_seed(1);
+        for _ in 0..2_000 {
+            let [f, g] = [(); 2].map(|()| of((0..3).map(|_| (rng.i64(62..66), rng.i64(0..2)))));
+            let expected = f.len().cmp(&g.len()).then(f.iter().cmp(g.iter()));
+            assert_eq!((f.cmp(&g), f == g), (expected, expected.is_eq()));
+        }
     }
 }

@@ -12,8 +12,8 @@ use serde::de::{DeserializeSeed, EnumAccess, Error, MapAccess, SeqAccess, Varian
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::dynamic::nested;
-use crate::persistent::sorted::Sorted;
-use crate::{Atom, Function, Seq, Str, Value};
+use super::field_index::FieldIndex;
+use crate::{Atom, Function, Str, Value};
 
 /// A description of a type's encoding in a binary format that is not self-describing, such as postcard.
 ///
@@ -56,20 +56,14 @@ pub enum Schema {
 pub struct Shape {
     /// A cached map from each field name to the index of the field's value. All records that are decoded with this
     /// schema share the map. It is built when the first one is decoded.
-    positions: OnceLock<Sorted<Value, usize>>,
+    positions: OnceLock<FieldIndex>,
     defaults: Vec<(String, Value)>,
 }
 
 impl Shape {
-    fn field_index(&self, fields: &[(String, Schema)]) -> Sorted<Value, usize> {
-        let find = || {
-            let mut shape = Sorted::new();
-            (0..)
-                .zip(fields)
-                .for_each(|(at, (name, _))| shape.insert(Value::Str(name.as_str().into()), at));
-            shape
-        };
-        self.positions.get_or_init(find).clone()
+    fn field_index(&self, fields: &[(String, Schema)]) -> &FieldIndex {
+        let names = fields.iter().map(|(name, _)| name.as_str().into());
+        self.positions.get_or_init(|| FieldIndex::new(names))
     }
 }
 
@@ -277,15 +271,7 @@ impl<'de> Visitor<'de> for &Schema {
                 for (_, field) in fields {
                     values.push(access.next_element_seed(field)?.ok_or_else(missing)?);
                 }
-                // An empty record is the empty function, whose canonical form is `<<>>`.
-                Ok(if fields.is_empty() {
-                    Value::Seq(Seq::new())
-                } else {
-                    Value::Function(Function::with_index(
-                        shape.field_index(fields),
-                        values.into(),
-                    ))
-                })
+                Ok(shape.field_index(fields).record(values))
             }
             _ => Err(missing()),
         }

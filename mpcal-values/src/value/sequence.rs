@@ -4,12 +4,13 @@ use std::cmp::Ordering;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::marker::PhantomData;
+use std::sync::atomic::{self, AtomicU64};
 use std::sync::Arc;
 
 use serde::de::{SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::changes::{new_mark, Change, Changes, Parts};
+use super::changes::{Change, Changes, Parts};
 use crate::persistent::list::List;
 use crate::{fail, Data, Eval, EvalError};
 
@@ -47,6 +48,12 @@ struct Origin {
     mark: u64,
     dropped: usize,
     kept: usize,
+}
+
+/// Returns a unique id for a baseline. Clones inherit the id, so sequences with the same id have the same baseline.
+fn new_mark() -> u64 {
+    static NEXT: AtomicU64 = AtomicU64::new(1);
+    NEXT.fetch_add(1, atomic::Ordering::Relaxed)
 }
 
 impl Origin {
@@ -163,6 +170,10 @@ impl<T: Data> Seq<T> {
         self.items.address()
     }
 
+    pub(crate) fn list(&self) -> &List<T> {
+        &self.items
+    }
+
     /// Iterates over the items in order.
     pub fn iter(&self) -> impl Iterator<Item = &T> + '_ {
         self.items.iter()
@@ -206,7 +217,7 @@ impl<T: Data> Seq<T> {
     pub fn pop_front(&mut self) -> Option<T> {
         self.track_part(1, self.items.len());
         let head = self.items.get(0)?.clone();
-        self.items.skip(1);
+        self.items.remove(0);
         Some(head)
     }
 
@@ -224,17 +235,8 @@ impl<T: Data> Seq<T> {
         if to - from == len {
             return self.clone();
         }
-        let mut items = self.items.clone();
-        // Cutting off the larger part first leaves little for the second cut.
-        if from > len - to {
-            items.skip(from);
-            items.truncate(to - from);
-        } else {
-            items.truncate(to);
-            items.skip(from);
-        }
         Self {
-            items,
+            items: self.items.slice(from..to),
             origin: self
                 .origin
                 .as_ref()
@@ -279,9 +281,9 @@ impl<T: Data> Seq<T> {
             return;
         }
         sink.items(dropped, kept);
-        let mut added = self.items.clone();
-        added.skip(kept);
-        added.iter().for_each(|x| sink.item(x));
+        self.items
+            .range(kept..self.len())
+            .for_each(|x| sink.item(x));
     }
 
     /// Updates the sequence from a decoded diff: keeps a range of the current items and appends the new ones.
@@ -407,13 +409,13 @@ impl<T: Data> Ord for Seq<T> {
     /// Compares by length, then item by item. A TLA+ sequence is a function with domain `1..n`, and `Function` sorts
     /// such functions in the same order.
     fn cmp(&self, other: &Self) -> Ordering {
-        let mut order = self.len().cmp(&other.len());
-        let mut items = self.items.iter();
-        let mut others = other.items.iter();
-        while let (Ordering::Equal, Some(a), Some(b)) = (order, items.next(), others.next()) {
-            order = a.cmp(b);
+        if self.len() != other.len() {
+            return self.len().cmp(&other.len());
         }
-        order
+        match self.items.first_difference(&other.items) {
+            Some((left, right)) => left.cmp(right),
+            None => Ordering::Equal,
+        }
     }
 }
 

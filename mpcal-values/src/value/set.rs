@@ -3,14 +3,17 @@
 //! A set whose elements have [ordinals](Data::ordinal) from 0 to 63, such as small integers or enum variants, is a
 //! 64-bit bitset. Any other set is a persistent sorted collection.
 
+mod positions;
+
 use std::cmp::Ordering;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::changes::{Change, Changes, DirtyKeys, Parts};
-use crate::persistent::chunks;
+pub(crate) use self::positions::Difference;
+use super::changes::{Change, Changes, Parts};
+use crate::persistent::iter;
 use crate::persistent::sorted::Sorted;
 use crate::Data;
 
@@ -38,9 +41,8 @@ enum Repr<T: Data> {
     /// A bitset, for elements that map to the integers 0 to 63, such as small numbers or enum variants. Bit `n` is set
     /// if the element that maps to `n` is present. A new set starts in this form.
     Word(u64),
-    /// The general form, for elements of any type: a sorted collection. The second field records which elements were
-    /// added or removed, to speed up diffs.
-    Sorted(Sorted<T, ()>, DirtyKeys<T>),
+    /// The general form, for elements of any type: a sorted collection.
+    Sorted(Sorted<T>),
 }
 
 /// Returns the single bit that represents `item` in a set that is stored as a 64-bit bitset. Returns `None` if no bit
@@ -58,16 +60,12 @@ impl<T: Data> Set<T> {
         Self(Repr::Word(0))
     }
 
-    pub(crate) fn from_sorted(elements: Sorted<T, ()>) -> Self {
-        Self(Repr::Sorted(elements, DirtyKeys::UNTRACKED))
-    }
-
     /// Returns the number of elements.
     #[must_use]
     pub fn len(&self) -> usize {
         match &self.0 {
             Repr::Word(word) => word.count_ones() as usize,
-            Repr::Sorted(sorted, _) => sorted.len(),
+            Repr::Sorted(sorted) => sorted.list().len(),
         }
     }
 
@@ -82,7 +80,7 @@ impl<T: Data> Set<T> {
     pub fn contains(&self, item: &T) -> bool {
         match &self.0 {
             Repr::Word(word) => bit(item).is_some_and(|bit| word & bit != 0),
-            Repr::Sorted(sorted, _) => sorted.get(item).is_some(),
+            Repr::Sorted(_) => self.search(item).is_ok(),
         }
     }
 
@@ -91,7 +89,11 @@ impl<T: Data> Set<T> {
     pub(crate) fn address(&self) -> [usize; 2] {
         match &self.0 {
             Repr::Word(word) => [0, *word as usize],
-            Repr::Sorted(sorted, _) => [1, sorted.address()],
+            Repr::Sorted(sorted) => {
+                // A position in a chunk fits into one byte.
+                let [address, start, len] = sorted.list().address();
+                [address, len << 8 | start]
+            }
         }
     }
 
@@ -99,37 +101,32 @@ impl<T: Data> Set<T> {
     pub fn iter(&self) -> Iter<'_, T> {
         match &self.0 {
             Repr::Word(word) => Iter::Word(Bits(*word)),
-            Repr::Sorted(sorted, _) => Iter::Sorted(sorted.iter()),
+            Repr::Sorted(sorted) => Iter::Sorted(sorted.list().iter()),
         }
     }
 
     /// Adds `item` to the set.
     pub fn insert(&mut self, item: T) {
-        match (&mut self.0, bit(&item)) {
-            (Repr::Word(word), Some(bit)) => *word |= bit,
-            (Repr::Word(word), None) => {
-                let mut sorted = Sorted::new();
-                for element in Bits(*word).filter_map(T::at_ordinal) {
-                    sorted.insert(element.clone(), ());
-                }
-                sorted.insert(item, ());
-                self.0 = Repr::Sorted(sorted, DirtyKeys::UNTRACKED);
-            }
-            (Repr::Sorted(sorted, dirty), _) => {
-                dirty.record(&item, sorted.len());
-                sorted.insert(item, ());
-            }
+        if let (Repr::Word(word), Some(bit)) = (&mut self.0, bit(&item)) {
+            *word |= bit;
+        } else if let Err(at) = self.search(&item) {
+            self.insert_at(at, item);
+        }
+    }
+
+    /// Adds an item that probably exceeds all elements, as when a set is decoded.
+    fn insert_ascending(&mut self, item: T) {
+        if let Err(at) = self.search_from_end(&item) {
+            self.insert_at(at, item);
         }
     }
 
     /// Removes `item` from the set, if it is present.
     pub fn remove(&mut self, item: &T) {
-        match &mut self.0 {
-            Repr::Word(word) => *word &= !bit(item).unwrap_or(0),
-            Repr::Sorted(sorted, dirty) => {
-                dirty.record(item, sorted.len());
-                sorted.remove(item);
-            }
+        if let Repr::Word(word) = &mut self.0 {
+            *word &= !bit(item).unwrap_or(0);
+        } else if let Ok(at) = self.search(item) {
+            self.remove_at(at);
         }
     }
 
@@ -158,6 +155,7 @@ impl<T: Data> Set<T> {
     pub fn intersection(&self, other: &Self) -> Self {
         match (&self.0, &other.0) {
             (Repr::Word(a), Repr::Word(b)) => Self(Repr::Word(a & b)),
+            _ if other.len() < self.len() => other.intersection(self),
             _ => self.iter().filter(|x| other.contains(x)).cloned().collect(),
         }
     }
@@ -184,46 +182,29 @@ impl<T: Data> Set<T> {
 /// Methods that compute the difference between two versions of a set, and that apply such a diff. Sets share the diff
 /// format of functions: each element is a key with the value `()`.
 impl<T: Data> Set<T> {
-    /// Starts recording which elements are added to or removed from this set and its later clones. A diff against the
-    /// current version then needs to visit only those elements. Does nothing if the set is stored as a bitset.
-    pub(crate) fn mark(&mut self) {
-        if let Repr::Sorted(_, dirty) = &mut self.0 {
-            dirty.mark();
-        }
+    /// Calls `each` with every element that only one of the two sets has. Skips what they share in memory.
+    #[doc(hidden)]
+    pub fn changed_keys(&self, earlier: &Self, mut each: impl FnMut(&T)) {
+        self.compare_with(earlier, &mut |difference| match difference {
+            Difference::Kept(_) => {}
+            Difference::Added(element, _) | Difference::Removed(element) => each(element),
+        });
     }
 
     /// Writes the delta from `earlier` to `self` into `sink`.
-    ///
-    /// If both sets have tracked their changes since the same version, only the changed elements are visited. Otherwise
-    /// the sets are compared by a merge join or, if one is a bitset, by looking up every element.
     pub(crate) fn diff_elements(&self, earlier: Option<&Self>, sink: &mut impl Changes) {
+        // Clearing a set need not list its elements.
+        let earlier = earlier.filter(|earlier| earlier.is_empty() || !self.is_empty());
         sink.entries(earlier.is_none());
         let Some(earlier) = earlier else {
             return self.iter().for_each(|x| sink.entry(x, Some(&())));
         };
-        let tracked = match (&self.0, &earlier.0) {
-            (Repr::Sorted(_, ours), Repr::Sorted(_, theirs)) => ours.possibly_different(theirs),
-            _ => None,
-        };
-        if let Some(items) = tracked {
-            return items
-                .into_iter()
-                .for_each(|x| sink.entry(x, self.contains(x).then_some(&())));
-        }
-        if let (Repr::Sorted(ours, _), Repr::Sorted(theirs, _)) = (&self.0, &earlier.0) {
-            return ours.merge_join(theirs, |x, in_self, in_earlier| {
-                if in_self != in_earlier {
-                    sink.entry(x, in_self);
-                }
-            });
-        }
-        self.iter()
-            .filter(|x| !earlier.contains(x))
-            .for_each(|x| sink.entry(x, Some(&())));
-        earlier
-            .iter()
-            .filter(|x| !self.contains(x))
-            .for_each(|x| sink.entry(x, None::<&()>));
+
+        self.compare_with(earlier, &mut |difference| match difference {
+            Difference::Kept(_) => {}
+            Difference::Added(element, _) => sink.entry(element, Some(&())),
+            Difference::Removed(element) => sink.entry(element, None::<&()>),
+        });
     }
 
     /// Updates this set by adding and removing the elements that the delta `change` lists. Returns `None` if `change`
@@ -237,7 +218,7 @@ impl<T: Data> Set<T> {
         }
         while !changed.is_empty() {
             match changed.entry()? {
-                (item, Some(())) => self.insert(item),
+                (item, Some(())) => self.insert_ascending(item),
                 (item, None) => self.remove(&item),
             }
         }
@@ -246,12 +227,13 @@ impl<T: Data> Set<T> {
 }
 
 /// An iterator over the elements of a set, in ascending order.
+#[derive(Clone)]
 #[non_exhaustive]
 pub enum Iter<'s, T: Data> {
     #[doc(hidden)]
     Word(Bits),
     #[doc(hidden)]
-    Sorted(chunks::Iter<'s, (T, ())>),
+    Sorted(iter::Iter<'s, (T, ())>),
 }
 
 impl<'s, T: Data> Iterator for Iter<'s, T> {
@@ -271,6 +253,14 @@ impl<'s, T: Data> Iterator for Iter<'s, T> {
         }
     }
 
+    fn count(self) -> usize {
+        self.len()
+    }
+
+    fn last(mut self) -> Option<Self::Item> {
+        self.next_back()
+    }
+
     fn size_hint(&self) -> (usize, Option<usize>) {
         match self {
             Iter::Word(bits) => bits.size_hint(),
@@ -279,9 +269,25 @@ impl<'s, T: Data> Iterator for Iter<'s, T> {
     }
 }
 
+impl<T: Data> DoubleEndedIterator for Iter<'_, T> {
+    fn next_back(&mut self) -> Option<Self::Item> {
+        match self {
+            Iter::Word(Bits(word)) => {
+                let highest = word.checked_ilog2()?;
+                *word ^= 1 << highest;
+                T::at_ordinal(highest.into())
+            }
+            Iter::Sorted(sorted) => Some(&sorted.next_back()?.0),
+        }
+    }
+}
+
+impl<T: Data> ExactSizeIterator for Iter<'_, T> {}
+
 /// An iterator over the positions of the 1 bits in a `u64`, lowest first. It enumerates a set that is stored as a
 /// bitset.
 #[doc(hidden)]
+#[derive(Clone)]
 pub struct Bits(u64);
 
 impl Iterator for Bits {
@@ -308,8 +314,7 @@ impl<T: Data> PartialEq for Set<T> {
     fn eq(&self, other: &Self) -> bool {
         match (&self.0, &other.0) {
             (Repr::Word(a), Repr::Word(b)) => a == b,
-            (Repr::Sorted(a, _), Repr::Sorted(b, _)) if a.ptr_eq(b) => true,
-            _ => self.cmp(other) == Ordering::Equal,
+            _ => self.len() == other.len() && self.common_prefix(other) == self.len(),
         }
     }
 }
@@ -319,13 +324,13 @@ impl<T: Data> Eq for Set<T> {}
 impl<T: Data> Ord for Set<T> {
     /// Compares by size, then element by element.
     fn cmp(&self, other: &Self) -> Ordering {
-        let mut order = self.len().cmp(&other.len());
-        let mut items = self.iter();
-        let mut others = other.iter();
-        while let (Ordering::Equal, Some(a), Some(b)) = (order, items.next(), others.next()) {
-            order = a.cmp(b);
+        if self.len() != other.len() {
+            return self.len().cmp(&other.len());
         }
-        order
+        match self.first_difference(other) {
+            Some((left, right)) => left.cmp(right),
+            None => Ordering::Equal,
+        }
     }
 }
 
@@ -360,11 +365,7 @@ impl<T: Data> FromIterator<T> for Set<T> {
     fn from_iter<I: IntoIterator<Item = T>>(items: I) -> Self {
         let mut set = Self::new();
         for x in items {
-            // The items are often in order, as when they are decoded. A new set tracks no changes.
-            match &mut set.0 {
-                Repr::Sorted(sorted, _) => sorted.push(x, ()),
-                Repr::Word(_) => set.insert(x),
-            }
+            set.insert_ascending(x);
         }
         set
     }
@@ -408,6 +409,32 @@ mod tests {
             hasher.finish()
         };
         assert_eq!(hash(&sorted), hash(&set([3])));
+    }
+
+    #[test]
+    fn iter_between_selects_a_range_from_either_end() {
+        for elements in [
+            set([]),
+            set((0..64).step_by(3)),
+            set((-900..900).step_by(3)),
+        ] {
+            for (low, high) in [
+                (-999, 999),
+                (3, 63),
+                (4, 5),
+                (40, 10),
+                (-500, 7),
+                (950, 999),
+            ] {
+                let found = elements.iter_between(|n| *n < low, |n| *n > high);
+                let expected: Vec<_> = elements
+                    .iter()
+                    .filter(|n| (low..=high).contains(*n))
+                    .collect();
+                assert_eq!(found.clone().collect::<Vec<_>>(), expected);
+                assert!(found.rev().eq(expected.into_iter().rev()));
+            }
+        }
     }
 
     #[test]

@@ -75,7 +75,6 @@ fn dependencies_are_confined_to_wrapper_modules() {
         (
             "imbl::",
             &[
-                "mpcal-values/src/",
                 "mpcal-check/src/trace/search/",
                 "mpcal-check/src/engine/interpreted/",
             ],

@@ -1,6 +1,10 @@
 //! Access to a range of a function's keys, without copying the entries.
 
-use super::{Function, KeyIndex};
+use std::iter::Zip;
+
+use super::Function;
+use crate::persistent::iter;
+use crate::value::set;
 use crate::Data;
 
 impl<K: Data, V: Data> Function<K, V> {
@@ -21,30 +25,40 @@ impl<K: Data, V: Data> Function<K, V> {
         from: &'f K,
         to: Option<&'f K>,
     ) -> impl Iterator<Item = (K, &'f V)> + 'f {
-        let (dense, sorted) = match &self.index {
-            KeyIndex::Dense(_) => (
-                Some(self.iter().skip_while(move |(key, _)| key < from)),
-                None,
-            ),
-            KeyIndex::Sorted(sorted) => (None, Some(sorted.iter_from(from))),
-        };
-        let sorted = sorted
-            .into_iter()
-            .flatten()
-            .filter_map(|(key, at)| Some((key.clone(), self.values.get(*at)?)));
-        dense
-            .into_iter()
-            .flatten()
-            .chain(sorted)
-            .take_while(move |(key, _)| to.is_none_or(|to| key < to))
+        self.iter_between(|key| key < from, |key| to.is_some_and(|to| key >= to))
+            .map(|(key, value)| (key.clone(), value))
     }
 
-    /// Returns the number of entries that [`range`](Self::range) yields, usually without visiting them.
+    /// Returns the number of entries that [`range`](Self::range) yields, without visiting them.
     #[must_use]
     pub fn count_in(&self, from: &K, to: Option<&K>) -> usize {
-        match &self.index {
-            KeyIndex::Dense(_) => self.range(from, to).count(),
-            KeyIndex::Sorted(sorted) => sorted.count(from, to),
-        }
+        self.keys
+            .iter_between(|key| key < from, |key| to.is_some_and(|to| key >= to))
+            .len()
+    }
+
+    /// Returns the function restricted to the keys in the half-open range `from..to`, in logarithmic time.
+    #[must_use]
+    pub fn between(&self, from: &K, to: &K) -> Self {
+        let positions = self
+            .keys
+            .positions_between(|key| key < from, |key| key >= to);
+        Self::from_columns(
+            self.keys.slice(positions.clone()),
+            self.values.slice(positions),
+        )
+    }
+
+    /// Iterates over the entries whose keys satisfy neither predicate. `is_before` must hold for a prefix of the keys,
+    /// and `is_after` for a suffix. The two may overlap.
+    pub(crate) fn iter_between(
+        &self,
+        is_before: impl Fn(&K) -> bool,
+        is_after: impl Fn(&K) -> bool,
+    ) -> Zip<set::Iter<'_, K>, iter::Iter<'_, V>> {
+        let positions = self.keys.positions_between(is_before, is_after);
+        self.keys
+            .iter_at(positions.clone())
+            .zip(self.values.range(positions))
     }
 }
