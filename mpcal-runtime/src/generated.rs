@@ -15,6 +15,7 @@ pub use crate::{
     PlainVariable, Resource, Section, Spawn, StepResult as Step,
 };
 pub use mpcal_values::generated::*;
+pub use mpcal_values::operators::plan::*;
 pub use mpcal_values::operators::*;
 pub use mpcal_values::{Atom, Data, Eval, EvalError, Function, Schema, Seq, Set, Slot, Str, Value};
 pub use serde::{Deserialize, Serialize};

@@ -7,6 +7,8 @@ mod bags;
 mod depth;
 mod integers;
 mod membership;
+#[doc(hidden)]
+pub mod plan;
 mod quantified;
 mod sequences;
 mod sets;

@@ -38,9 +38,10 @@ pub fn bag_in<T: Data>(x: &T, b: &Bag<T>) -> bool {
 
 /// Evaluates `a (+) b`: the sum of two bags. Fails if a count overflows.
 pub fn bag_plus<T: Data>(a: &Bag<T>, b: &Bag<T>) -> Eval<Bag<T>> {
-    let mut sum = a.clone();
-    for (x, n) in b.iter() {
-        sum.insert(x.clone(), add(copies_in(&x, a), *n)?);
+    let (small, large) = if a.len() < b.len() { (a, b) } else { (b, a) };
+    let mut sum = large.clone();
+    for (x, n) in small.iter() {
+        sum.insert(x.clone(), add(copies_in(&x, large), *n)?);
     }
     Ok(sum)
 }

@@ -65,12 +65,16 @@ pub(super) const MAX_ELEMENTS: u64 = 1 << 24;
 
 /// Evaluates `a..b`: the set of integers from `a` to `b`, inclusive. Fails if it has more than 2^24 elements.
 pub fn range(a: i64, b: i64) -> Eval<Set<i64>> {
+    check_range(a, b).map(|()| (a..=b).collect())
+}
+
+pub(super) fn check_range(a: i64, b: i64) -> Eval<()> {
     if a <= b && b.abs_diff(a) >= MAX_ELEMENTS {
         return fail(format!(
             "{a}..{b} is too large to enumerate: it has more than {MAX_ELEMENTS} elements"
         ));
     }
-    Ok((a..=b).collect())
+    Ok(())
 }
 
 #[cfg(test)]

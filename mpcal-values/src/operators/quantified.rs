@@ -30,18 +30,32 @@ pub fn choose<T: Data>(set: &Set<T>, mut test: impl FnMut(&T) -> Eval<bool>) -> 
             return Ok(x.clone());
         }
     }
+    no_choice()
+}
+
+pub(super) fn no_choice<T>() -> Eval<T> {
     fail("CHOOSE: no element satisfies the predicate")
 }
 
 /// Evaluates `{x \in set : test(x)}`.
 pub fn filter<T: Data>(set: &Set<T>, mut test: impl FnMut(&T) -> Eval<bool>) -> Eval<Set<T>> {
-    let mut kept = Set::new();
+    let mut kept = Vec::new();
+    let mut dropped = Vec::new();
     for x in set.iter() {
         if test(x)? {
-            kept.insert(x.clone());
+            kept.push(x);
+        } else {
+            dropped.push(x);
         }
     }
-    Ok(kept)
+
+    // A result that shares most of the set's storage is cheap to compare with it and to log.
+    if dropped.len() * 8 < kept.len() {
+        let mut rest = set.clone();
+        dropped.into_iter().for_each(|x| rest.remove(x));
+        return Ok(rest);
+    }
+    Ok(kept.into_iter().cloned().collect())
 }
 
 /// Evaluates `{value(x) : x \in set}`.

@@ -184,14 +184,19 @@ pub fn seq_function<V: Data>(
 ) -> Eval<Seq<V>> {
     let mut items = Seq::new();
     for (n, k) in (1..).zip(set.iter()) {
-        if *k != n {
-            return fail(format!(
-                "the domain of a sequence must be 1..n: expected {n}, found {k}"
-            ));
-        }
+        check_position(n, *k)?;
         items.push(value(k)?);
     }
     Ok(items)
+}
+
+pub(super) fn check_position(expected: i64, found: i64) -> Eval<()> {
+    if found != expected {
+        return fail(format!(
+            "the domain of a sequence must be 1..n: expected {expected}, found {found}"
+        ));
+    }
+    Ok(())
 }
 
 /// Evaluates `key :> value`: the function with a single entry.

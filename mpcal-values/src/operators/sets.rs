@@ -18,7 +18,11 @@ pub fn union<T: Data>(s: &Set<T>, t: &Set<T>) -> Set<T> {
 /// Evaluates `s \cap t`: the intersection of two sets.
 #[must_use]
 pub fn intersection<T: Data>(s: &Set<T>, t: &Set<T>) -> Set<T> {
-    s.intersection(t)
+    if s.len() <= t.len() {
+        s.intersection(t)
+    } else {
+        t.intersection(s)
+    }
 }
 
 /// Evaluates `s \ t`: the elements of `s` that are not in `t`.
