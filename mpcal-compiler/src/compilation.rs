@@ -132,7 +132,7 @@ pub struct Compilation {
     separation_check: OnceLock<QueryResult<()>>,
     origins: OnceLock<QueryResult<Origins>>,
     checkable: OnceLock<QueryResult<CheckableModel>>,
-    rust: OnceLock<QueryResult<String>>,
+    rust: OnceLock<QueryResult<crate::back::rust::Module>>,
 }
 
 /// The cached outcome of a compiler stage that runs on demand: its output, if it produced any, and the diagnostics that
@@ -561,12 +561,25 @@ impl Compilation {
     /// Returns the source code of the generated Rust module.
     #[must_use]
     pub fn rust(&self) -> Option<&str> {
+        Some(&self.rust_module()?.source)
+    }
+
+    /// Returns the name, the span and the cost of each label, such as `("Server.serve", …, "O(|jobs|)")`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn label_costs(&self) -> Vec<(&str, Span, String)> {
+        let labels = self
+            .rust_module()
+            .into_iter()
+            .flat_map(|module| &module.costs);
+        labels
+            .map(|label| (&*label.name, label.span, label.cost.to_string()))
+            .collect()
+    }
+
+    fn rust_module(&self) -> Option<&crate::back::rust::Module> {
         let find = |out: &mut Diagnostics| {
-            let typed @ TypedModel {
-                model,
-                normal,
-                types,
-            } = self.typed()?;
+            let typed = self.typed()?;
             // Hash the model before specialization, because the copies of operators that it makes depend on the mapping
             // macros.
             let mut written = self.with_assertions(&mut Diagnostics::default())?;
@@ -582,21 +595,20 @@ impl Compilation {
                 unoptimized: self.options.unoptimized,
                 deployment: self.deployment,
             };
-            let rust =
-                crate::back::rust::emit(&self.sources, model, normal, types, hash, flags, out)?;
+            let rust = crate::back::rust::emit(&self.sources, typed, hash, flags, out)?;
             let is_reported = self
                 .typed
                 .get()
                 .is_some_and(|a| a.diagnostics.iter().any(|d| d.code == "untyped"));
             if self.options.deny.iter().any(|code| code == "untyped") && !is_reported {
                 let block = self.files()?.0.block.name.span;
-                crate::back::rust::find_dynamic_value(&rust, typed, block)
+                crate::back::rust::find_dynamic_value(&rust.source, typed, block)
                     .into_iter()
                     .for_each(|found| out.push(found));
             }
             Some(rust)
         };
-        self.memoize(&self.rust, find).ok().map(String::as_str)
+        self.memoize(&self.rust, find).ok()
     }
 
     /// Returns the result cached in `cell`, calling `compute` on first use.

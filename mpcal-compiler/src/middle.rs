@@ -8,6 +8,7 @@
 //! 4. `monomorphize` copies operators that are used at several types.
 //! 5. `infer` assigns a type to every expression.
 //! 6. `fingerprint` computes `MODEL_HASH`.
+//! 7. `plan` rewrites expressions so that they build and scan less, and `cost` states what remains.
 //!
 //! `environment` adds the environment's steps for the checker and the translations.
 //! `blockers` finds the elements of a `with` that the runtime may skip.
@@ -16,10 +17,12 @@
 pub(crate) mod annotations;
 pub(crate) mod assertions;
 pub(crate) mod blockers;
+pub(crate) mod cost;
 pub(crate) mod environment;
 pub(crate) mod fingerprint;
 pub(crate) mod infer;
 pub(crate) mod monomorphize;
 pub(crate) mod normalize;
+pub(crate) mod plan;
 pub mod recorded;
 pub(crate) mod specialize;

@@ -1,4 +1,4 @@
-//! `mpcal-build types`: prints the inferred types of each model.
+//! `mpcal-build types`: prints the inferred types of each model, and the costs of its labels.
 
 use std::path::PathBuf;
 
@@ -11,10 +11,11 @@ use crate::Config;
 const MERGED_TYPES: &str =
     "the uses of an operator share their types; to separate them, add the comment `\\* @specialize`";
 
-/// Print the types that the compiler infers for each model.
+/// Print the types that the compiler infers for each model, and the cost of each label.
 ///
 /// Types are written in Apalache's notation. `Value` is the dynamic type, which is used where no single static type
-/// fits; a warning then shows the two uses that conflict.
+/// fits; a warning then shows the two uses that conflict. A cost is in the sizes of the variables, without logarithmic
+/// factors.
 #[derive(clap::Args)]
 #[command(after_help = "\
 Example:
@@ -32,12 +33,23 @@ fn type_count(compilation: &Compilation) -> usize {
     })
 }
 
+/// Returns the section of the listing that has the cost of each label.
+fn costs(compilation: &Compilation) -> String {
+    let labels = compilation.label_costs();
+    let separator = if labels.is_empty() { "" } else { "\n" };
+    labels
+        .iter()
+        .fold(separator.to_owned(), |text, (name, _, cost)| {
+            text + &format!("{name} costs {cost}\n")
+        })
+}
+
 impl Types {
     pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
         let print_types =
             |f: &PathBuf| match report::compile(config, f, format, |c| c.typed().is_some()) {
                 Ok(compilation) => {
-                    let listing = compilation.types().unwrap_or_default();
+                    let listing = compilation.types().unwrap_or_default() + &costs(&compilation);
                     let shared_count = type_count(&compilation);
                     if type_count(&compilation.with_specialized_operators(true)) > shared_count {
                         report::note(format, MERGED_TYPES);

@@ -38,11 +38,14 @@ mod environment;
 mod expr;
 mod expression;
 mod idioms;
+mod interface;
+mod intrinsics;
 mod kinds;
 mod last_use;
 mod layouts;
 mod lints;
 mod locals;
+mod loops;
 mod macro_arguments;
 mod macro_globals;
 mod mapped_resources;
@@ -60,6 +63,7 @@ mod place;
 mod procedure;
 mod quotation;
 mod records;
+mod recursion;
 mod signature;
 mod slots;
 mod steps;
@@ -85,7 +89,9 @@ use crate::ir::resolved::{
     BoundId, ExprId, LetDefinition, MappingMacroId, Model, OperatorId, VariableId,
 };
 use crate::ir::types::{Record, Type};
-use crate::middle::infer::Types;
+use crate::middle::cost::{self, LabelCost};
+use crate::middle::infer::{TypedModel, Types};
+use crate::middle::plan::{self, Plan};
 
 pub(crate) use deployment::summary::ParameterUse;
 pub(crate) use dynamic_values::find_dynamic_value;
@@ -105,36 +111,79 @@ pub(crate) struct Flags {
     pub(crate) deployment: bool,
 }
 
-/// Returns the source of the Rust module for a model, or `None` if `out` contains errors afterwards.
+/// A generated module.
+#[derive(Debug)]
+pub(crate) struct Module {
+    pub(crate) source: String,
+    /// The cost of each label. The list is empty for an unoptimized module.
+    pub(crate) costs: Vec<LabelCost>,
+}
+
+/// Returns the Rust module for a model, or `None` if `out` contains errors afterwards.
 ///
 /// Constructs that cannot be compiled to Rust are reported to `out`. `hash` becomes the module's `MODEL_HASH`.
 pub(crate) fn emit(
     source: &Sources,
-    model: &Model,
-    normal: &Normal,
-    types: &Types,
+    written: &TypedModel,
     hash: u64,
-    Flags {
-        unoptimized,
-        deployment,
-    }: Flags,
+    flags: Flags,
     out: &mut Diagnostics,
-) -> Option<String> {
-    let cx = Emitter {
-        unoptimized,
-        ..Emitter::new(source, model, normal, types)
-    };
-    let archetypes: Vec<_> = (0..model.archetypes.len())
-        .map(|n| cx.archetype(n))
-        .collect();
-    let environment = cx.environment();
-    let deployment = (deployment || deployment::is_implied(source, model)).then(|| cx.deployment());
-    if deployment.is_some() {
+) -> Option<Module> {
+    let TypedModel {
+        model,
+        normal,
+        types,
+    } = written;
+    let is_deployed = flags.deployment || deployment::is_implied(source, model);
+    if is_deployed {
         undeployed_process::warn(model, normal, out);
     }
+    let literal = Emitter {
+        unoptimized: flags.unoptimized,
+        ..Emitter::new(source, model, normal, types)
+    };
+    literal.reject_enumerated_opaque_sets();
+    if flags.unoptimized {
+        let source = module_source(&literal, hash, is_deployed, out)?;
+        return Some(Module {
+            source,
+            costs: Vec::new(),
+        });
+    }
+    literal
+        .problems
+        .take()
+        .into_iter()
+        .for_each(|problem| out.push(problem));
+
+    // This translation only determines the signatures of the operators' methods.
+    literal.processes(is_deployed);
+    literal.constants();
+
+    let plan = plan::plan(source, written, &|e| literal.slots.may_be_unassigned(e));
+    let planned = literal.for_plan(&plan);
+    Some(Module {
+        source: module_source(&planned, hash, is_deployed, out)?,
+        costs: cost::analyze(source, &plan.typed, &planned.conversions.take(), out),
+    })
+}
+
+fn module_source(
+    cx: &Emitter<'_>,
+    hash: u64,
+    is_deployed: bool,
+    out: &mut Diagnostics,
+) -> Option<String> {
+    let Emitter {
+        source,
+        model,
+        types,
+        ..
+    } = *cx;
+    let processes = cx.processes(is_deployed);
+    cx.complete_interface();
     let constants = cx.constants();
     let opaque = cx.opaque_types();
-    cx.reject_enumerated_opaque_sets();
     let defaults = defaults::Defaults::find(source, model, types, out);
     let records: Vec<_> = types
         .records
@@ -180,9 +229,7 @@ pub(crate) fn emit(
             #(#kinds)*
             #aliases
             #(#markers)*
-            #(#archetypes)*
-            #environment
-            #deployment
+            #processes
         }
         #[allow(unused_imports)]
         pub use model::*;
@@ -277,6 +324,13 @@ struct Emitter<'m> {
     model: &'m Model,
     normal: &'m Normal,
     types: &'m Types,
+    /// The model before planning, from which the module's interface and its deployment follow.
+    written: (&'m Model, &'m Normal),
+    interface: interface::Interface,
+    /// The definitions that the plan evaluates even if they are not used.
+    eager: HashSet<BoundId>,
+    /// The expressions whose values are converted through `Value`.
+    conversions: RefCell<HashSet<ExprId>>,
     /// `true` to disable the optimizations that only make the module faster or shorter: definite assignment, moves at
     /// last uses, struct update syntax, `match` on record tags, idioms, and running local steps without a transaction.
     unoptimized: bool,
@@ -318,6 +372,10 @@ impl<'m> Emitter<'m> {
             model,
             normal,
             types,
+            written: (model, normal),
+            interface: interface::Interface::default(),
+            eager: HashSet::new(),
+            conversions: RefCell::default(),
             unoptimized: false,
             temporaries: temporaries::TemporaryNames::avoiding(model, &names),
             names,
@@ -333,6 +391,36 @@ impl<'m> Emitter<'m> {
             converts_argument: Cell::default(),
             problems: RefCell::default(),
         }
+    }
+
+    /// Returns an emitter for `plan`, with the public names and signatures that this one has generated.
+    fn for_plan(&self, plan: &'m Plan) -> Self {
+        let TypedModel {
+            model,
+            normal,
+            types,
+        } = &plan.typed;
+        let mut written = Self::new(self.source, self.model, self.normal, self.types);
+        written.names.add_bound_names(model);
+        Self {
+            model,
+            normal,
+            types,
+            temporaries: temporaries::TemporaryNames::avoiding(model, &written.names),
+            interface: self.emitted_interface(),
+            eager: plan.eager.clone(),
+            ..written
+        }
+    }
+
+    /// Generates the archetypes, their environment and their deployment.
+    fn processes(&self, is_deployed: bool) -> TokenStream {
+        let mut items: TokenStream = (0..self.model.archetypes.len())
+            .map(|index| self.archetype(index))
+            .collect();
+        items.extend(self.environment());
+        items.extend(is_deployed.then(|| self.deployment()));
+        items
     }
 }
 

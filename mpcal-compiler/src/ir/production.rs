@@ -122,7 +122,7 @@ pub(crate) fn roots<'m>(model: &'m Model, normal: &'m Normal) -> Vec<&'m Expr> {
 }
 
 /// Returns `true` if `process` is not an instance. Its implicit archetype is then declared by the process's own name.
-fn is_plain(model: &Model, process: &Process) -> bool {
+pub(crate) fn is_plain(model: &Model, process: &Process) -> bool {
     let archetype = &model.archetypes[process.archetype.index()];
     archetype.name == process.name
         && (process.span.start..=process.span.end).contains(&archetype.span.start)

@@ -87,6 +87,10 @@ fn describe(snapshot: &Snapshot, d: &Declaration) -> String {
             list(&touched.reads),
             list(&touched.writes)
         );
+        let costs = compilation.label_costs();
+        if let Some((.., cost)) = costs.iter().find(|(_, label, _)| *label == d.span) {
+            let _ = write!(text, "  \ncosts `{cost}`");
+        }
     }
     let comment = comment_above(file, d.whole);
     if !comment.is_empty() {

@@ -14,10 +14,11 @@ use super::expression::{rust, Rust};
 use super::methods::Members;
 use super::outline::Function;
 use super::procedure::{ProcedureInstance, RefTarget};
+use super::recursion::TailLoop;
 use super::variants::{Scrutinee, VariantBindings};
 use crate::base::symbol::Symbol;
 use crate::ir::regions::RegionId;
-use crate::ir::resolved::{BoundId, VariableId};
+use crate::ir::resolved::{BoundId, ExprId, VariableId};
 use crate::ir::types::Type;
 
 /// The symbol table for generating an expression. It gives the Rust code for each variable, bound name and label that
@@ -76,6 +77,8 @@ pub(super) struct Scope {
     pub(super) entered: Vec<RegionId>,
     /// The source statement that was generated last. Its comment, and those around it, have been emitted.
     pub(super) region: Option<RegionId>,
+    /// The loop of the recursive operator being generated.
+    pub(super) tail_loop: Option<Rc<TailLoop>>,
 }
 
 /// The Rust names and types of `$variable` and `$value` inside a mapping macro.
@@ -148,6 +151,8 @@ pub(super) struct Code {
     /// `true` if the expression is a method's parameter for a macro argument that is a literal or a constructor. In
     /// place, that argument might have been built in whichever type its use needs.
     pub(super) is_computed: bool,
+    /// The expression to which the cost of converting this value is charged.
+    pub(super) origin: Option<ExprId>,
 }
 
 impl Code {
@@ -159,6 +164,7 @@ impl Code {
             slot: None,
             is_last_use: false,
             is_computed: false,
+            origin: None,
         }
     }
 
@@ -277,6 +283,7 @@ impl Scope {
             locals: Vec::new(),
             entered: Vec::new(),
             region: None,
+            tail_loop: None,
         }
     }
 }

@@ -5,12 +5,15 @@
 
 use super::code::{Code, Scope, ValueCategory};
 use super::expression::{rust, Precedence, Rust, TemplatePart};
+use super::loops::Keyed;
+use super::names::ident;
 use super::Emitter;
 use crate::base::operators::Op;
 use crate::base::symbol::Symbol;
 use crate::ir::alpha_rename::free::FreeName;
 use crate::ir::resolved::{Expr, ExprKind};
 use crate::ir::types::Type;
+use crate::middle::plan::terms::builtin;
 
 impl Emitter<'_> {
     /// Generates `a = b`, or `a # b` if `negated` is `true`.
@@ -24,9 +27,11 @@ impl Emitter<'_> {
                 (ExprKind::Tuple(_), Type::Seq(_)) | (ExprKind::Set(_), Type::Set(_))
             );
             if is_empty && same {
-                let x = self
-                    .domain_function(x, s)
-                    .unwrap_or_else(|| code.into_receiver());
+                let x = match builtin(x) {
+                    Some((Op::Domain, _)) => self.keyed(x, s).collection,
+                    _ => code,
+                };
+                let x = x.into_receiver();
                 return rust!(#x.is_empty()).negated_if(negated);
             }
         }
@@ -157,6 +162,11 @@ impl Emitter<'_> {
                         let x = self.by_ref(x, &ty, s);
                         return rust!(#f.get(#x).is_some());
                     }
+                    if f.ty == Type::Value {
+                        let f = f.into_ref();
+                        let x = self.by_ref(x, &Type::Value, s);
+                        return rust!(rt::in_domain(#x, #f)).tried();
+                    }
                 }
                 (Op::Union, _) => {
                     return membership_in_either(
@@ -198,38 +208,55 @@ impl Emitter<'_> {
             let test = self.value_in(rust!(#tested), set, s);
             return rust!({ let #tested = #x; #test }).at(Precedence::Block);
         }
-        let code = self.code(set, None, s);
-        let element = if let Type::Set(t) = &code.ty {
-            (**t).clone()
-        } else {
-            Type::Value
+        self.keyed_membership(x, set, s)
+    }
+
+    /// Generates `x \in set` as a search. It converts `x` to the element type, and never the set.
+    fn keyed_membership(&self, x: &Expr, set: &Expr, s: &Scope) -> Rust {
+        let ty = self.type_of(x);
+        let keyed = self.keyed(set, s);
+        let is_optional = matches!(&ty, Type::Optional(_, payload) if **payload == keyed.element);
+        let may_be_incomparable = matches!(keyed.element, Type::Value | Type::Kinds(..))
+            || matches!(builtin(set), Some((Op::Range, _)))
+            || (!is_optional && conversion_may_fail(&ty, &keyed.element));
+        if may_be_incomparable {
+            return self.lookup("find_key", x, keyed, s).tried();
+        }
+
+        let is_stored = matches!(keyed.collection.ty, Type::Set(_));
+        match (is_optional, is_stored) {
+            (true, true) => self.optional_membership(x, &keyed.collection.into_receiver(), s),
+            (true, false) => self.lookup("has_key", x, keyed, s),
+            (false, true) => {
+                let set = keyed.collection.into_receiver();
+                let x = self.by_ref(x, &keyed.element, s);
+                rust!(#set.contains(#x))
+            }
+            (false, false) => {
+                let collection = keyed.collection.into_ref();
+                let x = self.by_ref(x, &keyed.element, s);
+                rust!(rt::has_key(#collection, #x))
+            }
+        }
+    }
+
+    /// Generates a call of the runtime's `function`, which searches `keyed` for an `x` of any type.
+    pub(super) fn lookup(&self, function: &str, x: &Expr, keyed: Keyed, s: &Scope) -> Rust {
+        let code = self.code(x, None, s);
+        let is_variant = match &keyed.element {
+            Type::Optional(_, payload) => **payload == code.ty,
+            Type::Kinds(_, kinds) => kinds.contains(&code.ty),
+            _ => false,
         };
-        if matches!(element, Type::Value | Type::Kinds(..)) {
-            let set = self
-                .coerce(code, &Type::Set(Box::new(Type::Value)))
-                .into_ref();
-            let x = self.by_ref(x, &Type::Value, s);
-            return rust!(rt::member(#x, #set)).tried();
-        }
-        if matches!(&ty, Type::Optional(_, t) if **t == element) {
-            let set = self
-                .coerce(code, &Type::Set(Box::new(element)))
-                .into_receiver();
-            return self.optional_membership(x, &set, s);
-        }
-        // If `x` may not convert to the element type, compare dynamic values: the test must then be false, not fail.
-        if conversion_may_fail(&ty, &element) {
-            let set = self
-                .coerce(code, &Type::Set(Box::new(Type::Value)))
-                .into_ref();
-            let x = self.by_ref(x, &Type::Value, s);
-            return rust!(rt::member(#x, #set)).tried();
-        }
-        let set = self
-            .coerce(code, &Type::Set(Box::new(element.clone())))
-            .into_receiver();
-        let x = self.by_ref(x, &element, s);
-        rust!(#set.contains(#x))
+        let x = match &code.slot {
+            Some(slot) => slot.clone().borrowed(),
+            None if is_variant => self.coerce(code, &keyed.element).into_ref(),
+            None => code.into_ref(),
+        };
+
+        let function = ident(function);
+        let collection = keyed.collection.into_ref();
+        rust!(rt::#function(#collection, #x))
     }
 }
 
@@ -311,6 +338,14 @@ impl Emitter<'_> {
                     self.value_in(x.clone(), &args[0], s),
                     self.value_in(x, &args[1], s),
                 ),
+                Op::Difference | Op::Intersection if set.any(&mut is_lazy) => {
+                    let [left, right] =
+                        [0, 1].map(|position| self.value_in(x.clone(), &args[position], s));
+                    Rust::joined(
+                        vec![left, right.negated_if(op.id == Op::Difference)],
+                        Precedence::And,
+                    )
+                }
                 _ => self.value_in_enumerated(&x, set, s),
             },
             _ => self.value_in_enumerated(&x, set, s),
@@ -318,14 +353,14 @@ impl Emitter<'_> {
     }
 
     fn value_in_enumerated(&self, x: &Rust, set: &Expr, s: &Scope) -> Rust {
-        let set = self.by_ref(set, &Type::Set(Box::new(Type::Value)), s);
-        rust!(rt::member(#x, #set)).tried()
+        let collection = self.keyed(set, s).collection.into_ref();
+        rust!(rt::find_key(#collection, #x)).tried()
     }
 }
 
 /// Generates the disjunction of two membership tests. The result is true if either test is true, even if the other
 /// fails to evaluate.
-fn membership_in_either(a: Rust, b: Rust) -> Rust {
+pub(super) fn membership_in_either(a: Rust, b: Rust) -> Rust {
     if a.fails() || b.fails() {
         let a = a.into_result();
         let b = b.into_result();

@@ -64,7 +64,7 @@ impl<'m> Emitter<'m> {
 
     /// Returns the fields of `Constants` that a production node uses, in declaration order.
     pub(super) fn production_fields(&self) -> Vec<ConstantField<'m>> {
-        let used = used_constants(self.model, self.normal);
+        let used = used_constants(self.written.0, self.written.1);
         // The field of an opaque set has only the checker's samples.
         let is_used = |id| used.contains(&id) && self.model.opaque_type(id).is_none();
         self.constant_fields()
@@ -220,7 +220,7 @@ impl<'m> Emitter<'m> {
             quote!(#name: #value)
         });
         let is_production = |e: &&Expr| {
-            let mentioned = production::constants_of(self.model, vec![*e]);
+            let mentioned = production::constants_of(self.written.0, vec![*e]);
             let missing = checker_only
                 .iter()
                 .find(|field| mentioned.contains(&field.id));

@@ -261,7 +261,7 @@ impl Emitter<'_> {
                 });
             }
         }
-        let storage = ProcessStorage::new(self.model, self.normal, process);
+        let storage = ProcessStorage::new(self.written.0, self.written.1, process);
         let mut fixed = Vec::new();
         for &variable in &storage.fixed {
             if values.iter().any(|value| value.parameter == variable) {

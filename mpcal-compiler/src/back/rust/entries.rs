@@ -29,17 +29,6 @@ impl Emitter<'_> {
         ))
     }
 
-    /// Recognizes the expression `DOMAIN f`, and returns the code for `f`. The caller can then look keys up in `f`
-    /// without building the set of all keys. Returns `None` for any other expression, or if `f` does not have a
-    /// function type.
-    pub(super) fn domain_function(&self, domain: &Expr, s: &Scope) -> Option<Rust> {
-        let ExprKind::Builtin(op, f) = &domain.kind else {
-            return None;
-        };
-        let f = (op.id == Op::Domain).then(|| self.code(&f[0], None, s))?;
-        matches!(f.ty, Type::Function(..)).then(|| f.into_receiver())
-    }
-
     /// Recognizes `[key \in DOMAIN f \ keys |-> f[key]]`, the TLA+ idiom for removing `keys` from the function `f`.
     /// `bindings` and `body` are the parts before and after the `|->`. Returns `f` and `keys`, or `None` if the idiom
     /// does not match.

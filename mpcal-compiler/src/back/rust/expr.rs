@@ -3,18 +3,17 @@
 //! Every generated expression carries its type (see [`Code`]), and a conversion is inserted wherever that type differs
 //! from the one that the context requires.
 
-use proc_macro2::{Ident, Literal};
+use proc_macro2::Literal;
 
 use super::code::{Code, GlobalAccess, Scope, ValueCategory};
 use super::expression::{rust, Precedence, Rust};
-use super::names::ident;
 use super::place::Lvalue;
 use super::Emitter;
 use crate::base::diagnostic::Diagnostic;
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind, Update, VariableId, VariableKind};
-use crate::ir::types::{Tag, Type, MAX_TUPLE};
-use crate::syntax::ast::Quantifier;
+use crate::ir::types::{Tag, Type};
+use crate::middle::plan::Intrinsic;
 
 impl Emitter<'_> {
     /// Returns the inferred type of `e`.
@@ -77,6 +76,7 @@ impl Emitter<'_> {
     fn converted(&self, code: Code, want: &Type) -> Code {
         self.converts_argument
             .set(self.converts_argument.get() || code.is_computed);
+        self.conversions.borrow_mut().extend(code.origin);
         let to = self.rust_type(want);
         let from = self.rust_type(&code.ty);
         let value = code.into_ref();
@@ -94,8 +94,11 @@ impl Emitter<'_> {
             return code;
         };
         let temporary = code.is_temporary();
+        let origin = code.origin;
         let base = code.into_receiver();
-        Code::new(rust!(#base.get()).tried(), ValueCategory::Ref, *t).detach_if(temporary)
+        let payload =
+            Code::new(rust!(#base.get()).tried(), ValueCategory::Ref, *t).detach_if(temporary);
+        Code { origin, ..payload }
     }
 
     /// Chooses the type in which to generate `e`. `want` is the type that the surrounding code expects.
@@ -171,6 +174,14 @@ impl Emitter<'_> {
     /// Generates the Rust code for the TLA+ expression `e`. `want` is the type that the caller prefers. Only literals
     /// and constructors take it into account, so the result may have another type.
     pub(super) fn code(&self, e: &Expr, want: Option<&Type>, s: &Scope) -> Code {
+        let code = self.general_form(e, want, s);
+        Code {
+            origin: Some(e.id),
+            ..code
+        }
+    }
+
+    fn general_form(&self, e: &Expr, want: Option<&Type>, s: &Scope) -> Code {
         let ty = self.target_type(e, want);
         match &e.kind {
             ExprKind::Bool(b) => Code::owned(rust!(#b), Type::Bool),
@@ -245,6 +256,7 @@ impl Emitter<'_> {
             ExprKind::Call(id, args) => {
                 let known = self
                     .named_tag(*id, e, want)
+                    .or_else(|| self.tail_call(e, want, s))
                     .or_else(|| self.constant_set(*id, s));
                 known.unwrap_or_else(|| self.call(*id, args, s))
             }
@@ -297,20 +309,11 @@ impl Emitter<'_> {
                 };
                 Code::owned(set, Type::Set(Box::new(element)))
             }
-            ExprKind::Filter(b, p) => {
-                let set = Type::Set(Box::new(self.element_type(b)));
-                self.quantifier(&ident("filter"), b, p, set, s)
-            }
-            ExprKind::Choose(b, p) => self.extremum(b, p, s).unwrap_or_else(|| {
-                self.quantifier(&ident("choose"), b, p, self.element_type(b), s)
-            }),
+            ExprKind::Filter(b, p) => self.filter(b, p, s),
+            ExprKind::Choose(b, p) => self.choose(b, p, s),
             ExprKind::Map(body, bindings) => {
                 let element = element_of(&ty);
-                let (set, pattern, inner) = self.product(bindings, s);
-                let body = self
-                    .owned(body, &element, &inner)
-                    .closure(&pattern, &self.rust_type(&element));
-                let map = rust!(rt::map(#set, #body)).tried();
+                let map = self.value_loop("map", bindings, body, &element, s);
                 Code::owned(map, Type::Set(Box::new(element)))
             }
             ExprKind::Record(fields) => self.record_literal(fields, &ty, e, s),
@@ -346,12 +349,7 @@ impl Emitter<'_> {
                 Code::owned(Rust::block(&statements, rust!(#changed)), ty)
             }
             ExprKind::Quantified(q, bindings, p) => {
-                let f = ident(if *q == Quantifier::ForAll {
-                    "for_all"
-                } else {
-                    "exists"
-                });
-                Code::owned(self.nested_quantifiers(&f, bindings, p, s), Type::Bool)
+                Code::owned(self.quantifier(*q, bindings, p, s), Type::Bool)
             }
             ExprKind::If(c, a, b) => {
                 if let Some(tokens) = self.variant_values(e, &ty, s) {
@@ -385,7 +383,10 @@ impl Emitter<'_> {
                 Code::owned(case, ty)
             }
             ExprKind::Let(definitions, body) => self.let_in(definitions, body, ty, s),
-            ExprKind::Builtin(op, args) => self.builtin(op, args, e, s),
+            ExprKind::Builtin(op, args) => match Intrinsic::of(e) {
+                Some((intrinsic, _)) => self.intrinsic(intrinsic, args, e, s),
+                None => self.builtin(op, args, e, s),
+            },
         }
     }
 
@@ -568,121 +569,16 @@ impl Emitter<'_> {
         if let Some(single) = self.single_entry(bindings, body, &ty, s) {
             return single;
         }
-        let (set, pattern, inner) = self.product(bindings, s);
         match &ty {
             Type::Function(_, v) => {
-                let body = self
-                    .owned(body, v, &inner)
-                    .closure(&pattern, &self.rust_type(v));
-                Code::owned(rust!(rt::function(#set, #body)).tried(), ty)
+                Code::owned(self.value_loop("function", bindings, body, v, s), ty)
             }
-            Type::Seq(v) => {
-                let body = self
-                    .owned(body, v, &inner)
-                    .closure(&pattern, &self.rust_type(v));
-                Code::owned(rust!(rt::seq_function(#set, #body)).tried(), ty)
-            }
+            Type::Seq(v) => Code::owned(self.value_loop("seq_function", bindings, body, v, s), ty),
             _ => {
-                let body = self
-                    .owned(body, &Type::Value, &inner)
-                    .closure(&pattern, &self.rust_type(&Type::Value));
-                let f = rust!(rt::function(#set, #body)).tried();
+                let f = self.value_loop("function", bindings, body, &Type::Value, s);
                 Code::owned(rust!(rt::Data::to_value(&#f)), Type::Value)
             }
         }
-    }
-
-    /// Prepares to iterate over bindings such as `x \in S, y \in T` with a single closure. Returns the set to iterate
-    /// over (`S \X T`), the closure's parameter pattern (`(x, y)`), and the scope for the closure's body.
-    fn product(&self, bindings: &[Binding], s: &Scope) -> (Rust, Rust, Scope) {
-        let mut inner = s.clone();
-        let mut sets = Vec::new();
-        let mut patterns = Vec::new();
-        for b in bindings {
-            let count = if b.tuple { 1 } else { b.names.len() };
-            let element = self.element_type(b);
-            for _ in 0..count {
-                sets.push(self.by_ref(&b.set, &Type::Set(Box::new(element.clone())), s));
-            }
-            patterns.extend(self.patterns(b, &element, &mut inner));
-        }
-        match (&sets[..], &patterns[..]) {
-            ([set], [pattern]) => (set.clone(), pattern.clone(), inner),
-            _ if sets.len() <= MAX_TUPLE => (
-                rust!(&rt::product((#(#sets),*))),
-                rust!((#(#patterns),*)),
-                inner,
-            ),
-            _ => {
-                let span = bindings.first().map(|b| b.set.span).unwrap_or_default();
-                self.unsupported(
-                    span,
-                    "more than eight bound names",
-                    "split the bindings into nested expressions",
-                );
-                (rust!(&rt::Set::<i64>::new()), rust!(_), inner)
-            }
-        }
-    }
-
-    fn element_type(&self, b: &Binding) -> Type {
-        let of = |n: &BoundId| self.types.bounds[n.index()].clone();
-        if b.tuple {
-            Type::Tuple(b.names.iter().map(of).collect())
-        } else {
-            b.names.first().map_or(Type::Value, of)
-        }
-    }
-
-    /// Generates the closure parameters that receive the elements of one binding's set. `x, y \in S` gives two
-    /// patterns, and `<<x, y>> \in S` gives one tuple pattern. The names are added to the scope `inner` as references.
-    fn patterns(&self, b: &Binding, _element: &Type, inner: &mut Scope) -> Vec<Rust> {
-        let names: Vec<_> = b
-            .names
-            .iter()
-            .map(|n| {
-                let name = self.name(&self.model.bound(*n).name);
-                let code = Code::new(
-                    rust!(#name),
-                    ValueCategory::Ref,
-                    self.types.bounds[n.index()].clone(),
-                );
-                inner.bounds.insert(*n, code);
-                rust!(#name)
-            })
-            .collect();
-        if b.tuple {
-            vec![rust!((#(#names,)*))]
-        } else {
-            names
-        }
-    }
-
-    /// Generates a call of the runtime function `f`, which is `filter` or `choose`, with the predicate `p`.
-    fn quantifier(&self, f: &Ident, b: &Binding, p: &Expr, result_type: Type, s: &Scope) -> Code {
-        let (set, pattern, inner) = self.product(std::slice::from_ref(b), s);
-        let p = self.condition(p, &inner);
-        let test = p.into_result();
-        Code::owned(rust!(rt::#f(#set, |#pattern| #test)).tried(), result_type)
-    }
-
-    /// Generates a quantifier such as `\A x \in S, y \in T : p` as nested calls of the runtime function `f`.
-    fn nested_quantifiers(&self, f: &Ident, bindings: &[Binding], p: &Expr, s: &Scope) -> Rust {
-        let mut inner = s.clone();
-        let mut calls = Vec::new();
-        for b in bindings {
-            let element = self.element_type(b);
-            let set = self.by_ref(&b.set, &Type::Set(Box::new(element.clone())), s);
-            for pattern in self.patterns(b, &element, &mut inner) {
-                calls.push((set.clone(), pattern));
-            }
-        }
-        let p = self.condition(p, &inner);
-        let test = |p: Rust, (set, pattern): (Rust, Rust)| {
-            let p = p.into_result();
-            rust!(rt::#f(#set, |#pattern| #p)).tried()
-        };
-        calls.into_iter().rev().fold(p, test)
     }
 }
 

@@ -1,64 +1,25 @@
-//! Idioms of TLA+ whose literal translation would be slow: a maximum by `CHOOSE`, a function with one entry, and sets
-//! that are constant.
+//! Idioms of TLA+ that the back end translates directly: a function with one entry, and constant collections.
 
 use std::collections::HashSet;
 
 use proc_macro2::{Ident, TokenStream};
-use quote::{quote, ToTokens};
+use quote::quote;
 
 use super::code::{Code, Scope, ValueCategory};
 use super::expression::{rust, Rust};
 use super::methods::Members;
 use super::names::ident;
-use super::outline::node_count;
 use super::{EmittedOperator, Emitter};
 use crate::base::fresh_name::fresh_snake_name;
 use crate::base::operators::Op;
-use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind, OperatorId};
+use crate::ir::resolved::{Binding, Expr, ExprKind, OperatorId};
 use crate::ir::types::Type;
-use crate::syntax::ast::Quantifier;
+use crate::middle::plan::terms::node_count;
 
 /// The maximum number of expression nodes in a named range whose bounds are repeated at each membership test.
 const MAX_RANGE_NODES: usize = 16;
 
 impl Emitter<'_> {
-    /// Generates `CHOOSE x \in S : \A y \in S : y <= x`, or the corresponding minimum, as one pass over `S`. Returns
-    /// `None` for any other `CHOOSE`.
-    pub(super) fn extremum(&self, outer: &Binding, predicate: &Expr, s: &Scope) -> Option<Code> {
-        let ExprKind::Quantified(Quantifier::ForAll, bindings, test) = &predicate.kind else {
-            return None;
-        };
-        let ([inner], ExprKind::Builtin(op, operands)) = (&bindings[..], &test.kind) else {
-            return None;
-        };
-        let ([x], [y], [left, right]) = (&outer.names[..], &inner.names[..], &operands[..]) else {
-            return None;
-        };
-        let is = |e: &Expr, name: &BoundId| matches!(e.kind, ExprKind::Bound(b) if b == *name);
-        let is_left = is(left, x) && is(right, y);
-        let is_applicable = (is_left || is(left, y) && is(right, x))
-            && matches!(op.id, Op::LessEqual | Op::GreaterEqual)
-            && [x, y]
-                .iter()
-                .all(|name| self.types.bounds[name.index()] == Type::Int)
-            && !(self.unoptimized
-                || outer.tuple
-                || inner.tuple
-                || inner.set.any(&mut |e| is(e, x)));
-        if !is_applicable || !self.is_pure(&outer.set, &mut HashSet::new()) {
-            return None;
-        }
-        let [set, other] =
-            [outer, inner].map(|b| self.by_ref(&b.set, &Type::Set(Box::new(Type::Int)), s));
-        let function = ident(if is_left == (op.id == Op::GreaterEqual) {
-            "greatest"
-        } else {
-            "least"
-        });
-        let is_same = set.is_name(&other.to_token_stream().to_string());
-        is_same.then(|| Code::owned(rust!(rt::#function(#set)).tried(), Type::Int))
-    }
-
     /// Generates `[x \in {key} |-> value]` like `key :> value` if `value` does not use `x`. Returns `None` for any other
     /// function.
     ///
@@ -112,14 +73,17 @@ impl Emitter<'_> {
         Some(rust!((#low..=#high).contains(#x)))
     }
 
-    /// Generates a use of the operator `id` as a read of a field of the archetype, if the operator is a constant set.
+    /// Generates a use of the operator `id` as a read of a field of the archetype, if the operator is a constant collection.
     /// The field builds the set on first use.
     pub(super) fn constant_set(&self, id: OperatorId, s: &Scope) -> Option<Code> {
         let members = s.members.as_ref()?;
         let definition = &self.model.operators[id.index()];
         let ty = self.type_of(&definition.body);
-        let is_set =
-            matches!(ty, Type::Set(_)) && definition.parameters.is_empty() && !definition.recursive;
+        let is_table =
+            matches!(ty, Type::Seq(_) | Type::Function(..)) && node_count(&definition.body) > 1;
+        let is_set = (matches!(ty, Type::Set(_)) || is_table)
+            && definition.parameters.is_empty()
+            && !definition.recursive;
         let is_name = matches!(definition.body.kind, ExprKind::Constant(_));
         if self.unoptimized
             || !is_set

@@ -54,8 +54,23 @@ impl Emitter<'_> {
     /// case if the operator's `body` computes a modified version of the parameter, which can then be done in place.
     pub(super) fn takes_by_value(&self, parameter: BoundId, body: &Expr) -> bool {
         let ty = &self.types.bounds[parameter.index()];
-        !ty.is_copy()
-            && self.find_last_uses(parameter, ty, |search| drop(search.expression(body, &[])))
+        let is_changed = !ty.is_copy()
+            && self.find_last_uses(parameter, ty, |search| drop(search.expression(body, &[])));
+        self.interface
+            .by_value
+            .get(&parameter)
+            .copied()
+            .unwrap_or(is_changed)
+    }
+
+    /// Binds `name` to `local`, which owns its value, so that the last use in `body` can move it.
+    pub(super) fn bind_owned(&self, name: BoundId, local: Rust, body: &Expr, scope: &mut Scope) {
+        let ty = &self.types.bounds[name.index()];
+        self.find_last_uses(name, ty, |search| drop(search.expression(body, &[])));
+        scope
+            .bounds
+            .insert(name, Code::new(local, ValueCategory::Place, ty.clone()));
+        scope.movable.insert(name);
     }
 
     /// Finds and records the places where a value defined by `LET name == …` can be moved instead of cloned. The search

@@ -35,6 +35,13 @@ impl Emitter<'_> {
         fresh(plain, |name| is_free(name, scope) && !may_be_shadowed(name))
     }
 
+    /// Chooses a name for a local that differs from every name of the model.
+    pub(super) fn fresh_temporary(&self, plain: &str, scope: &Scope) -> Ident {
+        fresh(&ident(plain), |name| {
+            is_free(name, scope) && !self.names.is_value(name)
+        })
+    }
+
     /// Chooses the name of the local for a read of `parameter`, which is the parameter's name if possible. It shadows
     /// an earlier value that `rest` and `end` do not use.
     pub(super) fn read_name(

@@ -23,6 +23,8 @@ use crate::ir::alpha_rename::free::{free_names, FreeName};
 use crate::ir::normal::{Block, End, Step};
 use crate::ir::resolved::{BoundId, Expr, ExprId, ExprKind};
 use crate::ir::types::Type;
+use crate::middle::plan::terms::{builtin, Ranking};
+use crate::middle::plan::Intrinsic;
 use crate::syntax::expand::MacroUse;
 
 /// An argument that the caller evaluates.
@@ -127,7 +129,10 @@ impl Emitter<'_> {
         let steps = &original.block.steps;
         let end = original.end();
         let occurrences = self.occurrences(&original, span);
-        let first = occurrences.first()?.expr;
+        let first = occurrences
+            .first()
+            .filter(|first| !first.needs_syntax)?
+            .expr;
         let mut prefix = Prefix::default();
         self.find_prefix(steps, end, &mut prefix);
         let copies: HashSet<ExprId> = occurrences.iter().map(|o| o.expr.id).collect();
@@ -175,7 +180,7 @@ impl Emitter<'_> {
         let bound = self.new_bound();
         let is_strict = prefix.evaluated.iter().any(|e| {
             let mut e = (*e).clone();
-            replace(&mut e, &copies, bound);
+            replace(&mut e, &|e| copies.contains(&e.id), bound);
             self.always_uses(&e, bound)
         });
         let has_indexed_read = prefix.reads.iter().any(
@@ -200,7 +205,7 @@ impl Emitter<'_> {
                 .for_each(|step| step.each_mut(&mut remove));
         });
         body.block
-            .each_expr_mut(&mut |e| replace(e, &copies, bound));
+            .each_expr_mut(&mut |e| replace(e, &|e| copies.contains(&e.id), bound));
         let is_computed =
             code.is_computed || self.tag_of(first).is_some() || adapts_to_its_use(first);
         let code = if code.form == ValueCategory::Deferred {
@@ -326,8 +331,20 @@ impl Emitter<'_> {
                 e.kind,
                 ExprKind::OperatorRef(_) | ExprKind::BuiltinRef(_) | ExprKind::Lambda(..)
             );
-            let needs_syntax =
-                selects_variant || is_operator || in_membership && self.has_direct_test(e);
+            // A view would be built if it were passed, and a ranking has no value.
+            let is_view = matches!(builtin(e), Some((Op::Domain | Op::Range, _)))
+                || matches!(
+                    Intrinsic::of(e),
+                    Some((
+                        Intrinsic::Within | Intrinsic::Reversed | Intrinsic::Descending,
+                        _
+                    ))
+                )
+                || Ranking::of(e).is_some();
+            let needs_syntax = is_view
+                || selects_variant
+                || is_operator
+                || in_membership && self.has_direct_test(e);
             return found.push(Occurrence {
                 expr: e,
                 needs_syntax,
@@ -386,7 +403,7 @@ impl Emitter<'_> {
     }
 
     /// Returns the id of a new bound name, which differs from those of the model and of `hoist_indices`.
-    fn new_bound(&self) -> BoundId {
+    pub(super) fn new_bound(&self) -> BoundId {
         self.argument_count.set(self.argument_count.get() + 1);
         BoundId(self.model.bounds.len() as u32 + self.argument_count.get())
     }
@@ -441,10 +458,10 @@ fn adapts_to_its_use(e: &Expr) -> bool {
     )
 }
 
-/// Replaces the subexpressions of `e` whose ids are in `copies` by the name `bound`.
-fn replace(e: &mut Expr, copies: &HashSet<ExprId>, bound: BoundId) {
-    if copies.contains(&e.id) {
+/// Replaces the subexpressions of `e` that pass `test` by the name `bound`.
+pub(super) fn replace(e: &mut Expr, test: &dyn Fn(&Expr) -> bool, bound: BoundId) {
+    if test(e) {
         e.kind = ExprKind::Bound(bound);
     }
-    e.each_child_mut(&mut |child| replace(child, copies, bound));
+    e.each_child_mut(&mut |child| replace(child, test, bound));
 }

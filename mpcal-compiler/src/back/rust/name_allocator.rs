@@ -390,6 +390,16 @@ impl RustNames {
         taken
     }
 
+    /// Names the bound names that a later pass has added to `model`. All other names stay.
+    pub(super) fn add_bound_names(&mut self, model: &Model) {
+        for bound in &model.bounds {
+            if !self.values.contains_key(&bound.name) {
+                let name = fresh_snake_name(&snake(&bound.name), |name| !self.is_value(name));
+                self.values.insert(bound.name, name);
+            }
+        }
+    }
+
     /// Returns the Rust name of a variable or bound name.
     pub(super) fn value(&self, text: &Symbol) -> String {
         self.values

@@ -6,7 +6,7 @@
 
 use std::rc::Rc;
 
-use proc_macro2::{Ident, TokenStream};
+use proc_macro2::Ident;
 use quote::quote;
 
 use super::code::{Code, Scope, ValueCategory};
@@ -162,24 +162,37 @@ impl Emitter<'_> {
                 };
                 scope.bounds.insert(*p, Code::new(rust!(#name), form, t));
             }
-            let body = self.owned(&definition.body, &ty, &scope);
-            let fails = definition.recursive || body.fails();
-            let name = self.operator_name(&definition.name);
-            // Unbounded recursion must be an evaluation error, not a stack overflow that aborts the process.
-            let text = &*definition.name;
-            let descend = if definition.recursive {
-                quote!(let _descent = rt::descend(#text)?;)
-            } else {
-                TokenStream::new()
+            let body = match definition.recursive {
+                true => self.recursive_body(id, &ty, &scope),
+                false => self.owned(&definition.body, &ty, &scope),
             };
+            let can_fail = definition.recursive || body.fails();
+            let fails = self
+                .interface
+                .operators
+                .get(&id)
+                .copied()
+                .unwrap_or(can_fail);
+
+            let name = self.operator_name(&definition.name);
             let tokens = if fails {
-                let result = body.into_result().in_braces();
+                let result = if definition.recursive {
+                    body
+                } else {
+                    body.into_result()
+                }
+                .in_braces();
                 quote! {
                     #doc
-                    pub fn #name(&self #(, #parameters)*) -> rt::Eval<#rust> { #descend #result }
+                    pub fn #name(&self #(, #parameters)*) -> rt::Eval<#rust> { #result }
                 }
             } else {
-                let body = body.in_braces();
+                let body = if can_fail {
+                    let plan = body.into_result();
+                    rust!(rt::infallible(|| #plan))
+                } else {
+                    body.in_braces()
+                };
                 quote! {
                     #doc
                     pub fn #name(&self #(, #parameters)*) -> #rust { #body }
@@ -306,11 +319,11 @@ impl Emitter<'_> {
                 if let Some(code) = self.on_strings(op, name, args, s) {
                     return code;
                 }
-                if let Some(f) = (op.id == Op::Cardinality)
-                    .then(|| self.domain_function(&args[0], s))
+                if let Some(size) = (op.id == Op::Cardinality)
+                    .then(|| self.cardinality(&args[0], s))
                     .flatten()
                 {
-                    return Code::owned(rust!((#f.len() as i64)), Type::Int);
+                    return Code::owned(size, Type::Int);
                 }
                 let f = ident(name);
                 let types = instantiate(
@@ -403,7 +416,7 @@ impl Emitter<'_> {
             Op::True => bool_of(rust!(true)),
             Op::False => bool_of(rust!(false)),
             Op::Domain => {
-                let f = self.code(&args[0], None, s);
+                let f = self.unwrap_optional(self.code(&args[0], None, s));
                 match f.ty.clone() {
                     Type::Function(k, _) => {
                         let f = f.into_ref();
@@ -461,7 +474,7 @@ impl Emitter<'_> {
     /// Generates a call of the runtime function `f`, which implements `SelectSeq` or `SortSeq`. The second argument in
     /// `args` becomes a Rust closure with `arity` parameters: one for the test of `SelectSeq`, and two for the
     /// comparison of `SortSeq`.
-    fn seq_with(&self, f: &Ident, arity: usize, args: &[Expr], s: &Scope) -> Code {
+    pub(super) fn seq_with(&self, f: &Ident, arity: usize, args: &[Expr], s: &Scope) -> Code {
         let seq = self.code(&args[0], None, s);
         let element = if let Type::Seq(t) = &seq.ty {
             t.clone()

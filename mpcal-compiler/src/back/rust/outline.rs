@@ -17,6 +17,7 @@ use crate::ir::alpha_rename::free::bound_by;
 use crate::ir::normal::{Block, End, Jump, Section, Step};
 use crate::ir::regions::RegionId;
 use crate::ir::resolved::{BoundId, Expr, ExprKind};
+use crate::middle::plan::terms::node_count;
 use crate::syntax::comments;
 use crate::syntax::expand::MacroUse;
 
@@ -395,12 +396,6 @@ fn is_if(steps: &[Step], end: Option<&End>) -> bool {
         (others.next(), others.next(), end),
         (Some(Step::If(..)), None, _) | (None, _, Some(End::If(..)))
     )
-}
-
-pub(super) fn node_count(e: &Expr) -> usize {
-    let mut count = 1;
-    e.each_child(&mut |child| count += node_count(child));
-    count
 }
 
 /// Returns the name that `step` binds for the steps after it.

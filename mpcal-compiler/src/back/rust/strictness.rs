@@ -7,6 +7,7 @@ use super::Emitter;
 use crate::base::operators::Op;
 use crate::ir::normal::{End, Step};
 use crate::ir::resolved::{Argument, BoundId, Expr, ExprKind, LetDefinition};
+use crate::middle::plan::Intrinsic;
 
 impl Emitter<'_> {
     /// Returns `true` if the rest of a block is certain to evaluate the name `bound`, unless it blocks first. The rest
@@ -96,8 +97,9 @@ impl Emitter<'_> {
                 .skip(n + 1)
                 .filter(|(_, strict)| **strict);
             let mut evaluated = later.map(|(later, _)| &later.body).chain([body]);
-            strict[n] = definition.parameters.is_empty()
-                && evaluated.any(|e| self.always_uses(e, definition.bound));
+            strict[n] = self.eager.contains(&definition.bound)
+                || definition.parameters.is_empty()
+                    && evaluated.any(|e| self.always_uses(e, definition.bound));
         }
         self.let_strictness
             .borrow_mut()
@@ -132,6 +134,11 @@ impl Emitter<'_> {
     /// therefore counts only if `assume_nonempty` is `true`.
     fn uses(&self, e: &Expr, bound: BoundId, assume_nonempty: bool) -> bool {
         let uses = |e: &Expr| self.uses(e, bound, assume_nonempty);
+        match Intrinsic::of(e) {
+            Some((Intrinsic::Either | Intrinsic::Within, operands)) => return uses(&operands[0]),
+            Some((Intrinsic::Try, operands)) => return operands.iter().all(uses),
+            _ => {}
+        }
         match &e.kind {
             ExprKind::Call(id, args) => {
                 let definition = &self.model.operators[id.index()];

@@ -62,7 +62,7 @@ impl Emitter<'_> {
             facts.extend(quote!(.private()));
         }
 
-        if let Some(reply) = overlap::find(self.model, self.normal, &instance.storage) {
+        if let Some(reply) = overlap::find(self.written.0, self.written.1, &instance.storage) {
             let links: Vec<_> = instance
                 .storage
                 .parameters
@@ -89,11 +89,13 @@ impl Emitter<'_> {
         slot: &Slot<'_>,
         sets: &RequestSets<'_>,
     ) -> Option<TokenStream> {
+        let (model, normal) = self.written;
+        let written = RequestSets::of(model, normal, slot.mapping?)?;
         let inferred = || {
-            let index = indices::find(self.source, self.model, self.normal, slot.mapping?)?;
-            index.needs_choices.then_some(sets.choices)
+            let index = indices::find(self.source, model, normal, slot.mapping?)?;
+            index.needs_choices.then_some(written.choices)
         };
-        let accepted = sets.accepted().or_else(inferred)?;
+        let accepted = written.accepted().or_else(inferred)?;
         let ExprKind::Bound(bound) = sets.request.kind else {
             return None;
         };
@@ -108,9 +110,11 @@ impl Emitter<'_> {
             bound,
             self.coerce(submitted, &self.types.bounds[bound.index()]),
         );
-        let test = self
-            .membership(sets.request, accepted, &scope)
-            .into_result();
+        let test = match sets.test {
+            Some(test) => self.condition(test, &scope),
+            None => self.membership(sets.request, sets.choices, &scope),
+        };
+        let test = test.into_result();
 
         let id = &self.temporaries.id;
         let own_id = (!instance.id_type.is_copy()).then(|| quote!(let #id = #id.clone();));

@@ -1,0 +1,169 @@
+//! Asymptotic costs: sums of products of sizes, without coefficients or dominated terms.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use super::size::ITEM;
+
+/// The limits beyond which a cost is stated as unknown.
+const MAX_TERMS: usize = 64;
+const MAX_DEGREE: usize = 8;
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+enum Factor {
+    /// The size of the collection at this path, or the magnitude of the integer.
+    Size(String),
+    /// Any function that is exponential in that size.
+    Exponential(String),
+    /// A count that is described in words.
+    Count(String),
+}
+
+/// An upper bound. The default is a constant.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(crate) struct Cost {
+    /// The products, each with sorted factors.
+    terms: BTreeSet<Vec<Factor>>,
+}
+
+/// The reason why a cost deserves a warning.
+#[derive(Clone, Copy)]
+pub(super) enum Excess {
+    Nested,
+    Exponential,
+}
+
+/// Returns `true` if the factors of `small` are a sub-multiset of those of `large`.
+fn divides(small: &[Factor], large: &[Factor]) -> bool {
+    let mut rest = large.iter();
+    small.iter().all(|factor| rest.any(|other| other == factor))
+}
+
+impl Cost {
+    fn of(factor: Factor) -> Self {
+        Self {
+            terms: BTreeSet::from([vec![factor]]),
+        }
+    }
+
+    pub(super) fn size(path: String) -> Self {
+        Self::of(Factor::Size(path))
+    }
+
+    pub(super) fn count(description: String) -> Self {
+        Self::of(Factor::Count(description))
+    }
+
+    pub(super) fn unknown() -> Self {
+        Self::count("unknown".to_owned())
+    }
+
+    pub(super) fn is_constant(&self) -> bool {
+        self.terms.is_empty()
+    }
+
+    fn insert(&mut self, term: Vec<Factor>) {
+        if self.terms.iter().any(|known| divides(&term, known)) {
+            return;
+        }
+        if self.terms.len() >= MAX_TERMS || term.len() > MAX_DEGREE {
+            return self.terms.extend(Self::unknown().terms);
+        }
+        self.terms.retain(|known| !divides(known, &term));
+        self.terms.insert(term);
+    }
+
+    pub(super) fn add(&mut self, other: &Self) {
+        other
+            .terms
+            .iter()
+            .for_each(|term| self.insert(term.clone()));
+    }
+
+    pub(super) fn times(&self, other: &Self) -> Self {
+        let mut product = self.clone();
+        product.add(other);
+        for left in &self.terms {
+            for right in &other.terms {
+                let mut term = [&left[..], right].concat();
+                term.sort();
+                product.insert(term);
+            }
+        }
+        product
+    }
+
+    pub(super) fn exponential(&self) -> Self {
+        let raised = |factor: &Factor| match factor {
+            Factor::Size(path) | Factor::Exponential(path) | Factor::Count(path) => {
+                Factor::Exponential(path.clone())
+            }
+        };
+        let factors: BTreeSet<_> = self.terms.iter().flatten().map(raised).collect();
+        factors
+            .into_iter()
+            .fold(Self::default(), |product, factor| {
+                product.times(&Self::of(factor))
+            })
+    }
+
+    /// Returns `true` if the cost depends on the size at a path that passes `test`.
+    pub(super) fn mentions(&self, test: &dyn Fn(&str) -> bool) -> bool {
+        self.terms.iter().flatten().any(|factor| match factor {
+            Factor::Size(path) | Factor::Exponential(path) => test(path),
+            Factor::Count(_) => false,
+        })
+    }
+
+    /// Returns the way in which the cost is worse than one pass over the `growing` paths.
+    pub(super) fn excess(&self, growing: &BTreeSet<String>) -> Option<Excess> {
+        let mut factors = self.terms.iter().flatten();
+        if factors
+            .any(|factor| matches!(factor, Factor::Exponential(path) if growing.contains(path)))
+        {
+            return Some(Excess::Exponential);
+        }
+
+        // A scan of each item of a collection is still one pass over the whole. The factors are sorted, so a
+        // collection precedes its items.
+        let is_nested = |term: &Vec<Factor>| {
+            let paths = term.iter().filter_map(|factor| match factor {
+                Factor::Size(path) => growing.get(path),
+                Factor::Exponential(_) | Factor::Count(_) => None,
+            });
+            let is_item = |whole: &String, part: &String| {
+                part.strip_prefix(whole)
+                    .is_some_and(|rest| rest.starts_with(ITEM))
+            };
+            paths
+                .clone()
+                .zip(paths.skip(1))
+                .any(|(whole, part)| !is_item(whole, part))
+        };
+        self.terms.iter().any(is_nested).then_some(Excess::Nested)
+    }
+}
+
+impl fmt::Display for Cost {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let power = |equal: &[Factor]| match (&equal[0], equal.len()) {
+            (Factor::Size(path), 1) => format!("|{path}|"),
+            (Factor::Size(path), exponent) => format!("|{path}|^{exponent}"),
+            (Factor::Exponential(path), _) => format!("exp(|{path}|)"),
+            (Factor::Count(text), 1) => text.clone(),
+            (Factor::Count(text), exponent) => format!("{text}^{exponent}"),
+        };
+        let product = |term: &Vec<Factor>| {
+            term.chunk_by(Factor::eq)
+                .map(power)
+                .collect::<Vec<_>>()
+                .join(" * ")
+        };
+        let terms: Vec<_> = self.terms.iter().map(product).collect();
+
+        match terms[..] {
+            [] => f.write_str("O(1)"),
+            _ => write!(f, "O({})", terms.join(" + ")),
+        }
+    }
+}

@@ -1,0 +1,226 @@
+//! Index selection: the part of a sorted collection in which a predicate can hold.
+//!
+//! Tuples sort item by item, and records by their fields in alphabetical order. Equalities on the leading components,
+//! followed by limits on the next one, therefore select a contiguous range. The loop keeps its whole predicate, so
+//! a range only has to contain every match.
+
+use super::build::set_of;
+use super::terms::{builtin, conjuncts, is_name, is_same, mentions, mirrored};
+use super::{Intrinsic, Planner};
+use crate::base::operators::Op;
+use crate::ir::resolved::{BoundId, Expr, ExprKind};
+use crate::ir::types::{Type, MAX_TUPLE};
+
+/// A comparison of a component with a value that does not depend on the element.
+struct Limit<'e> {
+    component: &'e Expr,
+    op: Op,
+    value: &'e Expr,
+    /// The index of the conjunct.
+    position: usize,
+}
+
+/// Returns the limits that the conjunct `test` sets on the components of `name`.
+fn limits_of(test: &Expr, name: BoundId, position: usize) -> Vec<Limit<'_>> {
+    let comparisons = match builtin(test) {
+        Some((Op::In, [component, set])) => match (builtin(set), &set.kind) {
+            (Some((Op::Range, [low, high])), _) => {
+                vec![
+                    (component, Op::GreaterEqual, low),
+                    (component, Op::LessEqual, high),
+                ]
+            }
+            (_, ExprKind::Set(items)) if items.len() == 1 => {
+                vec![(component, Op::Equal, &items[0])]
+            }
+            _ => Vec::new(),
+        },
+        Some((op, [left, right])) => mirrored(op).map_or(Vec::new(), |reverse| {
+            vec![(left, op, right), (right, reverse, left)]
+        }),
+        _ => Vec::new(),
+    };
+    comparisons
+        .into_iter()
+        .filter(|(_, _, value)| !mentions(value, name))
+        .map(|(component, op, value)| Limit {
+            component,
+            op,
+            value,
+            position,
+        })
+        .collect()
+}
+
+impl Planner<'_> {
+    /// Returns the parts of `element` by which its type sorts, most significant first.
+    pub(super) fn components(&self, element: &Expr) -> Vec<Expr> {
+        let parts = match self.ty(element) {
+            Type::Record(id) => match &self.written.types.records[id].shapes[..] {
+                [only] => only
+                    .fields
+                    .iter()
+                    .map(|field| self.field(element, *field))
+                    .collect(),
+                _ => None,
+            },
+            _ => self.items(element),
+        };
+        parts.unwrap_or_else(|| vec![element.clone()])
+    }
+
+    /// Returns a subset of `set` that has every `name` for which `predicate` holds or fails, if it can be found without
+    /// a scan.
+    pub(super) fn candidates(&self, name: BoundId, set: &Expr, predicate: &Expr) -> Option<Expr> {
+        if self.element_type(set) != Some(self.bound_type(name))
+            || matches!(set.kind, ExprKind::Set(_))
+        {
+            return None;
+        }
+        let normalized = match builtin(predicate) {
+            Some((Op::Not, [operand])) => self.not(operand),
+            _ => predicate.clone(),
+        };
+
+        // A limit may exclude an element only if the conjuncts before it cannot fail for that element.
+        let tests = conjuncts(&normalized);
+        let usable = tests
+            .iter()
+            .take_while(|test| self.fails_uniformly(test, name, set));
+        let usable: Vec<_> = usable.copied().collect();
+
+        self.listed_candidates(name, set, &usable)
+            .or_else(|| self.range(name, set, &usable, tests.len()))
+    }
+
+    /// Returns the candidates for a test such as `x = a \/ x = b` or `x \in T`.
+    fn listed_candidates(&self, name: BoundId, set: &Expr, tests: &[&Expr]) -> Option<Expr> {
+        let listed = tests.iter().find_map(|test| self.listed(name, test))?;
+        let ty = set_of(self.bound_type(name));
+
+        // The list is evaluated even if the written loop would never reach it, and any lazy name in it can fail. The
+        // back end omits the fallback if none does.
+        let common = self.intrinsic(Intrinsic::Common, vec![set.clone(), listed], ty);
+        self.is_cheap(set)
+            .then(|| self.or_else(common, set.clone()))
+    }
+
+    /// Returns a set that has every `name` for which `test` holds.
+    fn listed(&self, name: BoundId, test: &Expr) -> Option<Expr> {
+        let ty = set_of(self.bound_type(name));
+        let is_invariant = |e: &Expr| !mentions(e, name) && self.is_cheap(e);
+        let literal = |items: Vec<Expr>| {
+            let fits = items
+                .iter()
+                .all(|item| self.fits(item, &self.bound_type(name)));
+            let ty = match &items[..] {
+                _ if fits => ty.clone(),
+                [only] => set_of(self.ty(only)),
+                _ => return None,
+            };
+            Some(self.node(ExprKind::Set(items), ty))
+        };
+
+        if let ExprKind::And(operands) = &test.kind {
+            return operands
+                .iter()
+                .find_map(|operand| self.listed(name, operand));
+        }
+        if let ExprKind::Or(operands) = &test.kind {
+            let mut items = Vec::new();
+            for operand in operands {
+                let ExprKind::Set(more) = self.listed(name, operand)?.kind else {
+                    return None;
+                };
+                items.extend(more);
+            }
+            return literal(items);
+        }
+
+        let is_lookup = matches!(Intrinsic::of(test), Some((Intrinsic::Has, _)));
+        match builtin(test)? {
+            (Op::Equal, [left, right]) => [(left, right), (right, left)]
+                .into_iter()
+                .find(|(element, value)| is_name(element, name) && is_invariant(value))
+                .and_then(|(_, value)| literal(vec![value.clone()])),
+            (op, [element, set]) if op == Op::In || is_lookup => {
+                let is_range = matches!(builtin(set), Some((Op::Range, _)));
+                (is_name(element, name) && is_invariant(set) && self.is_keyed(set) && !is_range)
+                    .then(|| set.clone())
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the range that `tests` select. They are the first of the predicate's `test_count` conjuncts.
+    fn range(&self, name: BoundId, set: &Expr, tests: &[&Expr], test_count: usize) -> Option<Expr> {
+        let limits: Vec<_> = (0..)
+            .zip(tests)
+            .flat_map(|(position, test)| limits_of(test, name, position))
+            .filter(|limit| self.is_cheap(limit.value))
+            .collect();
+        if limits.is_empty() {
+            return None;
+        }
+
+        let mut keys = Vec::new();
+        let mut lows = Vec::new();
+        let mut highs = Vec::new();
+        let mut used = Vec::new();
+        for component in self
+            .components(&self.name(name))
+            .into_iter()
+            .take(MAX_TUPLE)
+        {
+            let ty = self.ty(&component);
+            let mut find = |ops: &[Op]| {
+                let limit = limits.iter().find(|limit| {
+                    let fits = self.fits(limit.value, &ty) || self.payload_type(limit.value) == ty;
+                    ops.contains(&limit.op) && is_same(limit.component, &component) && fits
+                })?;
+                used.push(limit.position);
+                let value = self.cast(limit.value.clone(), &ty);
+                Some(match limit.op {
+                    Op::Greater => self.infix(value, Op::Plus, self.integer(1)),
+                    Op::Less => self.infix(value, Op::Minus, self.integer(1)),
+                    _ => value,
+                })
+            };
+
+            if let Some(value) = find(&[Op::Equal]) {
+                keys.push(component);
+                lows.push(value.clone());
+                highs.push(value);
+                continue;
+            }
+            if ty == Type::Int {
+                let low = find(&[Op::Greater, Op::GreaterEqual]);
+                let high = find(&[Op::Less, Op::LessEqual]);
+                if low.is_some() || high.is_some() {
+                    let open = |end| self.intrinsic(end, Vec::new(), Type::Int);
+                    keys.push(component);
+                    lows.push(low.unwrap_or_else(|| open(Intrinsic::Lowest)));
+                    highs.push(high.unwrap_or_else(|| open(Intrinsic::Highest)));
+                }
+            }
+            break;
+        }
+        if keys.is_empty() {
+            return None;
+        }
+
+        let [key, low, high] = [keys, lows, highs].map(|mut parts| match parts.len() {
+            1 => parts.remove(0),
+            _ => self.tuple(parts),
+        });
+        let is_exact = (0..test_count).all(|position| used.contains(&position));
+        let operands = vec![
+            set.clone(),
+            self.copy(&self.lambda(vec![name], key)),
+            low,
+            high,
+            self.boolean(is_exact),
+        ];
+        Some(self.intrinsic(Intrinsic::Within, operands, set_of(self.bound_type(name))))
+    }
+}

@@ -1,0 +1,126 @@
+//! The classes of set expressions, and the pinning of their operands.
+
+use super::terms::{as_filter, as_loop_mut, builtin, children, is_path};
+use super::{Intrinsic, Planner};
+use crate::base::operators::Op;
+use crate::ir::resolved::{Expr, ExprKind, LetDefinition};
+use crate::ir::types::Type;
+
+/// Returns `true` if `set` is `Nat`, `Int`, `STRING` or `BOOLEAN`.
+pub(super) fn is_primitive(set: &Expr) -> bool {
+    matches!(
+        builtin(set),
+        Some((Op::Nat | Op::Int | Op::String | Op::Boolean, _))
+    )
+}
+
+/// Returns `true` if membership in `set` follows from membership in its operands, all of which are sets.
+pub(super) fn is_composite(set: &Expr) -> bool {
+    matches!(set.kind, ExprKind::RecordSet(_) | ExprKind::FunctionSet(..))
+        || matches!(
+            builtin(set),
+            Some((
+                Op::Union
+                    | Op::Intersection
+                    | Op::Difference
+                    | Op::Product
+                    | Op::PowerSet
+                    | Op::Seq,
+                _
+            ))
+        )
+}
+
+impl Planner<'_> {
+    /// Returns `true` if `set` is a range, or the domain of a function or sequence.
+    pub(super) fn is_view(&self, set: &Expr) -> bool {
+        match builtin(set) {
+            Some((Op::Domain, [function])) => self.entry_types(function).is_some(),
+            other => matches!(other, Some((Op::Range, _))),
+        }
+    }
+
+    /// Returns `true` if the form of `set` may let a use avoid building it.
+    pub(super) fn is_symbolic(&self, set: &Expr) -> bool {
+        self.is_view(set)
+            || is_primitive(set)
+            || is_composite(set)
+            || matches!(set.kind, ExprKind::Filter(..) | ExprKind::Map(..))
+            || matches!(builtin(set), Some((Op::BigUnion | Op::BagToSet, _)))
+    }
+
+    /// Returns `true` if `set` can be searched in place, or is a short literal.
+    pub(super) fn is_keyed(&self, set: &Expr) -> bool {
+        self.element_type(set).is_some()
+            && !self.is_opaque(set)
+            && (self.is_view(set) || !self.is_symbolic(set))
+    }
+
+    /// Returns `true` if `set` stands for all values of a Rust type, although its constant has only samples.
+    pub(super) fn is_opaque(&self, set: &Expr) -> bool {
+        match &set.kind {
+            ExprKind::Constant(id) => self.written.model.opaque_type(*id).is_some(),
+            ExprKind::Call(_, arguments) if arguments.is_empty() => {
+                self.callee(set).is_some_and(|callee| {
+                    !callee.is_recursive && callee.body.any(&mut |e| self.is_opaque(e))
+                })
+            }
+            _ => false,
+        }
+    }
+
+    /// Returns `true` if a membership test in `set` needs no loop over a stored collection.
+    pub(super) fn is_testable(&self, set: &Expr) -> bool {
+        if let Some((_, base, predicate)) = as_filter(set) {
+            return self.is_testable(base) && self.is_cheap(predicate);
+        }
+        if is_composite(set) {
+            return children(set)
+                .into_iter()
+                .all(|operand| self.is_testable(operand));
+        }
+        self.is_constant_collection(set) || self.is_cheap(set)
+    }
+
+    /// Moves the operands of `set` that can fail or that scan to eager `definitions`.
+    ///
+    /// A rewrite can then skip or repeat any part of `set`, and still fails wherever building the set would.
+    pub(super) fn pin(&self, set: &mut Expr, definitions: &mut Vec<LetDefinition>) {
+        self.expose(set, definitions);
+        if is_composite(set) || matches!(Intrinsic::of(set), Some((Intrinsic::Reversed, _))) {
+            return set.each_child_mut(&mut |operand| self.pin(operand, definitions));
+        }
+        if self.is_view(set) || matches!(set.kind, ExprKind::Set(_)) {
+            return set
+                .each_child_mut(&mut |operand| self.pin_value(operand, "operand", definitions));
+        }
+
+        // The checker, too, tests a filter's predicate only on the element in question.
+        if as_filter(set).is_some_and(|(_, _, predicate)| self.is_cheap(predicate)) {
+            if let Some(([binding], _)) = as_loop_mut(set) {
+                self.pin(&mut binding.set, definitions);
+            }
+        } else if !is_primitive(set) && !self.is_opaque(set) {
+            if let Some(element) = self.element_type(set) {
+                *set = self.cast(set.clone(), &Type::Set(element.into()));
+            }
+            self.pin_value(set, "operand", definitions);
+        }
+    }
+
+    /// Moves `value` to an eager definition called `text`, unless it is cheap and cannot fail.
+    pub(super) fn pin_value(
+        &self,
+        value: &mut Expr,
+        text: &str,
+        definitions: &mut Vec<LetDefinition>,
+    ) {
+        let is_repeatable = is_path(value) || self.is_cheap(value);
+        if (self.may_be_unassigned)(value) || (is_repeatable && self.is_total(value)) {
+            return;
+        }
+        let name = self.declare(text, self.ty(value));
+        self.eager.borrow_mut().insert(name);
+        definitions.push(self.definition(name, std::mem::replace(value, self.name(name))));
+    }
+}
