@@ -569,6 +569,11 @@ impl<M: Wiring> Deployment<M> {
 /// Binds the port of `node`, and replaces a port of 0 in its address.
 fn listen<'a>(node: &'a mut NodeSpec, settings: &'a Settings) -> BoxFuture<'a, Result<Listener>> {
     Box::pin(async move {
+        // The port is the first descriptor that a node opens.
+        if host::is_os() {
+            host::raise_open_file_limit();
+        }
+
         let name = &node.name;
         let address = node.listen_address();
         let listener = bind(address).await.map_err(|error| {

@@ -56,8 +56,8 @@ pub(crate) use self::network::{
     log_warning, Dial, HandshakeStage, Members, PendingHandshakes, Warnings, RESOLVE_INTERVAL,
 };
 pub use self::network::{Accept, Address, AddressError, Channels, Duplex, Listener, Stream};
-pub(crate) use self::os::create_private_file;
 use self::os::Os;
+pub(crate) use self::os::{create_private_file, raise_open_file_limit};
 
 /// A boxed future that can be sent to another thread.
 pub type Boxed<T> = Pin<Box<dyn Future<Output = T> + Send>>;

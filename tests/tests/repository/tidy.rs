@@ -80,6 +80,7 @@ fn dependencies_are_confined_to_wrapper_modules() {
             ],
         ),
         ("getrandom::", &["mpcal-runtime/src/host/os.rs"]),
+        ("rlimit::", &["mpcal-runtime/src/host/os/open_files.rs"]),
         ("metrics::", &["mpcal-runtime/src/measure.rs"]),
         (
             "hmac::",
