@@ -14,6 +14,9 @@ use tempfile::TempDir;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_mpcal-build");
 
+/// The releases whose program was recorded.
+const RELEASES: [&str; 3] = ["b166118", "13e1d832", "c482939a"];
+
 fn file_of(release: &str, path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("../tests/compat")
@@ -57,33 +60,41 @@ fn recorded(release: &str, name: &str) -> Vec<Value> {
 
 #[test]
 fn every_command_and_flag_is_accepted() {
-    for release in frozen::RELEASES {
+    for release in RELEASES {
         frozen::assert_accepts_flags(PROGRAM, &file_of(release, "command/flags.txt"));
+    }
+}
+
+/// Runs each command in the file `list`, and compares its fields with the recorded ones.
+fn assert_writes_fields(release: &str, list: &str) {
+    for line in fs::read_to_string(file_of(release, list)).unwrap().lines() {
+        let (name, arguments) = line.split_once(':').unwrap();
+        let directory = inputs(release);
+        let printed = run(&directory, arguments).concat();
+        let written = fs::read_to_string(directory.path().join("out.json")).unwrap_or_default();
+        frozen::assert_has_fields(
+            &(printed + &written),
+            &file_of(release, &format!("files/json/{name}.json")),
+        );
     }
 }
 
 #[test]
 fn every_json_field_is_written() {
-    for release in frozen::RELEASES {
-        for line in fs::read_to_string(file_of(release, "command/json.txt"))
-            .unwrap()
-            .lines()
-        {
-            let (name, arguments) = line.split_once(':').unwrap();
-            let directory = inputs(release);
-            let printed = run(&directory, arguments).concat();
-            let written = fs::read_to_string(directory.path().join("out.json")).unwrap_or_default();
-            frozen::assert_has_fields(
-                &(printed + &written),
-                &file_of(release, &format!("files/json/{name}.json")),
-            );
-        }
+    for release in RELEASES {
+        assert_writes_fields(release, "command/json.txt");
     }
 }
 
 #[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn every_json_field_of_a_proof_is_written() {
+    assert_writes_fields("c482939a", "command/proofs.txt");
+}
+
+#[test]
 fn a_step_log_has_the_same_steps_and_is_validated() {
-    for release in frozen::RELEASES {
+    for release in RELEASES {
         let directory = inputs(release);
         let [shown, _] = run(&directory, "trace show stored.steps");
         let shown = frozen::documents(&shown);
@@ -106,10 +117,10 @@ fn a_step_log_has_the_same_steps_and_is_validated() {
 }
 
 /// The model folds a sequence, which 0.1.1 did in the opposite order. The checkpoint's states are therefore wrong,
-/// and the search must restart. The checkpoints of 0.1.2 lack the environment's state, and restart too.
+/// and the search must restart. Any release can correct such a result, so the checkpoints of later ones restart too.
 #[test]
 fn a_checkpoint_is_rebuilt_with_a_notice() {
-    for release in frozen::RELEASES {
+    for release in RELEASES {
         let directory = inputs(release);
         let verify = |flags: &str| {
             let [report, notices] = run(
@@ -140,5 +151,19 @@ fn a_checkpoint_is_rebuilt_with_a_notice() {
         let (resumed, notices) = verify(resume);
         assert!(!notices.contains("earlier version"), "{notices}");
         assert_eq!(resumed, fresh);
+    }
+}
+
+#[test]
+fn a_distributed_checkpoint_gives_the_result_of_a_fresh_search() {
+    let directory = inputs("c482939a");
+    frozen::copy_directory(&file_of("c482939a", "files/distributed"), directory.path());
+
+    let flags = "--processes 2 --threads 1 --checkpoint search --resume";
+    let [report, notices] = run(&directory, &format!("verify {flags} faults.tla"));
+    let report = frozen::documents(&report).pop().expect(&notices);
+    let fresh = &recorded("c482939a", "holds")[0];
+    for field in ["error", "distinct", "complete"] {
+        assert_eq!(report[field], fresh[field], "{field}");
     }
 }

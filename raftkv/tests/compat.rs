@@ -14,6 +14,9 @@ use serde_json::{json, Value};
 
 use crate::cluster::{raftkv, text, Cluster, TIMEOUT};
 
+/// The releases whose program was recorded.
+const RELEASES: [&str; 2] = ["b166118", "13e1d832"];
+
 fn file_of(release: &str, path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("../tests/compat")
@@ -91,7 +94,7 @@ fn assert_recorded_keys(cluster: &Cluster) {
 
 #[test]
 fn a_released_data_directory_opens_without_loss() {
-    for release in frozen::RELEASES {
+    for release in RELEASES {
         let mut cluster = recorded_cluster(release);
         cluster.run_all();
         assert_recorded_keys(&cluster);
@@ -199,7 +202,7 @@ fn a_released_backup_is_restored_without_loss() {
 
 #[test]
 fn every_command_and_flag_is_accepted() {
-    for release in frozen::RELEASES {
+    for release in RELEASES {
         frozen::assert_accepts_flags(
             env!("CARGO_BIN_EXE_raftkv"),
             &file_of(release, "raftkv/flags.txt"),
@@ -209,7 +212,7 @@ fn every_command_and_flag_is_accepted() {
 
 #[test]
 fn every_json_field_is_written() {
-    for release in frozen::RELEASES {
+    for release in RELEASES {
         let mut cluster = recorded_cluster(release);
         cluster.run_all();
         let check = |cluster: &Cluster, arguments: &[&str]| {

@@ -9,10 +9,15 @@ fn main() {
 
     // The frozen models cannot be corrected, so their warnings are not shown.
     let out_dir = PathBuf::from(env::var_os("OUT_DIR").expect("cargo sets it"));
-    println!("cargo::rerun-if-changed=13e1d832/writer/models");
-    for name in ["locks", "standard_macros", "survey"] {
+    for (release, name) in [
+        ("13e1d832", "locks"),
+        ("13e1d832", "standard_macros"),
+        ("13e1d832", "survey"),
+        ("c482939a", "depot"),
+    ] {
+        println!("cargo::rerun-if-changed={release}/writer/models");
         let compiled =
-            mpcal_build::Config::new().compile_file(format!("13e1d832/writer/models/{name}.tla"));
+            mpcal_build::Config::new().compile_file(format!("{release}/writer/models/{name}.tla"));
         let rust = compiled.expect("a released model compiles").rust;
         fs::write(out_dir.join(name).with_extension("rs"), rust)
             .expect("the directory is writable");

@@ -1,6 +1,6 @@
 //! Assertions against the flags and JSON outputs that were recorded from earlier releases.
 //!
-//! The tests of `mpcal-build` and of `raftkv` include this file.
+//! The tests of `mpcal-build`, `raftkv` and this crate include this file.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -8,9 +8,6 @@ use std::path::Path;
 use std::process::Command;
 
 use serde_json::Value;
-
-/// The releases whose programs were recorded.
-pub const RELEASES: [&str; 2] = ["b166118", "13e1d832"];
 
 /// Asserts that a program accepts each line of a file as its arguments. Quotes group words.
 pub fn assert_accepts_flags(program: &str, file: &Path) {

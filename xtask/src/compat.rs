@@ -15,7 +15,7 @@ use serde_json::Value;
 use crate::repository::{self, cargo, command, root, run, suite_cargo, target_directory};
 
 /// The releases whose public API is frozen.
-const RELEASES: [&str; 2] = ["b166118", "13e1d832"];
+const RELEASES: [&str; 3] = ["b166118", "13e1d832", "c482939a"];
 
 /// The release whose examples are also run.
 const FIRST: &str = "8b4ce3d";

@@ -38,8 +38,9 @@ const PARSER_TEST: &str = "syntax::a_corpus_is_parsed_as_sany_parses_it";
 const ETCDCTL_TEST: &str = "session::etcdctl_session_matches_the_documentation";
 
 /// The tests that are ignored because they need a solver: the start of an executable's source path, and its filter.
-const SOLVER_TESTS: [(&str, &str); 2] = [
+const SOLVER_TESTS: [(&str, &str); 3] = [
     ("mpcal-prove/", "--skip=corpus --skip=slow"),
+    ("mpcal-build/tests/compat.rs", "proof"),
     ("mpcal-build/tests/configuration.rs", "proofs::"),
 ];
 

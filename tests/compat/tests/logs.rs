@@ -3,6 +3,16 @@
 //! The tests run the writers' own modules against today's crates. The expected values are those that the release printed
 //! after 7 rounds, which the logs hold, and after 10.
 
+#[allow(clippy::all, reason = "it is frozen")]
+#[rustfmt::skip]
+#[path = "../c482939a/writer/src/depot.rs"]
+mod depot;
+#[allow(dead_code, reason = "these tests run no command")]
+#[path = "../frozen.rs"]
+mod frozen;
+#[rustfmt::skip]
+#[path = "../c482939a/writer/src/inventory.rs"]
+mod inventory;
 #[rustfmt::skip]
 #[path = "../b166118/writer/src/network.rs"]
 mod network;
@@ -37,11 +47,13 @@ use crate::network::{letter, receive, send, Post};
 const OPENINGS: [RangeInclusive<i64>; 3] = [8..=7, 8..=10, 11..=10];
 
 /// The logs that the writer of 0.1.1 wrote when it was built against each release.
-const LOGS: [(&str, &str); 4] = [
+const LOGS: [(&str, &str); 6] = [
     ("b166118", "log"),
     ("b166118", "compacted"),
     ("13e1d832", "log"),
     ("13e1d832", "compacted"),
+    ("c482939a", "log"),
+    ("c482939a", "compacted"),
 ];
 
 fn files(release: &str) -> PathBuf {
@@ -52,12 +64,7 @@ fn files(release: &str) -> PathBuf {
 
 fn copy(release: &str, name: &str) -> TempDir {
     let copy = tempfile::tempdir().unwrap();
-    for file in fs::read_dir(files(release).join(name))
-        .unwrap()
-        .map(Result::unwrap)
-    {
-        fs::copy(file.path(), copy.path().join(file.file_name())).unwrap();
-    }
+    frozen::copy_directory(&files(release).join(name), copy.path());
     copy
 }
 
@@ -234,6 +241,66 @@ fn models_with_standard_macros_keep_their_hashes() {
         format!("{hashes:x?}\n"),
         fs::read_to_string(files("13e1d832").join("hashes.txt")).unwrap()
     );
+}
+
+fn recorded(name: &str) -> String {
+    fs::read_to_string(files("c482939a").join(name)).unwrap()
+}
+
+#[tokio::test]
+async fn nested_collections_a_replicated_log_and_a_member_resume() {
+    let expected = recorded("depot/values.txt");
+    for (name, compact_at) in [("depot/log", 64 << 20), ("depot/compacted", 512)] {
+        let data = copy("c482939a", name);
+        let mut values = String::new();
+        for rounds in [8..=8, 9..=10] {
+            values += &depot::run(data.path(), rounds, compact_at).await.unwrap();
+        }
+        assert_eq!(
+            Vec::from_iter(values.lines()),
+            Vec::from_iter(expected.lines().skip(7))
+        );
+    }
+}
+
+#[tokio::test]
+async fn released_watermarks_and_disk_identities_reveal_a_loss() {
+    let data = copy("c482939a", "depot/log");
+    let log = data.path().join("fixed/keeper.wal");
+    let bytes = fs::read(&log).unwrap();
+    fs::write(&log, &bytes[..bytes.len() / 2]).unwrap();
+    let error = depot::run(data.path(), 8..=8, 64 << 20).await.unwrap_err();
+    assert!(error.to_string().contains("is truncated"), "{error}");
+
+    let data = copy("c482939a", "depot/log");
+    fs::remove_dir_all(data.path().join("member")).unwrap();
+    let error = depot::run(data.path(), 8..=8, 64 << 20).await.unwrap_err();
+    assert!(error.to_string().contains("another log"), "{error}");
+}
+
+#[test]
+fn a_model_with_a_library_and_an_open_set_keeps_its_hash() {
+    let hash = format!("{:x?}\n", depot::model::MODEL_HASH);
+    assert_eq!(hash, recorded("depot/hash.txt"));
+}
+
+#[test]
+fn a_cluster_file_with_members_and_a_replicated_log_loads() {
+    let file = files("c482939a").join("clusters/depot.toml");
+    let settings = depot::model::deployment().load(file).unwrap().settings;
+    assert_eq!(settings.max_members, 9);
+    assert_eq!(settings.resources["net"].max_message, Some(2_000_000));
+    assert_eq!(settings.resources["log"].capacity, Some(500));
+}
+
+/// The directory holds 25 rounds. A round that is proposed again must return its stored output.
+#[tokio::test]
+async fn a_raft_directory_opens_with_its_snapshots_entries_and_keys() {
+    let data = copy("c482939a", "raft/data");
+    for (rounds, count) in [(1..=1, 25), (25..=50, 50), (2..=2, 50)] {
+        let states = inventory::run(data.path(), rounds).await.unwrap();
+        assert_eq!(states, recorded(&format!("raft/states-{count}.txt")));
+    }
 }
 
 async fn assert_receives(post: &Post, at: i64, numbers: &[i64]) {

@@ -1,0 +1,5 @@
+//! Compiles `dqueue.tla` to Rust.
+
+fn main() {
+    mpcal_build::build("dqueue.tla");
+}

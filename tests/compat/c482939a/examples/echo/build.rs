@@ -1,0 +1,5 @@
+//! Compiles `echo.tla` to Rust.
+
+fn main() {
+    mpcal_build::build("echo.tla");
+}

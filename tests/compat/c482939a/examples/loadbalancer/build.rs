@@ -1,0 +1,5 @@
+//! Compiles `loadbalancer.tla` to Rust.
+
+fn main() {
+    mpcal_build::build("loadbalancer.tla");
+}

@@ -1,0 +1,30 @@
+//! Deterministic simulation of the servers and the witness under crashes, power losses and partitions, while clients
+//! put and get.
+
+use std::time::Duration;
+
+use mpcal_check::simulation::{self, Faults};
+
+use crate::nodes::{describe, FIRST_CLIENT};
+use crate::work::Workload;
+
+#[test]
+fn answers_are_consistent_under_faults() {
+    let summary = simulation::check(2, |mut simulation| {
+        let (deployment, cluster) = describe(3, 8000).expect("the constants are valid");
+        simulation.deploy_except(&deployment, &cluster, &["clients"]);
+        simulation.faults(Faults {
+            power_losses: 10.0,
+            kills: 10.0,
+            partitions: 10.0,
+            ..Faults::default()
+        });
+        simulation.run(|_| async move {
+            let mut clients = deployment.launch(&cluster, Some(FIRST_CLIENT)).await?;
+            clients
+                .watch(Workload::new(300, Duration::from_secs(1), 1).run(clients.processes()))
+                .await
+        })
+    });
+    println!("{summary}");
+}

@@ -1,0 +1,51 @@
+//! Deterministic simulation of the proxy while its back-ends crash permanently, or are partitioned, paused or delayed.
+
+use std::time::Duration;
+
+use mpcal_check::simulation::{self, Faults};
+
+use crate::model::{Constants, FRONT};
+use crate::summary::Summary;
+use crate::{deployment, receive};
+
+const ROUNDS: i64 = 300;
+
+#[test]
+fn every_request_is_answered_under_faults() {
+    let summary = simulation::check(2, |mut simulation| {
+        let (deployment, answers) = deployment(Constants {
+            num_backends: 3,
+            num_clients: 2,
+            rounds: ROUNDS,
+        });
+        let cluster = deployment
+            .loopback(8000)
+            .expect("the constants are valid")
+            .colocate("front", [FRONT, 5, 6]);
+        simulation
+            .deploy_except(&deployment, &cluster, &["front"])
+            .never_restart();
+        let during = Duration::from_secs(5);
+        let per_minute = 60.0;
+        simulation.faults(Faults {
+            during,
+            kills: 10.0,
+            pauses: per_minute,
+            partitions: per_minute,
+            ..Faults::default()
+        });
+        // The relay and the clients never crash, so they are part of the workload.
+        simulation.run(|_| async move {
+            let mut front = deployment.launch(&cluster, Some(FRONT)).await?;
+            let mut responses = Summary::new();
+            front
+                .watch(receive(
+                    &answers,
+                    &mut responses,
+                    ROUNDS * cluster.constants.num_clients,
+                ))
+                .await
+        })
+    });
+    println!("{summary}");
+}

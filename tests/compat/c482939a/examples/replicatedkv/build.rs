@@ -1,0 +1,5 @@
+//! Compiles `replicatedkv.tla` to Rust.
+
+fn main() {
+    mpcal_build::build("replicatedkv.tla");
+}

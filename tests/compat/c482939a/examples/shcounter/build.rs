@@ -1,0 +1,5 @@
+//! Compiles `shcounter.tla` to Rust.
+
+fn main() {
+    mpcal_build::build("shcounter.tla");
+}

@@ -1,0 +1,5 @@
+//! Compiles `shopcart.tla` to Rust.
+
+fn main() {
+    mpcal_build::build("shopcart.tla");
+}

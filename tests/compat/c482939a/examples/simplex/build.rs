@@ -1,0 +1,5 @@
+//! Compiles `simplex.tla` to Rust.
+
+fn main() {
+    mpcal_build::build("simplex.tla");
+}

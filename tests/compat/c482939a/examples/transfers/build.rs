@@ -1,0 +1,5 @@
+//! Compiles `transfers.tla` to Rust.
+
+fn main() {
+    mpcal_build::build("transfers.tla");
+}
