@@ -26,8 +26,6 @@ const QUEUE_CAPACITY: usize = 1024;
 /// The default number of entries that the group retains for a replica that lags.
 const RETAINED_ENTRIES: usize = 1_000_000;
 
-const MAX_ENTRY_BYTES: usize = 8 << 20;
-
 /// The resource that a generated node opens for the mapping macro `ReplicatedLog`. It reads `R` and appends `W`.
 ///
 /// A model imports the macro with `import ReplicatedLog from mpcal_raft::ReplicatedLog;`, and the program never names
@@ -180,12 +178,6 @@ impl<R: Data, W: Data> MappingMacro for ReplicatedLog<R, W> {
         // In the outbox, an entry that cannot be replicated would stop the node after every restart.
         let entry = entry.to_value();
         let bytes = codec::encode(&entry).map_err(|error| failure(error.to_string()))?;
-        if bytes.len() > MAX_ENTRY_BYTES {
-            return Err(failure(format!(
-                "the entry has {} bytes, but the limit is {MAX_ENTRY_BYTES}",
-                bytes.len()
-            )));
-        }
         codec::decode::<Value>(&bytes).map_err(|reason| failure(format!("the entry {reason}")))?;
 
         self.appends.write(section, &(), entry.clone())?;

@@ -30,6 +30,19 @@ pub(super) struct Report {
     /// The replica's cursor, without `entries`.
     pub cursor: Cursor,
     pub entries: Vec<Encoded>,
+    /// A part of the replica's next entry, in a report without `entries`. Release 0.1.3 refuses this field.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fragment: Option<Fragment>,
+}
+
+/// A part of an entry that is too large for one command.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Fragment {
+    /// The hash of the whole entry. A restarted replica may encode the entry differently, and must then start again.
+    pub checksum: u64,
+    pub offset: usize,
+    pub is_last: bool,
+    pub bytes: Encoded,
 }
 
 #[derive(Default, Serialize, Deserialize)]
@@ -39,9 +52,45 @@ pub(super) struct Backlog {
     discarded_count: i64,
     entries: VecDeque<Encoded>,
     byte_count: usize,
+    /// The checksum and the first bytes of each replica's incomplete entry. An empty map is omitted, so that snapshots
+    /// and digests equal those of release 0.1.3.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    incomplete: BTreeMap<String, (u64, Encoded)>,
 }
 
 impl Backlog {
+    /// Returns the offset of the next fragment of the entry with this `checksum`.
+    pub(super) fn next_offset(&self, replica: &str, checksum: u64) -> usize {
+        match self.incomplete.get(replica) {
+            Some((known, bytes)) if *known == checksum => bytes.len(),
+            _ => 0,
+        }
+    }
+
+    /// Adds `fragment` unless it is a duplicate, and returns the entry if that is now complete.
+    fn assemble(&mut self, replica: &str, fragment: &Fragment) -> Option<Encoded> {
+        if fragment.offset != self.next_offset(replica, fragment.checksum) {
+            return None;
+        }
+
+        let (_, mut bytes) = self.incomplete.remove(replica).unwrap_or_default();
+        bytes.truncate(fragment.offset);
+        bytes.extend_from_slice(&fragment.bytes);
+        if fragment.is_last {
+            return Some(bytes);
+        }
+
+        self.incomplete
+            .insert(replica.to_owned(), (fragment.checksum, bytes));
+        None
+    }
+
+    /// Discards entries that a majority has read until there is room for another. Returns `false` if there is none.
+    fn make_room(&mut self, capacity: usize, read_by_majority: i64) -> bool {
+        self.discard_while(|log| log.is_full(capacity) && log.discarded_count < read_by_majority);
+        !self.is_full(capacity)
+    }
+
     /// Returns the number of entries that were ever committed.
     pub(super) fn end(&self) -> i64 {
         self.discarded_count + self.entries.len() as i64
@@ -122,14 +171,19 @@ impl StateMachine for Backlog {
         self.discard_while(|log| log.discarded_count < read_by_all);
 
         let read_by_majority = self.read_by_majority();
-        for (earlier_count, entry) in (report.cursor.appended..).zip(report.entries) {
+        let mut entries = report.entries;
+        if let Some(fragment) = report.fragment {
+            let is_next = report.cursor.appended == cursor.appended;
+            if is_next && self.make_room(report.capacity, read_by_majority) {
+                entries.extend(self.assemble(&report.replica, &fragment));
+            }
+        }
+
+        for (earlier_count, entry) in (report.cursor.appended..).zip(entries) {
             if earlier_count != cursor.appended {
                 continue;
             }
-            self.discard_while(|log| {
-                log.is_full(report.capacity) && log.discarded_count < read_by_majority
-            });
-            if self.is_full(report.capacity) {
+            if !self.make_room(report.capacity, read_by_majority) {
                 break;
             }
 
@@ -154,7 +208,39 @@ mod tests {
             capacity: 3,
             cursor: Cursor { appended, read },
             entries: entries.iter().map(|byte| vec![*byte].into()).collect(),
+            fragment: None,
         }
+    }
+
+    #[test]
+    fn repeated_and_abandoned_fragments_give_one_entry() {
+        let mut backlog = Backlog::default();
+        let mut apply = |checksum, offset, byte| {
+            let fragment = Fragment {
+                checksum,
+                offset,
+                is_last: offset == 2,
+                bytes: vec![byte].into(),
+            };
+            backlog.apply(Report {
+                fragment: Some(fragment),
+                ..report("a", 0, 0, &[])
+            })
+        };
+
+        for (checksum, offset, byte) in [
+            (8, 0, 9),
+            (7, 0, 1),
+            (8, 1, 9),
+            (7, 1, 2),
+            (7, 0, 1),
+            (7, 1, 2),
+        ] {
+            assert_eq!(apply(checksum, offset, byte), 0);
+        }
+        assert_eq!([apply(7, 2, 3), apply(7, 2, 3), apply(7, 0, 1)], [1; 3]);
+        assert_eq!(backlog.entries, [Encoded::from([1, 2, 3])]);
+        assert!(backlog.incomplete.is_empty());
     }
 
     fn retained(backlog: &Backlog) -> Vec<u8> {

@@ -11,7 +11,7 @@ use mpcal_runtime::resource::{InputSender, OutputReceiver};
 use mpcal_runtime::value::{Seq, Value};
 use tokio::sync::watch;
 
-use super::backlog::{Backlog, Cursor, Report};
+use super::backlog::{Backlog, Cursor, Fragment, Report};
 use crate::{codec, Config, Error, Replica};
 
 /// The time for which a new read position waits for an append to travel with, and the pause after a refused append.
@@ -22,6 +22,9 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The size at which a report takes no further entries.
 const REPORT_BYTES: usize = 1 << 20;
+
+/// The size of the largest entry that travels whole. A larger one travels in fragments of [`REPORT_BYTES`].
+const MAX_WHOLE_BYTES: usize = 8 << 20;
 
 type Result<T = ()> = std::result::Result<T, BoxError>;
 
@@ -123,13 +126,16 @@ impl Relay {
             capacity: self.capacity,
             cursor: self.recovered,
             entries: Vec::new(),
+            fragment: None,
         };
         report.cursor.appended -= outbox.len() as i64;
         let mut waiting: VecDeque<_> = outbox.iter().cloned().collect();
+        // An entry that follows those of `report`, and needs fragments.
+        let mut large = None;
 
         loop {
             let mut byte_count: usize = report.entries.iter().map(|entry| entry.len()).sum();
-            while byte_count < REPORT_BYTES {
+            while byte_count < REPORT_BYTES && large.is_none() {
                 let Some(entry) = waiting
                     .pop_front()
                     .or_else(|| self.flushed_appends.try_receive())
@@ -137,8 +143,12 @@ impl Relay {
                     break;
                 };
                 let entry = codec::encode(&entry)?;
-                byte_count += entry.len();
-                report.entries.push(entry);
+                if entry.len() > MAX_WHOLE_BYTES {
+                    large = Some(entry);
+                } else {
+                    byte_count += entry.len();
+                    report.entries.push(entry);
+                }
             }
             report.cursor.read = *positions.borrow_and_update();
 
@@ -150,6 +160,10 @@ impl Relay {
 
             if !report.entries.is_empty() {
                 host::sleep(REPORT_DELAY).await;
+            } else if let Some(entry) = large.take() {
+                self.report_fragments(replica, report.clone(), &entry, &positions)
+                    .await?;
+                report.cursor.appended += 1;
             } else if waiting.is_empty() {
                 let has_read = async {
                     let _ = positions.changed().await;
@@ -160,6 +174,39 @@ impl Relay {
                     entry = self.flushed_appends.receive() => waiting.push_back(entry),
                     () = has_read => {}
                 }
+            }
+        }
+    }
+
+    /// Proposes `entry` in fragments until it is committed. It follows the cursor of `report`, which has no entries.
+    async fn report_fragments(
+        &self,
+        replica: &Replica<Backlog>,
+        mut report: Report,
+        entry: &[u8],
+        positions: &watch::Receiver<i64>,
+    ) -> Result {
+        let checksum = xxhash_rust::xxh3::xxh3_64(entry);
+        let mut previous_offset = None;
+        loop {
+            // The group may have some fragments from before a restart. It takes none while its backlog is full.
+            let offset = replica.read_stale(|backlog| backlog.next_offset(&self.id, checksum))?;
+            if previous_offset.replace(offset) == Some(offset) {
+                host::sleep(REPORT_DELAY).await;
+            }
+
+            let end = entry.len().min(offset + REPORT_BYTES);
+            report.fragment = Some(Fragment {
+                checksum,
+                offset,
+                is_last: end == entry.len(),
+                bytes: entry[offset..end].to_vec().into(),
+            });
+            report.cursor.read = *positions.borrow();
+
+            let committed = self.retry(|| replica.propose(report.clone())).await?;
+            if committed > report.cursor.appended {
+                return Ok(());
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Tests of generated nodes that share a `ReplicatedLog`. The model is `tests/models/journal.tla`.
+//! Tests of generated nodes that share a `ReplicatedLog`. The models are in `tests/models`.
 
 use std::net::TcpListener;
 use std::path::Path;
@@ -6,12 +6,17 @@ use std::time::Duration;
 
 use mpcal_runtime::deploy::{BoxError, Cluster};
 use mpcal_runtime::host;
+use mpcal_runtime::value::Str;
 use mpcal_sim::simulation::{Fault, Faults, SimulatedCluster, Simulation};
 
 use self::journal::{Constants, ReplicaHandle};
 
 mod journal {
     mpcal_macros::mpcal!("tests/models/journal.tla");
+}
+
+mod scroll {
+    mpcal_macros::mpcal!("tests/models/scroll.tla");
 }
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -135,4 +140,19 @@ fn a_restart_continues_unless_a_part_of_the_data_is_lost() {
     std::fs::remove_dir_all(data.path().join("replica.log.d")).unwrap();
     let error = run_alone(data.path(), 3).unwrap_err().to_string();
     assert!(error.contains("directories were deleted"), "{error}");
+}
+
+#[tokio::test]
+async fn an_entry_may_exceed_the_largest_command() -> Result<(), BoxError> {
+    let data = tempfile::tempdir()?;
+    let cluster = scroll::deployment().loopback(0)?.data(data.path());
+    let running = scroll::deployment().start_all(&cluster).await?;
+    let requests = running.process::<scroll::ScribeHandle>(1)?.requests()?;
+
+    for repetitions in [1, 2_500_000, 2] {
+        let entry = Str::from("abcdefg".repeat(repetitions));
+        assert!(requests.call(entry.clone(), 90 * SECOND).await? == entry);
+    }
+    running.shut_down().await?;
+    Ok(())
 }
