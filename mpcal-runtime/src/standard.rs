@@ -36,7 +36,7 @@ mod timer_table;
 
 pub(crate) use self::call::CallTable;
 pub use self::call::{CallConfig, Caller, Service};
-pub(crate) use self::checked::RequestFilter;
+pub(crate) use self::checked::{AcceptedSet, RequestFilter};
 pub use self::checked::{CheckedClient, CheckedSender, RequestError};
 pub use self::client::{ClientHandle, ReplyQueue, RequestQueue};
 pub use self::crash::NoCrash;

@@ -45,11 +45,14 @@ pub(crate) fn encode_bounded<T: Serialize + ?Sized>(value: &T, limit: usize) -> 
     bytes
 }
 
+/// Returns the size of a value's encoding in bytes, without storing it.
+pub(crate) fn encoded_size<T: Serialize + ?Sized>(value: &T) -> Option<usize> {
+    postcard::serialize_with_flavor(value, postcard::ser_flavors::Size::default()).ok()
+}
+
 /// Serializes a large value in two passes, so that the only allocation has the exact size.
 pub(crate) fn encode_exact<T: Serialize + ?Sized>(value: &T) -> Option<Vec<u8>> {
-    let size =
-        postcard::serialize_with_flavor(value, postcard::ser_flavors::Size::default()).ok()?;
-    let mut bytes = Vec::with_capacity(size);
+    let mut bytes = Vec::with_capacity(encoded_size(value)?);
     postcard::serialize_with_flavor(value, Sink(&mut bytes)).ok()?;
     Some(bytes)
 }

@@ -111,7 +111,9 @@ pub struct ResourceSettings {
     pub capacity: Option<usize>,
     /// The maximum size of a link's frames in bytes. Default: that of [`Settings::mailboxes`].
     pub max_frame: Option<usize>,
-    /// The maximum size in bytes of a link's messages that exceed a frame and so travel in chunks. Default: 0.
+    /// The maximum size of a request in bytes. `Requests` default to the largest value of any link, and a link to 64 MiB.
+    ///
+    /// A link carries the messages that a model builds from requests up to 1 GiB, or up to this size if it is larger.
     pub max_message: Option<usize>,
 }
 

@@ -99,7 +99,7 @@ impl NodeCore {
             .peers(&peers)
             .model_name(self.model)
             .accept_other_versions(self.cluster.settings.accept_other_versions)
-            .max_message(settings.max_message.unwrap_or(0));
+            .link_limits(settings.max_message.unwrap_or(0));
         if delivery == Delivery::Durable {
             builder = builder.durable(&self.wal()?, &self.stored_name(variable, None)?);
         }

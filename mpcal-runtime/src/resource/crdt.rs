@@ -278,6 +278,7 @@ impl<C: Crdt> Replica<C> {
             ..config.mailbox.clone()
         };
         let links = Mailboxes::builder(&mailbox)
+            .replica_limits()
             .optional_listener(listener)
             .local([me.clone()])
             .peers(peers)

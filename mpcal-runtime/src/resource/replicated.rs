@@ -249,6 +249,7 @@ impl<K: Data> ReplicatedSet<K> {
             ..config.mailbox.clone()
         };
         let links = Mailboxes::<K, Message<K>>::builder(&mailbox)
+            .replica_limits()
             .listener(listener)
             .local([me.clone()])
             .peers(peers)

@@ -4,9 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::ClientHandle;
+use crate::base::encoding::encoded_size;
 use crate::resource::{AnswerError, InputSender};
 use crate::value::opaque::readable;
-use crate::value::{Data, Eval};
+use crate::value::{Data, Eval, EvalError};
 
 /// The reason why a [`CheckedClient`] or a [`CheckedSender`] failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -20,6 +21,26 @@ pub enum RequestError {
         /// The set of accepted requests, as the model spells it.
         accepted: &'static str,
     },
+    /// The request exceeds the node's limit on the size of requests, and was not submitted.
+    #[error("a request of {size} bytes is refused: the limit is {limit} bytes, unless you raise `max_message`")]
+    #[non_exhaustive]
+    TooLarge {
+        /// The size of the request's encoding in bytes.
+        size: usize,
+        /// The limit in bytes.
+        limit: usize,
+    },
+    /// The set of accepted requests could not be evaluated for this request, which was not submitted.
+    #[error("cannot evaluate whether the request {request} is in `{accepted}`: {cause}")]
+    #[non_exhaustive]
+    Evaluation {
+        /// The request, in TLA+ notation.
+        request: String,
+        /// The set of accepted requests, as the model spells it.
+        accepted: &'static str,
+        /// The error in the model's expression.
+        cause: EvalError,
+    },
     /// The model accepts the request, but the call got no reply.
     #[error(transparent)]
     Unanswered(#[from] AnswerError),
@@ -29,23 +50,43 @@ type Membership<T> = dyn Fn(&T) -> Eval<bool> + Send + Sync;
 
 /// The set of requests that a process accepts.
 #[derive(Clone)]
-pub(crate) struct RequestFilter<T> {
+pub(crate) struct AcceptedSet<T> {
     pub(crate) text: &'static str,
     pub(crate) contains: Arc<Membership<T>>,
 }
 
+/// The tests that a request must pass before a process can read it.
+#[derive(Clone)]
+pub(crate) struct RequestFilter<T> {
+    /// The size in bytes of the largest request.
+    pub(crate) limit: usize,
+    pub(crate) accepted: Option<AcceptedSet<T>>,
+}
+
 impl<T: Data> RequestFilter<T> {
-    /// Fails unless `request` is in the set. A request on which the test itself fails is refused too.
+    /// Fails unless `request` is known to pass all tests.
     pub(crate) fn check(&self, request: &T) -> Result<(), RequestError> {
-        if (self.contains)(request).unwrap_or(false) {
-            return Ok(());
+        let limit = self.limit;
+        if let Some(size) = encoded_size(request).filter(|size| *size > limit) {
+            return Err(RequestError::TooLarge { size, limit });
         }
 
-        let request = readable::with(|| request.to_value()).to_string();
-        Err(RequestError::Refused {
-            request,
-            accepted: self.text,
-        })
+        let Some(AcceptedSet { text, contains }) = &self.accepted else {
+            return Ok(());
+        };
+        let describe = || readable::with(|| request.to_value()).to_string();
+        match contains(request) {
+            Ok(true) => Ok(()),
+            Ok(false) => Err(RequestError::Refused {
+                request: describe(),
+                accepted: text,
+            }),
+            Err(cause) => Err(RequestError::Evaluation {
+                request: describe(),
+                accepted: text,
+                cause,
+            }),
+        }
     }
 }
 
@@ -60,7 +101,7 @@ impl<Request: Data, Reply: Data> CheckedClient<Request, Reply> {
     /// Submits `request`, and waits at most `limit` for its reply.
     ///
     /// # Errors
-    /// Fails at once if the model does not accept the request, and otherwise like [`ClientHandle::call`].
+    /// Fails at once if the request is too large or not known to be accepted, and otherwise like [`ClientHandle::call`].
     ///
     /// # Cancel safety
     /// Dropping the future has the same effect as a time-out.
@@ -71,7 +112,7 @@ impl<Request: Data, Reply: Data> CheckedClient<Request, Reply> {
     /// Submits `request` without waiting for a reply. Waits while the queue is full.
     ///
     /// # Errors
-    /// Fails if the model does not accept the request.
+    /// Fails if the request is too large or not known to be accepted.
     ///
     /// # Cancel safety
     /// This method is cancel safe. If the future is dropped, the request was not submitted.
@@ -99,7 +140,7 @@ impl<Request: Data> CheckedSender<Request> {
     /// Submits `request`. Waits while the queue is full.
     ///
     /// # Errors
-    /// Fails if the model does not accept the request.
+    /// Fails if the request is too large or not known to be accepted.
     ///
     /// # Cancel safety
     /// This method is cancel safe. If the future is dropped, the request was not submitted.

@@ -14,6 +14,7 @@ mod accounts;
 mod conformance;
 mod crdts;
 mod durable_cell;
+mod large_values;
 mod log_format;
 mod opacity;
 mod panics;

@@ -80,9 +80,24 @@ async fn submit_lines(ports: &[Port]) {
     while let Some(line) = lines.recv().await {
         match parse(ports, line.trim()) {
             Ok(submit) => submit.await,
-            Err(error) => tracing::warn!("ignoring the request {line:?}: {error}"),
+            Err(error) => {
+                let error = abbreviate(&error.to_string());
+                tracing::warn!("ignoring the request {:?}: {error}", abbreviate(&line));
+            }
         }
     }
+}
+
+/// Omits the middle of a long text, so that a large request does not flood the log.
+fn abbreviate(text: &str) -> String {
+    const END_BYTES: usize = 500;
+    if text.len() <= 2 * END_BYTES {
+        return text.to_owned();
+    }
+
+    let head = &text[..text.floor_char_boundary(END_BYTES)];
+    let tail = &text[text.ceil_char_boundary(text.len() - END_BYTES)..];
+    format!("{head}…{tail}")
 }
 
 /// Returns the lines of standard input that are not blank.

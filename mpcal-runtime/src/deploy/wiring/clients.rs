@@ -12,12 +12,17 @@ use crate::deploy::node::CAPACITY;
 use crate::deploy::plan::Plan;
 use crate::host::Boxed;
 use crate::resource::{input, Backlog, Durable, InputSender, OutputReceiver};
-use crate::standard::{CheckedClient, CheckedSender, ClientHandle, RequestFilter};
+use crate::standard::{AcceptedSet, CheckedClient, CheckedSender, ClientHandle, RequestFilter};
 use crate::value::opaque::readable;
 use crate::value::{Data, Eval, Value};
 
 /// The name under which a process's [`ClientHandle`] is among the handles of its parameters.
 const CLIENT: &str = "client handle";
+
+/// The size in bytes of the largest request, unless a setting gives another.
+const MAX_REQUEST: usize = 64 << 20;
+
+const REQUEST_SETTINGS: &[&str] = &["capacity", "max_message"];
 
 /// The requests and replies that no Rust code serves, and that `main` connects to standard input and output.
 #[derive(Default)]
@@ -74,16 +79,14 @@ pub(in crate::deploy) trait ReplyPort: Send + Sync {
     fn receive(&self) -> Boxed<Value>;
 }
 
-impl<T: Data> RequestPort for (InputSender<T>, Option<RequestFilter<T>>) {
+impl<T: Data> RequestPort for (InputSender<T>, RequestFilter<T>) {
     #[cfg(feature = "deploy")]
     fn submit(&self, request: &serde_json::Value) -> Result<Boxed<()>> {
         let (queue, filter) = self.clone();
         let request = crate::deploy::json::read(request)?;
-        if let Some(filter) = filter {
-            filter
-                .check(&request)
-                .map_err(|refusal| Error::new(refusal.to_string()))?;
-        }
+        filter
+            .check(&request)
+            .map_err(|error| Error::new(error.to_string()))?;
 
         Ok(Box::pin(async move { queue.send(request).await }))
     }
@@ -123,6 +126,25 @@ impl Usage {
             .capacity
             .unwrap_or(CAPACITY)
     }
+
+    /// Returns the size in bytes of the largest request. Unless the parameter has a limit, a request may be as large as
+    /// the messages for which any link is configured, because it could travel on any of them.
+    fn request_limit(&self, Start { core, .. }: &Start<'_>) -> usize {
+        let settings = &core.cluster.settings;
+        let link_limit = |variable: &&str| {
+            let link = settings
+                .resources
+                .get(*variable)
+                .cloned()
+                .unwrap_or_default();
+            let max_frame = link.max_frame.unwrap_or(settings.mailboxes.max_frame);
+            link.max_message.unwrap_or(MAX_REQUEST).max(max_frame)
+        };
+
+        let of_links = core.plan.links.keys().map(link_limit).max();
+        let of_parameter = self.target.settings(core).max_message;
+        of_parameter.or(of_links).unwrap_or(MAX_REQUEST)
+    }
 }
 
 /// A parameter that is mapped via `Requests`, with the facts that the compiler has found about it.
@@ -130,8 +152,8 @@ impl Usage {
 pub struct RequestParameter<'p, 'a, I, R, W> {
     parameter: Parameter<'p, 'a, I, R, W>,
     /// The requests that the console accepts.
-    filter: Option<RequestFilter<R>>,
-    /// `true` if the filter also applies to the handle.
+    accepted: Option<AcceptedSet<R>>,
+    /// `true` if that set also applies to the handle.
     is_declared: bool,
     /// `true` if the process shares its queue with no other.
     is_private: bool,
@@ -147,7 +169,7 @@ impl<I: Data, R: Data, W: Data> RequestParameter<'_, '_, I, R, W> {
         is_declared: bool,
         contains: impl Fn(&R) -> Eval<bool> + Send + Sync + 'static,
     ) -> Self {
-        self.filter = Some(RequestFilter {
+        self.accepted = Some(AcceptedSet {
             text,
             contains: Arc::new(contains),
         });
@@ -190,7 +212,7 @@ impl<I: Data, R: Data, W: Data> RequestParameter<'_, '_, I, R, W> {
             self.parameter.usage.name
         );
         let survey = |usage: &Usage, plan: &mut Plan| {
-            usage.configurable(plan, &["capacity"]);
+            usage.configurable(plan, REQUEST_SETTINGS);
             plan.durable
                 .extend((self.overlap == Some(true)).then(|| usage.own_pattern()));
         };
@@ -210,13 +232,18 @@ impl<I: Data, R: Data, W: Data> RequestParameter<'_, '_, I, R, W> {
 
                 let queue = client.requests();
                 core.provide(target.process, CLIENT, client.clone());
-                match self.filter.filter(|_| self.is_declared) {
-                    Some(filter) => core.provide(
+                if self.is_declared {
+                    let filter = RequestFilter {
+                        limit: usage.request_limit(start),
+                        accepted: self.accepted,
+                    };
+                    core.provide(
                         target.process,
                         target.parameter,
                         CheckedClient { client, filter },
-                    ),
-                    None => core.provide(target.process, target.parameter, client),
+                    );
+                } else {
+                    core.provide(target.process, target.parameter, client);
                 }
                 Ok(adapt(AnyIndex::<_, I>::new(queue)))
             },
@@ -226,14 +253,18 @@ impl<I: Data, R: Data, W: Data> RequestParameter<'_, '_, I, R, W> {
     /// Binds `Requests` to a queue.
     pub fn requests(self) -> Result<Erased<I, R, W>> {
         let name = format!("the requests {}", self.queue_name());
-        let survey = |usage: &Usage, plan: &mut Plan| usage.configurable(plan, &["capacity"]);
+        let survey = |usage: &Usage, plan: &mut Plan| usage.configurable(plan, REQUEST_SETTINGS);
         self.parameter.bind(
             survey,
             |usage @ Usage { target, .. }, start @ Start { core, .. }| {
                 let (sender, queue) =
                     core.shared(&name, || Ok::<_, Error>(input::<R>(usage.capacity(start))))?;
+                let filter = RequestFilter {
+                    limit: usage.request_limit(start),
+                    accepted: self.accepted,
+                };
                 if let Some(Console(ports)) = usage.console(start) {
-                    let queue = Box::new((sender.clone(), self.filter.clone()));
+                    let queue = Box::new((sender.clone(), filter.clone()));
                     ports.lock().push(Port::Requests {
                         id: usage.id.clone(),
                         parameter: target.parameter,
@@ -241,13 +272,14 @@ impl<I: Data, R: Data, W: Data> RequestParameter<'_, '_, I, R, W> {
                     });
                 }
 
-                match self.filter.filter(|_| self.is_declared) {
-                    Some(filter) => core.provide(
+                if self.is_declared {
+                    core.provide(
                         target.process,
                         target.parameter,
                         CheckedSender { sender, filter },
-                    ),
-                    None => core.provide(target.process, target.parameter, sender),
+                    );
+                } else {
+                    core.provide(target.process, target.parameter, sender);
                 }
                 Ok(adapt(AnyIndex::<_, I>::new(queue)))
             },
@@ -260,7 +292,7 @@ impl<'p, 'a, I: Data, R: Data, W: Data> Parameter<'p, 'a, I, R, W> {
     pub fn for_requests(self) -> RequestParameter<'p, 'a, I, R, W> {
         RequestParameter {
             parameter: self,
-            filter: None,
+            accepted: None,
             is_declared: false,
             is_private: false,
             overlap: None,

@@ -10,6 +10,7 @@ use tokio::task::JoinSet;
 
 use super::endpoint::Endpoint;
 use super::incarnations::Incarnations;
+use super::payload::{MAX_MESSAGE, MAX_RETRANSMITTED};
 use super::persistence::MailboxWal;
 use super::routes::{RouteOptions, Routes};
 use super::senders::Senders;
@@ -125,6 +126,30 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
     pub fn max_unread_bytes(mut self, bytes: usize) -> Self {
         self.routes.limits.max_unread = Some(bytes);
         self
+    }
+
+    /// Sets the limits in bytes for a link of a generated node, whose setting `max_message` is `configured` or 0.
+    ///
+    /// A model can repeat and combine requests that it has acknowledged, so no limit on requests bounds its messages.
+    /// A step that failed for a message's size would fail again after each restart.
+    pub(crate) fn link_limits(mut self, configured: usize) -> Self {
+        // Messages of the configured size can always fill the link's capacity, as they can in the model.
+        let usual_size = configured.max(self.config.max_frame);
+        let queue_bytes = usual_size
+            .saturating_mul(self.config.outbox_capacity)
+            .max(MAX_MESSAGE);
+
+        self.routes.limits.holds_oversized = true;
+        self.max_message(configured.max(MAX_MESSAGE))
+            .max_queued_bytes(queue_bytes)
+            .max_unread_bytes(queue_bytes)
+    }
+
+    /// Sets the limits in bytes for a protocol that sends whole values with relaxed delivery, and retransmits them.
+    pub(crate) fn replica_limits(self) -> Self {
+        self.max_message(MAX_MESSAGE)
+            .max_queued_bytes(MAX_RETRANSMITTED)
+            .max_unread_bytes(MAX_RETRANSMITTED)
     }
 
     /// Adds mailboxes whose inboxes are on this node.
@@ -456,4 +481,66 @@ fn other_message_type(name: &str) -> io::Error {
     let message =
         format!("the log holds messages of another type for mailbox {name}: add a migration");
     io::Error::new(io::ErrorKind::InvalidData, message)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::conformance::commit;
+    use crate::host::Address;
+    use crate::value::Str;
+    use crate::MappingMacro;
+
+    type Texts = Mailboxes<i64, Str>;
+
+    async fn receiver(
+        builder: MailboxesBuilder<i64, Str>,
+        peers: &Peers<i64>,
+    ) -> io::Result<Texts> {
+        let listener = Listener::bind(([127, 0, 0, 1], 0).into()).await?;
+        peers.insert(1, Address::from(listener.local_addr()?));
+        builder.listener(listener).local([1]).open()
+    }
+
+    async fn next_size(receiver: &mut Texts) -> usize {
+        loop {
+            match commit(|section| receiver.read(section, &1)).await {
+                Ok(text) => return text.len(),
+                Err(_) => host::sleep(Duration::from_millis(1)).await,
+            }
+        }
+    }
+
+    /// The first receiver accepts no chunks, like a generated node of 0.1.3.
+    #[tokio::test]
+    async fn a_link_holds_a_large_message_until_its_receiver_is_upgraded() -> io::Result<()> {
+        let builder = || Texts::builder(&MailboxConfig::default());
+        let peers = Peers::new();
+        let mut old = receiver(builder(), &peers).await?;
+        let mut sender = builder().link_limits(0).peers(&peers).open()?;
+        let mut send = async |size| {
+            let text = Str::from("x".repeat(size));
+            let step = commit(|section| sender.write(section, &1, text.clone()));
+            assert!(step.await.is_ok());
+        };
+
+        let run = async {
+            send(1).await;
+            send(2_000_000).await;
+            assert_eq!(next_size(&mut old).await, 1);
+            send(2_000_001).await;
+            drop(old);
+
+            // The first message comes again if its acknowledgement was lost.
+            let mut new = receiver(builder().link_limits(0), &peers).await?;
+            while next_size(&mut new).await != 2_000_000 {}
+            assert_eq!(next_size(&mut new).await, 2_000_001);
+            Ok(())
+        };
+        host::timeout(Duration::from_secs(60), run)
+            .await
+            .map_err(io::Error::other)?
+    }
 }

@@ -4,15 +4,16 @@
 //! the outbox keeps each message for retransmission until it is acknowledged.
 
 mod draining;
+mod messages;
 mod sending;
 
-use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
 
 pub(crate) use self::draining::DrainGoal;
+use self::messages::Messages;
 pub(super) use self::sending::{SendStatus, Target};
 use super::notify::MailboxNotify;
 use super::payload::{encoder, BulkStage, ByteLimits, Payload, Transfer, LARGE};
@@ -21,6 +22,7 @@ use super::persistence::{
 };
 use super::wire;
 use super::{Delivery, MailboxConfig, Message};
+use crate::base::encoding::encoded_size;
 use crate::base::error::{Abort, Error, StepResult};
 use crate::measure::Gauge;
 use crate::resource::local::waiters::Waiters;
@@ -63,7 +65,7 @@ pub(super) struct Outbox {
 /// A message normally stays until the receiver acknowledges it. With relaxed (at-most-once) delivery, it is removed as
 /// soon as it is sent.
 struct SendQueue {
-    messages: VecDeque<(Payload, FlushBarrier)>,
+    messages: Messages,
     /// The sequence number of the oldest message in the queue.
     first: u64,
     /// The sequence number of the next message to send.
@@ -108,12 +110,11 @@ impl Outbox {
         recovered: RecoveredMailbox,
     ) -> Self {
         let taken = recovered.taken.get(&LOCAL_SENDER).copied().unwrap_or(0);
-        let messages: VecDeque<_> = recovered
-            .messages
-            .into_values()
-            .flatten()
-            .map(|message| (Payload::Ready(message), FlushBarrier::default()))
-            .collect();
+        let mut messages = Messages::default();
+        for message in recovered.messages.into_values().flatten() {
+            messages.push(Payload::Ready(message), FlushBarrier::default());
+        }
+
         // Any recovered message may have been sent before the restart, so its acknowledgement must be accepted.
         let next = taken + 1 + messages.len() as u64;
         Self {
@@ -167,7 +168,7 @@ impl Outbox {
             let queue = self.queue.lock();
             (queue.messages.len(), queue.oversized, self.is_heavy(&queue))
         };
-        if let Some(size) = oversized {
+        if let Some(size) = oversized.filter(|_| !self.limits.holds_oversized) {
             return Err(self.too_large(size));
         }
         if length + staged.messages.len() >= self.capacity.min(bound) || is_heavy {
@@ -177,30 +178,41 @@ impl Outbox {
                 Ok(())
             };
         }
-        if is_bulk {
-            staged.messages.push(Payload::Bulk(encoder(message)));
-            return Ok(());
-        }
-        let most = self.max_message.load(Ordering::Relaxed);
-        let is_reliable = self.delivery.is_reliable();
-        let limit = if is_reliable { usize::MAX } else { LARGE };
-        staged
-            .messages
-            .push(match wire::encode_bounded(message, limit) {
-                Some(encoded) if is_reliable && encoded.len() > most => {
-                    return Err(self.too_large(encoded.len()));
-                }
-                Some(encoded) => Payload::Ready(encoded.into()),
-                None if is_reliable => {
-                    let text = format!(
-                        "cannot encode a message to mailbox {}: check its `Serialize` impl",
-                        self.name
-                    );
-                    return Err(Error::Resource(text).into());
-                }
-                None => Payload::Large(encoder(message)),
-            });
+
+        let payload = if is_bulk {
+            Payload::Bulk(encoder(message))
+        } else if self.delivery.is_reliable() {
+            self.reliable_payload(message)?
+        } else {
+            self.relaxed_payload(message)
+        };
+        staged.messages.push(payload);
         Ok(())
+    }
+
+    fn reliable_payload(&self, message: &impl Message) -> StepResult<Payload> {
+        let Some(encoded) = wire::encode_bounded(message, usize::MAX) else {
+            let name = &self.name;
+            let text =
+                format!("cannot encode a message to mailbox {name}: check its `Serialize` impl");
+            return Err(Error::Resource(text).into());
+        };
+
+        let is_oversized = encoded.len() > self.max_message.load(Ordering::Relaxed);
+        if is_oversized && !self.limits.holds_oversized {
+            return Err(self.too_large(encoded.len()));
+        }
+        Ok(Payload::Ready(encoded.into()))
+    }
+
+    fn relaxed_payload(&self, message: &impl Message) -> Payload {
+        if let Some(encoded) = wire::encode_bounded(message, LARGE) {
+            return Payload::Ready(encoded.into());
+        }
+
+        // Measuring takes a pass over the message, which only a limit in bytes justifies.
+        let size = self.limits.max_queued.and_then(|_| encoded_size(message));
+        Payload::Large(encoder(message), size.unwrap_or(LARGE))
     }
 
     /// Returns the number of messages in `staged`.
@@ -226,14 +238,8 @@ impl Outbox {
 
     /// Returns `true` if the messages in `queue` exceed the limit in bytes.
     fn is_heavy(&self, queue: &SendQueue) -> bool {
-        let queued = || {
-            queue
-                .messages
-                .iter()
-                .map(|(payload, _)| payload.size())
-                .sum::<usize>()
-        };
-        self.limits.max_queued.is_some_and(|most| queued() > most)
+        let queued = queue.messages.byte_count();
+        self.limits.max_queued.is_some_and(|most| queued > most)
     }
 
     /// Queues a message, or returns `false` if the message is too large or the outbox is full. This method is for code
@@ -248,7 +254,7 @@ impl Outbox {
             }
             queue
                 .messages
-                .push_back((Payload::Ready(encoded.into()), marks.clone()));
+                .push(Payload::Ready(encoded.into()), marks.clone());
             self.length.set(queue.messages.len() as f64);
         }
         self.mark_ready();
@@ -321,7 +327,7 @@ impl Outbox {
             .saturating_add(1)
             .saturating_sub(queue.first)
             .min(queue.messages.len() as u64);
-        queue.messages.drain(..count as usize);
+        queue.messages.remove_oldest(count as usize);
         queue.first += count;
         queue.completed += count;
         queue.next = queue.next.max(queue.first);
@@ -366,7 +372,7 @@ impl Outbox {
         if self.delivery == Delivery::Relaxed {
             let mut queue = self.queue.lock();
             queue.first += queue.messages.len() as u64;
-            queue.messages.clear();
+            queue.messages = Messages::default();
             (queue.next, queue.transfer, queue.bulk) = (queue.first, None, None);
             self.record_length(0);
         }
@@ -390,8 +396,8 @@ impl Outbox {
         let queue = self.queue.lock();
         let messages = queue
             .messages
-            .iter()
-            .filter_map(|(message, _)| message.ready().cloned())
+            .payloads()
+            .filter_map(|message| message.ready().cloned())
             .collect();
         (
             Watermarks::from([(LOCAL_SENDER, queue.first - 1)]),
@@ -469,9 +475,9 @@ impl Cell for Outbox {
             store.mark_stored();
         }
         let mut queue = self.queue.lock();
-        queue
-            .messages
-            .extend(staged.messages.drain(..).map(|m| (m, marks.clone())));
+        for message in staged.messages.drain(..) {
+            queue.messages.push(message, marks.clone());
+        }
         self.length.set(queue.messages.len() as f64);
     }
 

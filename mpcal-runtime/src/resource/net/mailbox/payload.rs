@@ -13,6 +13,12 @@ pub(super) const LARGE: usize = 1 << 20;
 /// The largest number of a message's bytes in one chunk. Other messages wait for at most one chunk of each transfer.
 const CHUNK: usize = 1 << 16;
 
+/// The size in bytes of the largest message between generated nodes or between replicas, unless a setting raises it.
+pub(super) const MAX_MESSAGE: usize = 1 << 30;
+
+/// The size in bytes of the queued messages at which a protocol that retransmits loses further ones.
+pub(super) const MAX_RETRANSMITTED: usize = 64 << 20;
+
 /// The limits in bytes that a [`MailboxesBuilder`](super::MailboxesBuilder) adds to the configuration.
 #[derive(Clone, Copy, Default)]
 pub(super) struct ByteLimits {
@@ -22,6 +28,8 @@ pub(super) struct ByteLimits {
     pub(super) max_queued: Option<usize>,
     /// The size of the unread messages at which a relaxed receiver drops large messages.
     pub(super) max_unread: Option<usize>,
+    /// `true` if a reliable message that is too large waits in its outbox, and `false` if it fails its critical section.
+    pub(super) holds_oversized: bool,
 }
 
 /// A closure that serializes a message. It runs when the message is due to be sent, so that the critical section does
@@ -36,8 +44,8 @@ pub(super) fn encoder(message: &impl Message) -> Encoder {
 /// The content of a message in an outbox: its serialized bytes, or a placeholder if it has not been serialized.
 pub(super) enum Payload {
     Ready(Bytes),
-    /// A large message that has not been serialized yet.
-    Large(Encoder),
+    /// A large message that has not been serialized yet, and a lower bound of its size in bytes.
+    Large(Encoder, usize),
     /// A bulk message that has not been serialized yet. It leaves the queue when it is due, so that later messages
     /// overtake it.
     Bulk(Encoder),
@@ -51,7 +59,7 @@ impl Payload {
     pub(super) fn ready(&self) -> Option<&Bytes> {
         match self {
             Self::Ready(bytes) => Some(bytes),
-            Self::Large(_) | Self::Bulk(_) | Self::Encoding | Self::Unsendable => None,
+            Self::Large(..) | Self::Bulk(_) | Self::Encoding | Self::Unsendable => None,
         }
     }
 
@@ -59,8 +67,8 @@ impl Payload {
     pub(super) fn size(&self) -> usize {
         match self {
             Self::Ready(bytes) => bytes.len(),
-            Self::Large(_) | Self::Encoding => LARGE,
-            Self::Bulk(_) | Self::Unsendable => 0,
+            Self::Large(_, size) => *size,
+            Self::Bulk(_) | Self::Encoding | Self::Unsendable => 0,
         }
     }
 }

@@ -95,7 +95,7 @@ impl Outbox {
                     self.advance(queue);
                     continue;
                 }
-                Payload::Large(encode) | Payload::Bulk(encode) => {
+                Payload::Large(encode, _) | Payload::Bulk(encode) => {
                     if self.encode_apart(sequence, encode) {
                         return SendStatus::Idle;
                     }
@@ -168,7 +168,10 @@ impl Outbox {
         let bytes = match bytes {
             Some(bytes) if bytes.len() <= most => bytes,
             Some(bytes) if self.delivery.is_reliable() => {
-                queue.oversized = Some(bytes.len());
+                let is_new = queue.oversized.replace(bytes.len()).is_none();
+                if is_new && self.limits.holds_oversized {
+                    self.warn_oversized(bytes.len(), most);
+                }
                 return None;
             }
             bytes => {
@@ -199,11 +202,19 @@ impl Outbox {
     fn advance(&self, queue: &mut SendQueue) {
         queue.next += 1;
         if self.delivery == Delivery::Relaxed {
-            queue.messages.pop_front();
+            queue.messages.remove_oldest(1);
             queue.first += 1;
             queue.completed += 1;
             self.record_length(queue.messages.len());
         }
+    }
+
+    fn warn_oversized(&self, size: usize, most: usize) {
+        let name = &self.name;
+        log_warning(&format!(
+            "messages to mailbox {name} wait, because the next has {size} bytes and the connection carries at most \
+             {most}: upgrade the receiver if it runs 0.1.3 or earlier, or else raise `max_message` on both nodes"
+        ));
     }
 
     fn warn_untranslatable(&self, reason: &str) {
