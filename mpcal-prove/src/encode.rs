@@ -18,8 +18,8 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::sync::atomic::Ordering;
 
-use foldhash::{HashMap, HashSet};
-use mpcal_eval::spec::{Builtin, DefinitionId, Location, Term};
+use foldhash::HashMap;
+use mpcal_eval::spec::{Builtin, DefinitionId, Location, Term, TermKind};
 
 pub(crate) use self::actions::{Failure, Path};
 use self::scope::Scope;
@@ -43,6 +43,17 @@ pub(crate) struct Check {
     pub(crate) location: Location,
     /// The condition in words.
     pub(crate) claim: &'static str,
+    strictness: Strictness,
+}
+
+/// The certainty that the evaluator makes a check. Proving a check that it skips is harmless, but assuming one would
+/// remove steps that do not fail.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Strictness {
+    Strict,
+    /// The check is for an element of a collection, and is made if the collection is needed in full.
+    Elementwise,
+    Skippable,
 }
 
 /// A value with the checks of its evaluation.
@@ -182,8 +193,42 @@ impl<'p> Encoder<'p> {
     }
 
     fn value(&mut self, term: &'p Term, scope: &Scope<'p>) -> Symbolic {
-        self.attempt(term.location, |this| this.evaluate(term, scope))
-            .unwrap_or_else(|reason| Part::Opaque(reason).into())
+        let start = self.checks.len();
+        let value = self
+            .attempt(term.location, |this| this.evaluate(term, scope))
+            .unwrap_or_else(|reason| Symbolic::from(Part::Opaque(reason)));
+
+        // A quantifier stops at the element that decides it, and a lookup or a test need not build its collection.
+        let is_selection = matches!(
+            term.kind,
+            TermKind::Choose(..)
+                | TermKind::Builtin(
+                    Builtin::Apply | Builtin::Domain | Builtin::Intersection | Builtin::Difference,
+                    _
+                )
+        );
+        if is_selection || value.as_scalar().is_some() {
+            self.weaken_checks(start, Strictness::Elementwise, Strictness::Skippable);
+        }
+        value
+    }
+
+    /// Changes the strictness of the checks from the position `start` on, if they may be assumed.
+    fn weaken_checks(&mut self, start: usize, from: Strictness, to: Strictness) {
+        if self.problem.assumes_no_failures && self.is_in_action {
+            let checks = self.checks.iter_mut().skip(start);
+            checks
+                .filter(|check| check.strictness == from)
+                .for_each(|check| check.strictness = to);
+        }
+    }
+
+    /// Runs `work` for a part of a value that the evaluator may compute only on demand.
+    fn lazily<T>(&mut self, work: impl FnOnce(&mut Self) -> T) -> T {
+        let start = self.checks.len();
+        let result = work(self);
+        self.weaken_checks(start, Strictness::Strict, Strictness::Elementwise);
+        result
     }
 
     fn check(&mut self, condition: Formula, claim: &'static str) {
@@ -193,6 +238,7 @@ impl<'p> Encoder<'p> {
                 condition,
                 location: self.cx.location.get(),
                 claim,
+                strictness: Strictness::Strict,
             });
         }
     }
@@ -215,11 +261,15 @@ impl<'p> Encoder<'p> {
 
         let mut checks = self.take_checks(start);
         if checks.len() > MAX_CHECKS {
-            checks = vec![Check {
-                condition: Formula::all(checks.iter().map(|own| own.condition)),
+            checks.sort_by_key(|check| check.strictness);
+            let groups = checks.chunk_by(|one, other| one.strictness == other.strictness);
+            let combine = |group: &[Check]| Check {
+                condition: Formula::all(group.iter().map(|check| check.condition)),
                 location: self.cx.location.get(),
                 claim: "the evaluation succeeds",
-            }];
+                strictness: group[0].strictness,
+            };
+            checks = groups.map(combine).collect();
         }
 
         for mut check in checks {
@@ -231,18 +281,25 @@ impl<'p> Encoder<'p> {
 
     /// Runs `work` for the element of an open generator.
     fn for_element<T>(&mut self, generator: &Generator, work: impl FnOnce(&mut Self) -> T) -> T {
-        self.given(&generator.variables, generator.condition, work)
+        self.lazily(|this| this.given(&generator.variables, generator.condition, work))
     }
 
     /// Removes the checks from the position `start` on, and returns those that are distinct and not trivial.
     fn take_checks(&mut self, start: usize) -> Vec<Check> {
-        let mut seen = HashSet::<Vec<Formula>>::default();
+        let mut seen = HashMap::<Vec<Formula>, Strictness>::default();
         let mut checks = self.checks.split_off(start);
         checks.retain(|check| {
             // A check that recurs under more conditions has the earlier denial as a suffix.
             let denial = (!check.condition).conjuncts();
-            let is_implied = (1..denial.len()).any(|start| seen.contains(&denial[start..]));
-            !check.condition.is_true() && !is_implied && seen.insert(denial)
+            let mut earlier =
+                (0..denial.len().max(1)).filter_map(|start| seen.get(&denial[start..]));
+            if check.condition.is_true()
+                || earlier.any(|strictness| *strictness <= check.strictness)
+            {
+                return false;
+            }
+            seen.insert(denial, check.strictness);
+            true
         });
         checks
     }

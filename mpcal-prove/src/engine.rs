@@ -234,8 +234,8 @@ impl<'p> Engine<'p> {
         if self.settings.assumes_no_failures {
             summary
                 .assumptions
-                .push("no assertion or evaluation fails in a step or a ghost update, even for the elements of a quantifier, \
-                 set or function that the checker skips (`--assume-no-failures`)".into());
+                .push("no assertion or evaluation fails in a step of the model, nor in an unused element of a collection that \
+                 it builds (`--assume-no-failures`)".into());
         } else {
             summary.unsupported = self.exact.system.gaps();
         }

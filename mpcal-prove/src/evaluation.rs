@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use mpcal_eval::spec::Spec;
-use mpcal_eval::{Error, Evaluator, Program};
+use mpcal_eval::{Error, Evaluator, Program, SetupError};
 use mpcal_values::Value;
 
 /// The time limit for all evaluations of one program.
@@ -17,12 +17,17 @@ pub(crate) const MEMORY_BYTES: u64 = 1 << 30;
 /// A function that inspects the state that an evaluator has loaded.
 pub(crate) type Visitor<'f, T> = dyn FnMut(&Program, &mut Evaluator, &[u32]) -> Option<T> + 'f;
 
-/// Loads each initial state of `spec` until `visit` returns a result. A specification with a false assumption has none.
-pub(crate) fn find_initial<T>(spec: &Spec, visit: &mut Visitor<'_, T>) -> Result<Option<T>, Error> {
+/// Compiles `spec`, and evaluates its assumptions.
+pub(crate) fn compile(spec: &Spec) -> Result<Program, SetupError> {
     let mut options = mpcal_eval::Options::default();
     options.deadline = Some(Instant::now() + EVALUATION_TIME);
     options.memory = Some(MEMORY_BYTES);
-    let Ok(program) = Program::new(spec, options).map(Arc::new) else {
+    Program::new(spec, options)
+}
+
+/// Loads each initial state of `spec` until `visit` returns a result. A specification with a false assumption has none.
+pub(crate) fn find_initial<T>(spec: &Spec, visit: &mut Visitor<'_, T>) -> Result<Option<T>, Error> {
+    let Ok(program) = compile(spec).map(Arc::new) else {
         return Ok(None);
     };
 

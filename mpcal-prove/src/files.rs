@@ -18,7 +18,7 @@ use crate::suggest::Suggestion;
 pub fn prove(path: impl AsRef<Path>, options: &Options) -> Result<Report, Error> {
     let path = path.as_ref();
     let beside = path.with_extension("cfg");
-    let source = read(path).map_err(Error::new)?;
+    let mut source = read(path).map_err(Error::new)?;
     let configuration =
         read(options.configuration.as_ref().unwrap_or(&beside)).map_err(Error::new)?;
 
@@ -42,15 +42,25 @@ pub fn prove(path: impl AsRef<Path>, options: &Options) -> Result<Report, Error>
     };
 
     let configuration = Some(&configuration);
-    let compilation = compile(source.clone(), options);
-    let Some(suggestion) = Suggestion::find(&compilation, configuration, options)? else {
-        return prove_compilation(&compilation, configuration, options, &mut |_, _| {});
-    };
-
     let mut options = options.clone();
-    let compilation = compile(suggestion.apply(&source, &mut options), &options);
-    let mut report = prove_compilation(&compilation, configuration, &options, &mut |_, _| {})?;
-    suggestion.annotate(&mut report);
+    let mut compilation = compile(source.clone(), &options);
+    let suggestion = Suggestion::find(&compilation, configuration, &options)?;
+    if let Some(suggestion) = &suggestion {
+        source = suggestion.apply(&source, &mut options);
+        compilation = compile(source.clone(), &options);
+    }
+
+    let recompile = |options: &Options| compile(source.clone(), options);
+    let mut report = prove_compilation(
+        &compilation,
+        &recompile,
+        configuration,
+        &options,
+        &mut |_, _| {},
+    )?;
+    if let Some(suggestion) = suggestion {
+        suggestion.annotate(&mut report);
+    }
     Ok(report)
 }
 

@@ -49,6 +49,8 @@ pub struct Options {
     /// A flag that stops the proof.
     #[doc(hidden)]
     pub interrupt: Option<&'static AtomicBool>,
+    /// The properties that stay although `invariants` replaces the configuration's list.
+    pub(crate) properties: Vec<String>,
 }
 
 impl Default for Options {
@@ -71,6 +73,7 @@ impl Default for Options {
             only_steps: Vec::new(),
             dump: None,
             interrupt: None,
+            properties: Vec::new(),
         }
     }
 }
@@ -86,7 +89,11 @@ impl Options {
             .invariants
             .iter()
             .map(|name| format!("INVARIANT {name}\n"));
-        let amendments: String = constants.chain(invariants).collect();
+        let properties = self
+            .properties
+            .iter()
+            .map(|name| format!("PROPERTY {name}\n"));
+        let amendments: String = constants.chain(invariants).chain(properties).collect();
 
         let mut proof = ProofOptions::default();
         proof.pins = self.pinned_names(Some(&configuration));

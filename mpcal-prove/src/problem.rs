@@ -5,6 +5,7 @@
 mod constants;
 mod ghosts;
 mod inference;
+mod properties;
 mod types;
 mod unifier;
 
@@ -12,13 +13,13 @@ use std::sync::atomic::AtomicBool;
 
 use mpcal_compiler::diagnostic::{nearest, Diagnostic};
 use mpcal_compiler::{Source, Sources, Span, SpecCompilation};
-use mpcal_eval::spec::{Builtin, DefinitionId, Spec, Term, TermKind};
+use mpcal_eval::spec::{Builtin, DefinitionId, NamedTerm, Spec, Term, TermKind};
 use mpcal_values::Value;
 
 pub(crate) use self::types::Type;
 use crate::options::{annotated_names, Options};
 use crate::report::Error;
-use crate::terms::{apply, conjuncts, is_temporal, named, outside_subscript, span};
+use crate::terms::{outside_subscript, span};
 
 /// A specification whose invariants are to be proved for all values of `constants`.
 #[derive(Clone, Debug, Default)]
@@ -31,6 +32,12 @@ pub(crate) struct Problem {
     pub(crate) notes: Vec<String>,
     /// The properties that are not invariants.
     pub(crate) skipped_properties: Vec<String>,
+    /// The conjuncts of those properties that a finite behaviour may violate, each with its property's name.
+    pub(crate) skipped_safety: Vec<NamedTerm>,
+    /// The indices of the ghost variables.
+    pub(crate) ghosts: Vec<usize>,
+    /// `true` if the model's steps are assumed not to fail. Ghost updates never are.
+    pub(crate) assumes_no_failures: bool,
     /// A flag that stops the encoding.
     pub(crate) interrupt: Option<&'static AtomicBool>,
     pub(crate) warnings: Vec<Diagnostic>,
@@ -78,11 +85,12 @@ impl Problem {
 
         let mut problem = Self {
             spec: spec.clone(),
+            assumes_no_failures: options.assumes_no_failures,
             interrupt: options.interrupt,
             ..Self::default()
         };
         problem.remove_bounds();
-        problem.take_properties();
+        properties::classify(&mut problem);
         for lemma in &options.only_lemmas {
             let names = problem.spec.definitions.iter().map(|own| &*own.name);
             require_known("`--lemma`", "invariant", lemma, names.collect())?;
@@ -103,6 +111,10 @@ impl Problem {
 
     pub(crate) fn name_of(&self, constant: &Constant) -> &str {
         &self.spec.definitions[constant.definition.0 as usize].name
+    }
+
+    pub(crate) fn has_checks_to_prove(&self) -> bool {
+        !self.assumes_no_failures || !self.ghosts.is_empty()
     }
 
     /// Removes the entries that only restrict or describe a search.
@@ -128,29 +140,6 @@ impl Problem {
         spec.symmetry = None;
         spec.view = None;
         spec.alias = None;
-    }
-
-    /// Turns each property of the form `[]P` into an invariant, and skips the others.
-    fn take_properties(&mut self) {
-        for property in std::mem::take(&mut self.spec.properties) {
-            let definitions = &self.spec.definitions;
-            let is_temporal = |part: &Term| is_temporal(definitions, part);
-            let predicate = |part: &Term| match &part.kind {
-                TermKind::Builtin(Builtin::Always, operands) if !is_temporal(&operands[0]) => {
-                    Some(operands[0].clone())
-                }
-                _ => None,
-            };
-
-            let parts = conjuncts(definitions, &property.term, &is_temporal);
-            match parts.into_iter().map(predicate).collect() {
-                Some(predicates) => self
-                    .spec
-                    .invariants
-                    .push(named(&property.name, apply(Builtin::And, predicates))),
-                None => self.skipped_properties.push(property.name.to_string()),
-            }
-        }
     }
 
     fn has_arithmetic(&self) -> bool {

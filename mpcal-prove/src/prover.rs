@@ -1,4 +1,7 @@
-//! The order of a proof: the problem, its obligations, the replay of a witness, a search, and the check for vacuity.
+//! The order of a proof: the problem, its obligations, the replay of a witness, a search, and the checks for vacuity
+//! and for the coverage of the configured instance.
+
+mod coverage;
 
 use std::sync::atomic::Ordering;
 use std::sync::mpsc::{self, RecvTimeoutError};
@@ -6,14 +9,14 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use mpcal_check::Failure;
-use mpcal_compiler::diagnostic::{count_of, Diagnostic};
+use mpcal_compiler::diagnostic::{count_of, Diagnostic, Severity};
 use mpcal_compiler::{Source, Span, SpecCompilation};
 
 use crate::engine::{Engine, Goal, Open, Settings, Summary, Unsupported, Vacuity};
 use crate::evaluation::initial_state;
 use crate::options::Options;
 use crate::problem::Problem;
-use crate::replay::{search, Instance, Refutation};
+use crate::replay::{search, Instance, Refutation, SearchResult};
 use crate::report::{Counterexample, Error, Report, Verdict};
 use crate::solver::Solvers;
 use crate::terms::span;
@@ -26,19 +29,20 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The time for which the checker tries to contradict a finished proof.
 const CROSS_CHECK_TIME: Duration = Duration::from_millis(400);
 
-/// Proves a module that was compiled with [`Options::for_compiler`]. `progress` receives the numbers of finished and
-/// of all obligations.
+/// Proves a module that was compiled with [`Options::for_compiler`]. `compile` must do the same for other options.
+/// `progress` receives the numbers of finished and of all obligations.
 ///
 /// # Errors
 /// Fails in the same cases as [`prove`](crate::prove).
 pub fn prove_compilation(
     compilation: &SpecCompilation,
+    compile: &dyn Fn(&Options) -> SpecCompilation,
     configuration: Option<&Source>,
     options: &Options,
     progress: &mut (dyn FnMut(usize, usize) + Send),
 ) -> Result<Report, Error> {
     let start = Instant::now();
-    supervise(options, |settings| {
+    let (mut report, doubts, solvers) = supervise(options, |settings| {
         let problem = Problem::new(compilation, configuration, options)?;
         let solvers = Solvers::find().map_err(Error::new)?;
 
@@ -50,11 +54,36 @@ pub fn prove_compilation(
             }
             Err(unsupported) => prover.give_up(&[], &[unsupported]),
         }
-        Ok(Report {
-            elapsed: start.elapsed(),
-            ..prover.report
-        })
-    })
+        Ok((
+            prover.report,
+            coverage::doubts(&problem, compilation),
+            solvers,
+        ))
+    })?;
+
+    if report.verdict == Verdict::Proved {
+        let gap = coverage::check(
+            &doubts,
+            compilation,
+            compile,
+            configuration,
+            options,
+            &solvers,
+        )?;
+        if is_interrupted(options) {
+            report.verdict = Verdict::Unknown;
+            report.summary = "the proof was interrupted".to_owned();
+        } else if let Some(gap) = gap {
+            if gap.severity == Severity::Error {
+                report.verdict = Verdict::Unknown;
+                report.summary.clone_from(&gap.message);
+            }
+            report.diagnostics.insert(0, gap);
+        }
+    }
+
+    report.elapsed = start.elapsed();
+    Ok(report)
 }
 
 /// Runs `work` on a large stack, and sets the `stop` flag of its settings after an interrupt.
@@ -210,8 +239,10 @@ impl<'p> Prover<'p> {
                 break;
             }
 
-            if let Some(found) = search(&instance, self.compilation, self.options, share) {
-                self.report_false(found, None);
+            if let SearchResult::Violation(found) =
+                search(&instance, self.compilation, self.options, share)
+            {
+                self.report_false(*found, None);
                 return true;
             }
         }
@@ -364,7 +395,7 @@ impl<'p> Prover<'p> {
         self.report.summary = texts.join(" and ");
     }
 
-    /// Accepts the proof, unless it is vacuous or the checker contradicts it.
+    /// Accepts the proof, unless it is vacuous, omits a safety property, or is contradicted by the checker.
     fn conclude(&mut self, vacuity: &Vacuity) {
         let assumption = self.problem.spec.assumptions.first();
         let at = self.first_line(
@@ -429,6 +460,10 @@ impl<'p> Prover<'p> {
             self.warn(constant.declaration, message, help);
         }
 
+        if !self.problem.skipped_safety.is_empty() {
+            return self.report_skipped_safety();
+        }
+
         self.report.verdict = Verdict::Proved;
         self.report.summary = match &self.report.invariants[..] {
             [] if self.options.assumes_no_failures => {
@@ -437,6 +472,23 @@ impl<'p> Prover<'p> {
             [] => "no step fails (the configuration lists no invariant)".to_owned(),
             names => names.join(", "),
         };
+    }
+
+    fn report_skipped_safety(&mut self) {
+        let mut names = Vec::new();
+        for property in &self.problem.skipped_safety {
+            let at = self.first_line(span(property.term.location));
+            let message = format!("cannot prove the safety property {}", property.name);
+            let error = Diagnostic::error("not-proved", at, message)
+                .because("this does not have the form `[]P` for a state predicate `P`")
+                .help("check it with `verify`, and name what to prove with `--invariant`");
+            self.report.diagnostics.push(error);
+            names.push(&*property.name);
+        }
+        self.report.summary = format!(
+            "the invariants are inductive, but the proof omits {}",
+            names.join(", ")
+        );
     }
 
     fn warn(&mut self, at: Span, message: String, help: &str) {

@@ -17,7 +17,7 @@ use mpcal_eval::{Check, ErrorKind, Evaluator, Program};
 use mpcal_values::Value;
 
 pub(crate) use self::instance::Instance;
-pub(crate) use self::search::search;
+pub(crate) use self::search::{search, SearchResult};
 use crate::engine::{Goal, Open, Witness};
 use crate::evaluation::{find_initial, initial_state, values};
 use crate::options::Options;
@@ -42,7 +42,7 @@ const LIMITATIONS: [&str; 10] = [
     "this check",
 ];
 
-fn is_limitation(message: &str) -> bool {
+pub(crate) fn is_limitation(message: &str) -> bool {
     !message.contains("assertion failed") && LIMITATIONS.iter().any(|part| message.contains(part))
 }
 
@@ -229,7 +229,9 @@ impl Stepper {
             instance,
             step: open.step.clone(),
             lemma,
-            counts_failures: !options.assumes_no_failures,
+            // Under that assumption, only a ghost update has such a goal.
+            counts_failures: !options.assumes_no_failures
+                || matches!(open.goal, Goal::NoFailure(_)),
         }
     }
 

@@ -80,6 +80,8 @@ impl Obstacle {
 pub struct Suggestion {
     /// The names of the user's invariants.
     invariants: Vec<String>,
+    /// The names of the user's properties.
+    properties: Vec<String>,
     /// The name and the definition of each lemma.
     lemmas: Vec<(String, String)>,
     obstacle: Option<Obstacle>,
@@ -133,8 +135,15 @@ impl Suggestion {
                 .spec()
                 .into_iter()
                 .flat_map(|own| &own.invariants);
+            let properties = compilation
+                .spec()
+                .into_iter()
+                .flat_map(|spec| &spec.properties);
             Ok(Some(Self {
                 invariants: invariants.map(|own| own.name.to_string()).collect(),
+                properties: properties
+                    .map(|property| property.name.to_string())
+                    .collect(),
                 lemmas: result
                     .iter()
                     .flatten()
@@ -158,6 +167,7 @@ impl Suggestion {
         if !self.lemmas.is_empty() {
             let names = self.lemmas.iter().map(|(name, _)| name);
             options.invariants = self.invariants.iter().chain(names).cloned().collect();
+            options.properties.clone_from(&self.properties);
         }
         if let Some(directory) = &self.directory {
             options.cache = Some(directory.path().to_owned());

@@ -97,7 +97,7 @@ impl Prove {
         limits::handle_interrupts().map_err(|error| report::error(format, None, &error, None))?;
 
         let unreadable = |error| report::file_error(format, &error);
-        let source = config.source(&self.file).map_err(unreadable)?;
+        let mut source = config.source(&self.file).map_err(unreadable)?;
         let configuration = config.configuration_of(&self.file).map_err(unreadable)?;
         let configuration = configuration.or_else(|| route::bundled_configuration(&source));
 
@@ -113,14 +113,15 @@ impl Prove {
         let suggestion = Suggestion::find(&compilation, configuration.as_ref(), &options)
             .map_err(|error| show_error(&error, compilation.sources(), format))?;
         if let Some(suggestion) = &suggestion {
-            let extended = suggestion.apply(&source, &mut options);
-            compilation = compile(config, &extended, configuration.as_ref(), &options);
+            source = suggestion.apply(&source, &mut options);
+            compilation = compile(config, &source, configuration.as_ref(), &options);
         }
         let sources = compilation.sources();
 
         let mut progress = Progress::new(format);
         let result = prove_compilation(
             &compilation,
+            &|options| compile(config, &source, configuration.as_ref(), options),
             configuration.as_ref(),
             &options,
             &mut |done, total| progress.show(done, total),

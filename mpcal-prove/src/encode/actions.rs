@@ -9,7 +9,7 @@ use mpcal_eval::spec::{Binder, Builtin, Location, Term, TermKind};
 
 use super::binders::only_element;
 use super::scope::Scope;
-use super::{Check, Encoder};
+use super::{Check, Encoder, Strictness};
 use crate::smt::{Formula, Sort};
 use crate::symbolic::{Part, Symbolic, Unsupported};
 
@@ -31,7 +31,7 @@ pub(crate) struct Path {
     is_naming: bool,
 }
 
-/// A check, with the path that reaches it.
+/// A check that must be proved, with the path that reaches it.
 pub(crate) struct Failure {
     pub(crate) step: Arc<str>,
     pub(crate) location: Location,
@@ -82,6 +82,8 @@ pub(super) struct Executor<'e, 'p> {
     pub(super) steps: Vec<(Arc<str>, Location)>,
     /// The variables that the lemmas mention.
     pub(super) observed: Vec<usize>,
+    /// `true` while the new value of a ghost variable is evaluated.
+    pub(super) is_in_ghost_update: bool,
 }
 
 impl<'p> Executor<'_, 'p> {
@@ -96,9 +98,17 @@ impl<'p> Executor<'_, 'p> {
         let result = self.encoder.attempt(location, work);
 
         let guard = path.guard();
+
+        // A ghost update is no part of the model, so assuming its checks would remove real steps.
+        let is_assumed = self.encoder.problem.assumes_no_failures && !self.is_in_ghost_update;
         for check in self.encoder.take_checks(0) {
-            if !path.passed.contains(&check.condition) {
-                path.passed.push(check.condition);
+            let is_ignored = is_assumed && check.strictness == Strictness::Skippable;
+            if is_ignored || path.passed.contains(&check.condition) {
+                continue;
+            }
+
+            path.passed.push(check.condition);
+            if !is_assumed {
                 self.failures.push(Failure {
                     step: Arc::clone(&path.step),
                     location: path.location,
@@ -307,7 +317,10 @@ impl<'p> Executor<'_, 'p> {
             let assigned = if *operator == Builtin::In {
                 self.pick(&operands[1], scope, path)
             } else {
-                Some((self.value(&operands[1], scope, &mut path), path))
+                self.is_in_ghost_update = self.encoder.problem.ghosts.contains(&variable);
+                let value = self.value(&operands[1], scope, &mut path);
+                self.is_in_ghost_update = false;
+                Some((value, path))
             };
 
             // The evaluation of an undefined value always fails, so the path has no successor.

@@ -211,7 +211,7 @@ impl<'p> Encoder<'p> {
         };
         cx.function(domain.clone(), |variables, key| {
             self.given(variables, cx.contains(&domain, key), |this| {
-                result(this, key)
+                this.lazily(|this| result(this, key))
             })
         })
         .into()

@@ -78,7 +78,7 @@ impl<'p> Encoder<'p> {
             Builtin::Union | Builtin::Intersection | Builtin::Difference
         ) {
             let first = self.membership(&operands[0], scope);
-            let second = self.membership(&operands[1], scope);
+            let second = self.lazily(|this| this.membership(&operands[1], scope));
             Box::new(move |value| {
                 if operator == Builtin::Union {
                     return first(value) | second(value);

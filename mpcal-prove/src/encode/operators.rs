@@ -125,7 +125,7 @@ impl<'p> Encoder<'p> {
             Builtin::Unchanged => self.is_unchanged(&operands[0], scope).into(),
             Builtin::Assert => {
                 let condition = self.truth(&operands[0], scope);
-                self.value(&operands[1], scope);
+                self.lazily(|this| this.value(&operands[1], scope));
                 self.check(condition, "the assertion holds");
                 condition.into()
             }

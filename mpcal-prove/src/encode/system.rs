@@ -316,6 +316,7 @@ impl<'p> Encoder<'p> {
         );
         let mut executor = Executor {
             observed: self.observed_variables(),
+            is_in_ghost_update: false,
             encoder: self,
             failures: Vec::new(),
             steps: Vec::new(),

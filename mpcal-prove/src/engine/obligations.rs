@@ -216,7 +216,7 @@ impl<'p> Encoding<'p> {
             .filter(|index| !is_corollary(*index))
             .map(Some)
             .collect();
-        if !settings.assumes_no_failures && settings.only_lemmas.is_empty() {
+        if settings.only_lemmas.is_empty() {
             goals.push(None);
         }
 

@@ -33,7 +33,7 @@ pub(super) fn apply_to(problem: &mut Problem, names: &[String]) -> Checked<()> {
     let init = Extension::of(spec, &init, &ghosts, false)?;
     let mut next = Extension::of(spec, &next, &ghosts, true)?;
     problem.notes.push(format!(
-        "the ghost variables ({}) do not restrict {} or {}, given that their updates do not fail",
+        "the ghost variables ({}) do not restrict {} or {}",
         names.join(", "),
         init.name,
         next.name
@@ -57,6 +57,7 @@ pub(super) fn apply_to(problem: &mut Problem, names: &[String]) -> Checked<()> {
         },
     );
     spec.behaviour = behaviour(extend(&init.base, &init.updates), next.base);
+    problem.ghosts = ghosts;
     Ok(())
 }
 

@@ -23,7 +23,7 @@ pub(crate) enum Type {
 
 impl Type {
     /// Returns `true` if `value` has this type.
-    pub(super) fn admits(&self, value: &Value) -> bool {
+    pub(crate) fn admits(&self, value: &Value) -> bool {
         match (self, value) {
             (Self::Union(alternatives), _) => alternatives.iter().any(|own| own.admits(value)),
             (Self::Bool, Value::Bool(_))
@@ -98,6 +98,15 @@ impl Type {
                 key.join(Self::Int).into(),
                 items.iter().fold(*entry, Self::widen).into(),
             ),
+            // `join` would keep a sequence type, which lacks the functions with other domains.
+            (Self::Seq(item), Value::Function(_)) => {
+                Self::Function(Self::Int.into(), item).widen(value)
+            }
+            (Self::Function(key, entry), Value::Function(pairs)) => {
+                let key = pairs.keys().fold(*key, |wider, from| wider.widen(&from));
+                let entry = pairs.values().fold(*entry, Self::widen);
+                Self::Function(key.into(), entry.into())
+            }
             (own, _) => own.join(Self::of(value)),
         }
     }

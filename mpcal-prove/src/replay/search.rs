@@ -12,15 +12,23 @@ use crate::evaluation::MEMORY_BYTES;
 use crate::options::Options;
 use crate::report::Counterexample;
 
-/// Returns a behaviour of `instance` that violates an invariant or fails, if the checker finds one within `time`.
+/// The result of a [`search`].
+pub(crate) enum SearchResult {
+    Violation(Box<Counterexample>),
+    /// No reachable state has a violation.
+    Exhausted,
+    Inconclusive,
+}
+
+/// Looks for a behaviour of `instance` that violates an invariant or fails, for up to `time`.
 pub(crate) fn search(
     instance: &Instance,
     compilation: &SpecCompilation,
     options: &Options,
     time: Duration,
-) -> Option<Counterexample> {
+) -> SearchResult {
     if !instance.is_sound || time.is_zero() {
-        return None;
+        return SearchResult::Inconclusive;
     }
 
     let compilation = compilation.with_spec(instance.spec.clone());
@@ -42,33 +50,36 @@ pub(crate) fn search(
         own.memory = Some(MEMORY_BYTES);
         own.is_simulation = matches!(way, Strategy::Walks(_));
 
-        let system = Specification::new(&compilation, own).ok()?;
-        let report = system
-            .check(
-                &SearchOptions {
-                    limits,
-                    way,
-                    ..SearchOptions::default()
-                },
-                &|_| {},
-            )
-            .ok()?;
+        let Ok(system) = Specification::new(&compilation, own) else {
+            break;
+        };
+        let strategy = SearchOptions {
+            limits,
+            way,
+            ..SearchOptions::default()
+        };
+        let Ok(report) = system.check(&strategy, &|_| {}) else {
+            break;
+        };
         let is_exhaustive = report.is_exhaustive();
 
         if let Verdict::Violated(Some(failure), states) = report.verdict {
             let is_real = matches!(failure, Failure::Invariant(_))
                 || !(options.assumes_no_failures || is_limitation(&failure.to_string()));
-            return is_real.then(|| Counterexample {
+            if !is_real {
+                break;
+            }
+            return SearchResult::Violation(Box::new(Counterexample {
                 constants: instance.constants.clone(),
                 states,
                 failure,
                 explanation: system.explanation(),
                 spec: instance.spec.clone(),
-            });
+            }));
         }
         if is_exhaustive {
-            break;
+            return SearchResult::Exhausted;
         }
     }
-    None
+    SearchResult::Inconclusive
 }

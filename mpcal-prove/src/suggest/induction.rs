@@ -120,7 +120,7 @@ impl Search<'_> {
     }
 
     fn targets_without(&self, omitted: Option<usize>) -> Vec<Target> {
-        let checks = (!self.task.settings.assumes_no_failures).then_some(None);
+        let checks = self.task.problem.has_checks_to_prove().then_some(None);
         let mut targets: Vec<_> = checks
             .into_iter()
             .chain(self.invariants().map(Some))

@@ -111,3 +111,34 @@ fn crashes_are_unlimited_and_may_share_a_node() {
     );
     assert_contains(&both, "NodeCrash({1, 2})");
 }
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn a_removed_capacity_must_have_a_value() {
+    let links = r"v = [i \in {1} |-> <<>>]";
+    for (capacity, expected) in [("<<2>>[self]", Proved), ("<<2>>[self + 1]", False)] {
+        let body = model(
+            &format!("BoundedLink({capacity})"),
+            links,
+            "r[1] := 0;",
+            "TRUE",
+        );
+        check(&body, "", expected);
+    }
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn a_budget_keeps_its_value_outside_a_pinned_nat() {
+    let body = model(
+        "Timeout(ref b, FALSE)",
+        "v = FALSE; b = 3",
+        "await r;",
+        "b <= 2",
+    );
+    check(
+        &format!("Few == 0..2\n{body}"),
+        "@pin: Nat;\nCONSTANT Nat <- Few",
+        False,
+    );
+}

@@ -6,6 +6,7 @@
 mod campaign;
 mod constants;
 mod corpus;
+mod coverage;
 mod environment;
 mod examples;
 mod ghosts;

@@ -125,9 +125,11 @@ impl Model {
             options.search_time.is_zero(),
             "the prover's own search would hide a false proof"
         );
-        let compilation = self.compile_with(options.for_compiler(self.configuration()));
+        let compile =
+            |options: &Options| self.compile_with(options.for_compiler(self.configuration()));
         prove_compilation(
-            &compilation,
+            &compile(options),
+            &compile,
             Some(&self.configuration()),
             options,
             &mut |_, _| {},

@@ -47,30 +47,55 @@ fn assert_disclosed(body: &str, entries: &str, words: &str) {
 
 #[test]
 #[ignore = "needs z3: cargo xtask test"]
-fn a_proof_says_that_it_assumes_more_than_the_checker_evaluates() {
-    assert_disclosed(
-        r"VARIABLES x, s
-          Init == x = 0 /\ s = <<0>>
-          Next == x' = (IF \E i \in 1..2 : s[i] = 0 THEN 1 ELSE 0) /\ UNCHANGED s
-          Inv == x = 0",
-        "",
-        "that the checker skips",
-    );
+fn a_skipped_evaluation_is_not_assumed_to_succeed() {
+    for condition in [
+        r"\E i \in 1..2 : s[i] = 0",
+        r"~\A i \in 1..2 : s[i] # 0",
+        r"(CHOOSE i \in 1..2 : s[i] = 0) = 1",
+        r"[i \in 1..2 |-> <<s[i]>>][1] = s",
+        r"1 \in {i \in Nat : s[i] = 0}",
+    ] {
+        let body = format!(
+            r"VARIABLES x, s
+              Init == x = 0 /\ s = <<0>>
+              Next == x' = (IF {condition} THEN 1 ELSE 0) /\ UNCHANGED s
+              Inv == x = 0"
+        );
+        assert_unproved_with(&body, "", &assuming_no_failures());
+    }
 }
 
 #[test]
 #[ignore = "needs z3: cargo xtask test"]
-fn a_proof_says_that_it_assumes_ghost_updates_to_succeed() {
-    assert_disclosed(
-        r"VARIABLES x, g
-          Start == x = 0
-          Step == x' = 1
-          Init == Start /\ g = 0
-          Next == Step /\ g' = 1 \div x
-          Inv == x = 0",
-        r"\* @ghost: g;",
-        "ghost update",
-    );
+fn a_ghost_update_is_not_assumed_to_succeed() {
+    for (first, next) in [("0", r"1 \div x"), ("0", "[a |-> 1].b"), (r"1 \div x", "0")] {
+        let body = format!(
+            r"VARIABLES x, g
+              Start == x \in {{0, 1}}
+              Step == x' = 2 - x
+              Init == Start /\ g = {first}
+              Next == Step /\ g' = {next}
+              Inv == x \in 0..2"
+        );
+        assert_unproved_with(&body, r"\* @ghost: g;", &assuming_no_failures());
+    }
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn a_function_constant_is_not_narrowed_to_a_sequence() {
+    for (sample, path) in [("0 :> 5", "C"), ("7 :> (0 :> 5)", "C[7]")] {
+        let body = format!(
+            r"CONSTANT C
+              VARIABLE x
+              Sample == {sample}
+              ASSUME DOMAIN C = DOMAIN Sample \/ 7 \in DOMAIN C
+              Init == x = 1
+              Next == x' \in IF FALSE THEN 1..Len({path}) ELSE DOMAIN {path}
+              Inv == x >= 1"
+        );
+        assert_unproved(&body, "CONSTANT C <- Sample");
+    }
 }
 
 #[test]

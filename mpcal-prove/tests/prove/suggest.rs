@@ -80,3 +80,18 @@ fn a_failed_search_gives_its_reason() {
         assert_contains(&report.to_string(), reason);
     }
 }
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn properties_stay_beside_the_lemmas() {
+    let module =
+        format!("{ELECTION}\nAlways == []Safe\nGrows == [][winners \\subseteq winners']_winners");
+    let configuration =
+        configuration("Nodes = {n1, n2, n3} Quorums = {{n1, n2}, {n1, n3}, {n2, n3}}")
+            + " PROPERTIES Always Grows";
+    let report = try_prove(&module, &configuration, &suggesting()).unwrap();
+
+    assert!(!report.lemmas.is_empty(), "{report}");
+    assert!(report.invariants.contains(&"Always".to_owned()), "{report}");
+    assert_contains(&report.to_string(), "the proof omits Grows");
+}

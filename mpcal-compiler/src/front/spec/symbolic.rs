@@ -36,6 +36,8 @@ pub struct Entry {
     pub name: String,
     /// The entry in the syntax of a configuration.
     pub text: String,
+    /// The position of the entry.
+    pub span: Span,
     /// `true` if the entry is for a declared constant.
     pub is_constant: bool,
     /// `true` for an entry such as `Nil = Nil`.
@@ -56,6 +58,7 @@ impl Bindings {
         self.entries.push(Entry {
             name,
             text: found.entry.description(),
+            span: found.entry.span,
             is_constant: program.is_declaration(replaced),
             is_model_value: found.entry.by
                 == ConfiguredValue::Value(Literal::Model(found.entry.name)),

@@ -42,7 +42,7 @@ impl BoundRemover<'_> {
             let own = &mut trees.normal.mapping_macros[id.index()];
             for body in marked.get_mut(&id).into_iter().chain([own]) {
                 if !is_widened {
-                    remove_guard(&mut body.read);
+                    relax_guard(&mut trees.model, &mut body.read);
                 }
 
                 let is_open = !is_pinned && accept_all(&mut trees.model, &mut body.read).is_some();
@@ -75,7 +75,8 @@ impl BoundRemover<'_> {
                 self.remaining
                     .insert(format!("`{name}` has the capacity of `{clause}`"));
             } else {
-                remove_guard(&mut trees.normal.mapping_macros[id.index()].write);
+                let write = &mut trees.normal.mapping_macros[id.index()].write;
+                relax_guard(&mut trees.model, write);
             }
         }
     }
@@ -195,14 +196,12 @@ fn is_free_constant(model: &Model, value: &Expr) -> bool {
 /// Returns a set that has `value`, and every value that differs from it only by other natural numbers.
 fn counts_like(model: &mut Model, value: &Expr, is_number: bool) -> Option<Expr> {
     match &value.kind {
-        ExprKind::Int(0..) => Some(naturals(model, value.span)),
+        ExprKind::Int(0..) => Some(naturals_and(model, value)),
         ExprKind::Call(id, arguments)
             if arguments.is_empty()
                 && matches!(model.operators[id.index()].body.kind, ExprKind::Int(_)) =>
         {
-            // The configuration may override the definition.
-            let own = model.expr(ExprKind::Set(vec![value.clone()]), value.span);
-            Some(with_naturals(model, own))
+            Some(naturals_and(model, value))
         }
         ExprKind::Function(bindings, entry) => {
             let is_flat = !matches!(entry.kind, ExprKind::Function(..));
@@ -214,20 +213,19 @@ fn counts_like(model: &mut Model, value: &Expr, is_number: bool) -> Option<Expr>
             let keys = bindings[0].set.clone();
             Some(model.expr(ExprKind::FunctionSet(keys, entries), value.span))
         }
-        _ if is_number => {
-            let own = model.expr(ExprKind::Set(vec![value.clone()]), value.span);
-            Some(with_naturals(model, own))
-        }
+        _ if is_number => Some(naturals_and(model, value)),
         _ => None,
     }
 }
 
-fn naturals(model: &mut Model, span: Span) -> Expr {
-    model.expr(ExprKind::Builtin(Op::Nat.row(), Vec::new()), span)
+/// Returns `Nat \cup {value}`. A configuration can override `Nat`, so even a literal may be outside it.
+fn naturals_and(model: &mut Model, value: &Expr) -> Expr {
+    let singleton = model.expr(ExprKind::Set(vec![value.clone()]), value.span);
+    with_naturals(model, singleton)
 }
 
 fn with_naturals(model: &mut Model, set: Expr) -> Expr {
-    let naturals = naturals(model, set.span);
+    let naturals = model.expr(ExprKind::Builtin(Op::Nat.row(), Vec::new()), set.span);
     union(model, naturals, set)
 }
 
@@ -236,10 +234,13 @@ fn union(model: &mut Model, left: Expr, right: Expr) -> Expr {
     model.expr(ExprKind::Builtin(Op::Union.row(), vec![left, right]), span)
 }
 
-/// Removes the first `await` of a block.
-fn remove_guard(steps: &mut Vec<Step>) {
-    if let Some(position) = steps.iter().position(|step| matches!(step, Step::Await(_))) {
-        steps.remove(position);
+/// Turns the first `await c` of a block into `await c \in BOOLEAN`, which never blocks but still fails if `c` does.
+fn relax_guard(model: &mut Model, steps: &mut [Step]) {
+    let first = steps.iter_mut().find(|step| matches!(step, Step::Await(_)));
+    if let Some(Step::Await(guard)) = first {
+        let booleans = model.expr(ExprKind::Builtin(Op::Boolean.row(), Vec::new()), guard.span);
+        let operands = vec![guard.clone(), booleans];
+        *guard = model.expr(ExprKind::Builtin(Op::In.row(), operands), guard.span);
     }
 }
 

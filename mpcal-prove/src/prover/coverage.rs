@@ -1,0 +1,222 @@
+//! The check that the configured instance is one of those that a finished proof covers.
+//!
+//! A constant whose configured value has its type and satisfies the assumptions is covered by construction. Other
+//! entries of a configuration raise a [`Doubt`]: an override of `Nat`, for example, adds behaviours if the model tests
+//! for absence from it. The configured instance itself is then checked, or proved if it is too large.
+
+use mpcal_compiler::diagnostic::Diagnostic;
+use mpcal_compiler::{Source, Span, SpecCompilation};
+use mpcal_eval::spec::{Builtin, NamedTerm, Spec, Term, TermKind};
+use mpcal_eval::{ErrorKind, SetupError};
+
+use super::supervise;
+use crate::engine::{Engine, Settings};
+use crate::evaluation;
+use crate::options::Options;
+use crate::problem::Problem;
+use crate::replay::{is_limitation, search, Instance, Refutation, SearchResult};
+use crate::report::Error;
+use crate::solver::Solvers;
+use crate::terms::{apply, behaviour, init_and_next, named, reachable, span};
+
+const NOT_COVERED: &str = "the proof does not cover the configured instance";
+
+/// An entry of the configuration whose effect the proof may have missed.
+pub(super) struct Doubt {
+    span: Span,
+    reason: String,
+}
+
+/// Returns the doubts about the configuration's constants, overrides and constraints.
+pub(super) fn doubts(problem: &Problem, compilation: &SpecCompilation) -> Vec<Doubt> {
+    let mut doubts = Vec::new();
+    for entry in &compilation.bindings().entries {
+        let has_unchecked_type = problem.constants.iter().any(|constant| {
+            let sample = constant.sample.as_ref();
+            problem.name_of(constant) == entry.name
+                && !sample.is_some_and(|value| constant.result.admits(value))
+        });
+
+        let reason = if !entry.is_applied {
+            format!("the proof ignores `{}`", entry.text)
+        } else if has_unchecked_type {
+            format!("`{}` may not have the assumed type", entry.text)
+        } else {
+            continue;
+        };
+        doubts.push(Doubt {
+            span: entry.span,
+            reason,
+        });
+    }
+
+    let constraints = compilation
+        .spec()
+        .into_iter()
+        .flat_map(|spec| spec.constraints.iter().chain(&spec.action_constraints));
+    doubts.extend(constraints.map(|constraint| Doubt {
+        span: span(constraint.term.location),
+        reason: format!("the constraint {} may have no value", constraint.name),
+    }));
+    doubts
+}
+
+/// Returns an error if the configured instance is not covered, and a warning if that stays open.
+pub(super) fn check(
+    doubts: &[Doubt],
+    compilation: &SpecCompilation,
+    compile: &dyn Fn(&Options) -> SpecCompilation,
+    configuration: Option<&Source>,
+    options: &Options,
+    solvers: &Solvers,
+) -> Result<Option<Diagnostic>, Error> {
+    let general = compilation.spec().expect("a proof has a specification");
+    let Some((first, others)) = doubts.split_first() else {
+        return supervise(options, |_| Ok(violated_assumption(general, general)));
+    };
+    let with_doubts = |diagnostic: Diagnostic| {
+        others
+            .iter()
+            .fold(diagnostic.because(&first.reason), |labelled, doubt| {
+                labelled.and(doubt.span, &doubt.reason)
+            })
+    };
+    let refusal = |reason: &str| {
+        let error = Diagnostic::error("not-proved", first.span, format!("{NOT_COVERED}: {reason}"));
+        with_doubts(error).help("run `verify` for the details")
+    };
+
+    let mut options = options.clone();
+    let entries = compilation.bindings().entries.iter();
+    options.pins.extend(entries.map(|entry| entry.name.clone()));
+    options.dump = None;
+
+    // Pinning a variable restores its budget or capacity. That changes the translation, so no position in this
+    // compilation may be reported.
+    let mut bounded = options.clone();
+    bounded
+        .pins
+        .extend(general.variables.iter().map(ToString::to_string));
+    let pinned = compile(&bounded);
+
+    supervise(&options, |settings| {
+        let (Some(configured), Ok(problem)) = (
+            pinned.spec(),
+            Problem::new(&pinned, configuration, &options),
+        ) else {
+            return Ok(Some(refusal("it does not compile")));
+        };
+        if let Some(error) = violated_assumption(configured, general) {
+            return Ok(Some(error));
+        }
+
+        if let Some(mut instance) = Instance::of_samples(&problem) {
+            instance
+                .spec
+                .constraints
+                .clone_from(&configured.constraints);
+            instance
+                .spec
+                .action_constraints
+                .clone_from(&configured.action_constraints);
+            match search(&instance, &pinned, &options, options.search_time) {
+                SearchResult::Violation(found) => {
+                    return Ok(Some(refusal(&found.failure.to_string())))
+                }
+                SearchResult::Exhausted if instance.is_exact => return Ok(None),
+                SearchResult::Exhausted | SearchResult::Inconclusive => {}
+            }
+        }
+
+        // If only state constraints are in doubt, the first proof has established the invariants for this instance.
+        let mut settings = settings.clone();
+        if doubts.len() == configured.constraints.len() {
+            let constraints = configured.constraints.iter();
+            settings.only_lemmas = constraints
+                .map(|constraint| constraint.name.to_string())
+                .collect();
+        }
+        let problem = evaluating_constraints(problem, configured);
+        if problem.is_some_and(|problem| is_proved(&problem, &options, &settings, solvers)) {
+            return Ok(None);
+        }
+
+        let warning = Diagnostic::warning(
+            "vacuous-proof",
+            first.span,
+            "the proof may not cover the configured instance",
+        );
+        Ok(Some(with_doubts(warning).help(
+            "check that instance with `verify`, or raise `--search-time`",
+        )))
+    })
+}
+
+/// Returns an error for the first assumption of `configured` that is false or fails, at its position in `general`.
+fn violated_assumption(configured: &Spec, general: &Spec) -> Option<Diagnostic> {
+    let mut single = Spec {
+        variables: configured.variables.clone(),
+        definitions: configured.definitions.clone(),
+        dialect: configured.dialect,
+        names: configured.names.clone(),
+        ..Spec::default()
+    };
+
+    for (assumption, written) in configured.assumptions.iter().zip(&general.assumptions) {
+        // A constant without a configured value is an unsupported term, and the checker has no instance then.
+        let mut parts = reachable(&configured.definitions, &assumption.term);
+        let is_complete = !parts.any(|part| matches!(part.kind, TermKind::Unsupported(_)));
+
+        single.assumptions = vec![assumption.clone()];
+        let reason = match evaluation::compile(&single) {
+            Err(SetupError::FalseAssumption(_)) => "this assumption is false for it".to_owned(),
+            Err(SetupError::Assumption(error))
+                if is_complete
+                    && error.kind != ErrorKind::Stopped
+                    && !is_limitation(&error.message) =>
+            {
+                error.message
+            }
+            Ok(_) | Err(_) => continue,
+        };
+
+        let error = Diagnostic::error("not-proved", span(written.term.location), NOT_COVERED);
+        return Some(
+            error
+                .because(reason)
+                .help("give the constants values that satisfy the assumptions"),
+        );
+    }
+    None
+}
+
+/// Returns `problem` with the further claim that each constraint of `configured` has a value.
+fn evaluating_constraints(mut problem: Problem, configured: &Spec) -> Option<Problem> {
+    let has_value = |constraint: &NamedTerm| -> Term {
+        let booleans = apply(Builtin::Booleans, Vec::new());
+        apply(Builtin::In, vec![constraint.term.clone(), booleans])
+    };
+
+    for constraint in &configured.constraints {
+        problem
+            .spec
+            .invariants
+            .push(named(&constraint.name, has_value(constraint)));
+    }
+    for constraint in &configured.action_constraints {
+        let (init, next) = init_and_next(&problem.spec)?;
+        problem.spec.behaviour =
+            behaviour(init, apply(Builtin::And, vec![next, has_value(constraint)]));
+    }
+    Some(problem)
+}
+
+/// Returns `true` if all selected obligations hold. The result is meaningless after an interrupt.
+fn is_proved(problem: &Problem, options: &Options, settings: &Settings, solvers: &Solvers) -> bool {
+    Engine::new(problem, settings, solvers).is_ok_and(|mut engine| {
+        let summary = engine.prove(&mut |_, _| {}, &mut |open, witness| {
+            Refutation::confirm(problem, options, open, witness).is_some()
+        });
+        summary.open.is_empty() && summary.unsupported.is_empty()
+    })
+}
