@@ -185,7 +185,8 @@ impl<'a> BlockerSearch<'a> {
 
     /// Returns a condition that implies `condition = value`.
     fn implying(&self, condition: &Expr, value: bool) -> Option<Blocker> {
-        if let Some(stable) = self.stable(condition) {
+        let is_negation = matches!(&condition.kind, ExprKind::Builtin(op, _) if op.id == Op::Not);
+        if let Some(stable) = self.stable(condition).filter(|_| !is_negation) {
             return Some(Blocker::Is(stable, value));
         }
 
@@ -197,9 +198,7 @@ impl<'a> BlockerSearch<'a> {
             (ExprKind::And(items), true) | (ExprKind::Or(items), false) => {
                 all(items.iter().map(operand))
             }
-            (ExprKind::Builtin(op, items), _) if op.id == Op::Not => {
-                self.implying(&items[0], !value)
-            }
+            (ExprKind::Builtin(_, items), _) if is_negation => self.implying(&items[0], !value),
             (ExprKind::Builtin(op, items), false)
                 if op.id == Op::Equal && matches!(items[1].kind, ExprKind::Bool(true)) =>
             {

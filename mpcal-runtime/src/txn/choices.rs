@@ -37,12 +37,7 @@ impl<T: Data> Choices for Set<T> {
     }
 
     fn each_change(&self, earlier: &Self, visit: &mut dyn FnMut(&T)) {
-        if self != earlier {
-            self.difference(earlier)
-                .union(&earlier.difference(self))
-                .iter()
-                .for_each(visit);
-        }
+        self.changed_keys(earlier, visit);
     }
 }
 
@@ -70,13 +65,7 @@ impl<K: Data, V: Data> Choices for Domain<Function<K, V>> {
     }
 
     fn each_change(&self, earlier: &Self, visit: &mut dyn FnMut(&K)) {
-        if self.0 != earlier.0 {
-            self.0
-                .keys()
-                .chain(earlier.0.keys())
-                .filter(|key| self.0.get(key) != earlier.0.get(key))
-                .for_each(|key| visit(&key));
-        }
+        self.0.changed_keys(&earlier.0, visit);
     }
 }
 

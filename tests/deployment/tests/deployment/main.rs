@@ -19,6 +19,7 @@ mod opaque_renaming;
 mod opaque_values;
 mod open_sets;
 mod progress;
+mod ready_sets;
 mod replication;
 mod selective_receive;
 mod shards;
