@@ -15,7 +15,7 @@ pub fn is_a_bag<T: Data>(b: &Bag<T>) -> bool {
 /// Evaluates `BagToSet(b)`: the set of distinct elements of the bag.
 #[must_use]
 pub fn bag_to_set<T: Data>(b: &Bag<T>) -> Set<T> {
-    b.keys().collect()
+    b.domain()
 }
 
 /// Evaluates `SetToBag(s)`: the bag with one copy of each element of the set.
@@ -50,10 +50,24 @@ pub fn bag_plus<T: Data>(a: &Bag<T>, b: &Bag<T>) -> Eval<Bag<T>> {
 #[must_use]
 pub fn bag_minus<T: Data>(a: &Bag<T>, b: &Bag<T>) -> Bag<T> {
     let left = |x: &T, n: i64| n.saturating_sub(copies_in(x, b));
-    a.iter()
-        .map(|(x, n)| (x.clone(), left(&x, *n)))
-        .filter(|(_, n)| *n > 0)
-        .collect()
+
+    // Unless `a` has invalid counts to drop, only the keys of `b` can change.
+    let affected = if b.len() < a.len() && a.is_known_positive() {
+        b
+    } else {
+        a
+    };
+    let mut rest = a.clone();
+    for x in affected.key_set().iter() {
+        let Some(&count) = a.get(x) else { continue };
+        match left(x, count) {
+            ..=0 => rest.remove(x),
+            remaining if remaining == count => {}
+            remaining => rest.insert(x.clone(), remaining),
+        }
+    }
+    rest.assume_positive();
+    rest
 }
 
 /// Evaluates `BagUnion(s)`: the sum of a set of bags. Fails if a count overflows.
@@ -139,6 +153,28 @@ mod tests {
         );
         assert!(bag_in(&1, &a) && !bag_in(&1, &bag(&[(1, 0)])));
         assert!(is_a_bag(&a) && !is_a_bag(&bag(&[(1, 0)])));
+    }
+
+    #[test]
+    fn subtraction_drops_the_invalid_counts_of_any_edit() {
+        let mut rng = fastrand::Rng::with_seed(1);
+        let mut a = bag(&[]);
+        for _ in 0..5_000 {
+            let key = rng.i64(0..20);
+            let count = rng.i64(-1..4);
+            match rng.usize(..5) {
+                0 | 1 => a.insert(key, count),
+                2 => *a.get_mut(&key).unwrap_or(&mut 0) = count,
+                3 => a.remove(&key),
+                _ => {
+                    let b = bag(&[(key, count)]);
+                    let counts = a.iter().map(|(x, n)| (x, n - copies_in(&x, &b)));
+                    let expected: Bag<i64> = counts.filter(|(_, n)| *n > 0).collect();
+                    a = bag_minus(&a, &b);
+                    assert_eq!(a, expected);
+                }
+            }
+        }
     }
 
     #[test]

@@ -3,12 +3,14 @@
 //! A function is its domain and a list of the values in key order. `DOMAIN f` therefore takes constant time, functions
 //! can share a domain, and updating a value clones no key.
 
+mod counts;
 mod range;
 
 use std::cmp::Ordering;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::marker::PhantomData;
+use std::num::NonZeroU32;
 
 use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -43,15 +45,17 @@ pub struct Function<K: Data, V: Data> {
     values: List<V>,
     /// The [ordinal](Data::ordinal) of the first key, if the keys are known to be consecutive, like `1..n`. A lookup
     /// then needs no search. The type is narrow to keep [`Value`](crate::Value) small.
-    dense_from: Option<i32>,
+    dense_from: Option<i16>,
+    /// A 1-based position, if all values at other positions are known to be positive.
+    positive_except: Option<NonZeroU32>,
 }
 
 /// Returns the ordinal of the first key if the ordinals of `keys` are consecutive.
-fn dense_from<K: Data>(keys: &Set<K>) -> Option<i32> {
+fn dense_from<K: Data>(keys: &Set<K>) -> Option<i16> {
     let first = keys.get(0)?.ordinal()?;
     let last = keys.iter().next_back()?.ordinal()?;
     let is_dense = last.abs_diff(first) == keys.len() as u64 - 1;
-    i32::try_from(first).ok().filter(|_| is_dense)
+    i16::try_from(first).ok().filter(|_| is_dense)
 }
 
 impl<K: Data, V: Data> Function<K, V> {
@@ -65,6 +69,7 @@ impl<K: Data, V: Data> Function<K, V> {
         debug_assert_eq!(keys.len(), values.len());
         Self {
             dense_from: dense_from(&keys),
+            positive_except: None,
             keys,
             values,
         }
@@ -149,7 +154,9 @@ impl<K: Data, V: Data> Function<K, V> {
 
     /// Returns a mutable reference to the value for `key`, or `None` if `key` is not in the domain.
     pub fn get_mut(&mut self, key: &K) -> Option<&mut V> {
-        self.values.get_mut(self.search(key).ok()?)
+        let at = self.search(key).ok()?;
+        self.track_change(at);
+        self.values.get_mut(at)
     }
 
     /// Sets the value for `key`, and adds `key` to the domain if necessary.
@@ -163,6 +170,7 @@ impl<K: Data, V: Data> Function<K, V> {
     }
 
     fn insert_at(&mut self, position: Result<usize, usize>, key: K, value: V) {
+        self.track_change(position.unwrap_or_else(|at| at));
         match position {
             Ok(at) => *self.values.get_mut(at).expect("each key has a value") = value,
             Err(at) => {
@@ -176,6 +184,7 @@ impl<K: Data, V: Data> Function<K, V> {
     /// Removes `key` from the domain, if it is present.
     pub fn remove(&mut self, key: &K) {
         if let Ok(at) = self.search(key) {
+            self.track_change(at);
             self.keys.remove_at(at);
             self.values.remove(at);
             self.dense_from = dense_from(&self.keys);
