@@ -27,6 +27,7 @@ mod indexed;
 mod memo;
 mod mirrored;
 mod own_variable;
+pub mod state_delta;
 mod state_schema;
 
 pub use archetype::*;

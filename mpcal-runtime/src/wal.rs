@@ -663,6 +663,8 @@ impl std::fmt::Debug for Wal {
 }
 
 #[cfg(test)]
+mod nested_tests;
+#[cfg(test)]
 mod output_commit;
 #[cfg(test)]
 mod tests;

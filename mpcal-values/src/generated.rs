@@ -4,6 +4,7 @@
 //! such as the TLA+ name of each field or tag. The macro implements [`Data`] and a `Display` that prints TLA+ notation.
 //! This keeps generated files short.
 
+mod deltas;
 mod names;
 
 /// Implements `Data` for a struct that represents a record: `rt::record!(Message { from = "from", kind = "kind" });`
@@ -47,6 +48,7 @@ macro_rules! __record {
             fn mark(&mut self) {
                 $($crate::Data::mark(&mut self.$field);)*
             }
+            $crate::__deltas!(fields { $($field),* });
         }
         $crate::__prints_as_value!($name);
     };
@@ -178,6 +180,7 @@ macro_rules! __optional {
                     other => $crate::Data::from_value(other).map(Self::Some),
                 }
             }
+            $crate::__deltas!(wrappers $some_index { Some });
         }
         $crate::__prints_as_value!($name);
     };
@@ -240,6 +243,7 @@ macro_rules! __kinds {
                 })*
                 Err($crate::generated::of_another_kind(::std::stringify!($name), value))
             }
+            $crate::__deltas!(wrappers 0 { $($variant),* });
         }
         impl Ord for $name {
             fn cmp(&self, other: &Self) -> ::std::cmp::Ordering {
@@ -299,6 +303,7 @@ macro_rules! __shapes {
                 })*
                 Err($crate::EvalError(::std::format!("{value} matches no variant of {}", ::std::stringify!($name))))
             }
+            $crate::__deltas!(records { $($variant { $($field),* }),* });
         }
         impl Ord for $name {
             fn cmp(&self, other: &Self) -> ::std::cmp::Ordering {

@@ -25,6 +25,8 @@ pub use self::compat::Place;
 pub use value::atom::Atom;
 pub use value::changes;
 pub use value::convert::Data;
+#[doc(hidden)]
+pub use value::delta;
 pub use value::dynamic::{Address, Value};
 pub use value::function::Function;
 pub use value::opaque::{self, Bytes, Opaque};

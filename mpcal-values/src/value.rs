@@ -4,6 +4,7 @@
 pub(crate) mod atom;
 pub mod changes;
 pub(crate) mod convert;
+pub mod delta;
 pub(crate) mod dynamic;
 mod field_index;
 pub(crate) mod function;

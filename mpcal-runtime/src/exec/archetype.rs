@@ -14,6 +14,7 @@ use crate::base::error::StepResult;
 use crate::host::inspection::Inspection;
 use crate::resource::Shared;
 use crate::txn::section::Section;
+use crate::value::delta::{DeltaSink, DeltaSource};
 use crate::value::{Data, Eval, Schema, Value};
 
 /// The fairness of a process: the conditions under which the process must eventually take a step that is enabled.
@@ -108,6 +109,22 @@ pub trait Archetype: Send + 'static {
     /// The write-ahead log stores this schema along with an archetype's state, so that the state can be read after the
     /// model has changed. If this function returns `None`, a stored state is assumed to have the current layout.
     fn state_schema() -> Option<Schema> {
+        None
+    }
+
+    /// Writes the change from `earlier` to `state`: either the whole state, or the deltas of its schema's fields.
+    #[doc(hidden)]
+    fn write_state_delta(state: &Self::State, _earlier: &Self::State, sink: &mut impl DeltaSink) {
+        sink.whole(state);
+    }
+
+    /// Applies the deltas of the field at `index` of the state's schema. Returns `None` if they do not fit.
+    #[doc(hidden)]
+    fn apply_state_delta(
+        _state: &mut Self::State,
+        _index: usize,
+        _deltas: impl DeltaSource,
+    ) -> Option<()> {
         None
     }
 

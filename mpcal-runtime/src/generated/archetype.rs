@@ -108,6 +108,8 @@ macro_rules! __archetype {
                 $crate::generated::state_schema(<Self as $crate::generated::Archetype>::labels(), variables, frames)
             }
 
+            $crate::__state_deltas!(($($($variable),*)?) $({ $($frame { $($own),* }),* })?);
+
             fn parameters(&self) -> ::std::vec::Vec<(&'static str, ::std::option::Option<$crate::generated::Value>)> {
                 ::std::vec![$($(self.$resource.inspect()),+)?]
             }

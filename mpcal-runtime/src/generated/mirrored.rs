@@ -3,6 +3,7 @@
 //! The macro reads a *mirror*: a shared function from process ids to values, which each step updates as it commits.
 
 use crate::resource::Shared;
+use crate::value::delta::{DeltaSink, DeltaSource};
 use crate::value::{Data, Eval, EvalError, Function, Schema, Value};
 use crate::{Archetype, Fairness, Section, StepResult};
 
@@ -117,6 +118,18 @@ impl<A: Archetype, T: Data> Archetype for Mirrored<A, T> {
 
     fn state_schema() -> Option<Schema> {
         A::state_schema()
+    }
+
+    fn write_state_delta(state: &A::State, earlier: &A::State, sink: &mut impl DeltaSink) {
+        A::write_state_delta(state, earlier, sink);
+    }
+
+    fn apply_state_delta(
+        state: &mut A::State,
+        index: usize,
+        deltas: impl DeltaSource,
+    ) -> Option<()> {
+        A::apply_state_delta(state, index, deltas)
     }
 
     fn parameters(&self) -> Vec<(&'static str, Option<Value>)> {

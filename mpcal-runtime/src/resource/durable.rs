@@ -31,12 +31,8 @@ use crate::wal::Wal;
 
 /// A variable that is stored in a write-ahead log and survives a crash. Clones refer to the same variable.
 ///
-/// Writes are logged as deltas where possible:
-///
-/// * a function or set logs the entries or elements that changed;
-/// * a sequence logs the appended items and the number of items removed at either end;
-/// * a record that contains such a collection logs the fields that changed;
-/// * any other value is logged whole.
+/// The first write logs the whole value. Later writes log only the items, entries, elements and fields that changed, at
+/// any depth. If `T` has no [schema](Data::schema), they log what [`Data::tell`] reports.
 ///
 /// # Examples
 ///

@@ -151,7 +151,9 @@ impl<C: DurableCell> DurableHandle<C> {
         initial: C::State,
         restore: impl FnOnce(&C::State) -> C,
     ) -> io::Result<Self> {
-        let types = wal.types(name, vec![C::State::schema()]);
+        let schema = C::State::schema();
+        let has_schema = schema.is_some();
+        let types = wal.types(name, vec![schema]);
         let make = |content: Option<&mut ResourceContent>, converter: Option<&Converter<'_>>| {
             let is_stored = content.is_some();
             let mut state = match (content, converter) {
@@ -168,6 +170,7 @@ impl<C: DurableCell> DurableHandle<C> {
                 cell,
                 wal: wal.clone(),
                 name: name.into(),
+                has_schema,
                 baseline,
             }))
         };
@@ -215,6 +218,8 @@ struct LoggedCell<C: DurableCell> {
     cell: C,
     wal: Wal,
     name: Arc<str>,
+    /// `true` if the state has a schema, which nested deltas need.
+    has_schema: bool,
     baseline: Mutex<DeltaBaseline<C::State>>,
 }
 
@@ -272,11 +277,12 @@ impl<C: DurableCell> Cell for LoggedCell<C> {
             .cell
             .next_state(&staged.changes, &baseline.state)
             .map(|state| {
-                let entry = Entry::change(
-                    &self.name,
-                    &state,
-                    baseline.is_stored.then_some(&baseline.state),
-                );
+                let entry = match baseline.is_stored.then_some(&baseline.state) {
+                    Some(earlier) if self.has_schema => {
+                        Entry::nested_change(&self.name, &state, earlier)
+                    }
+                    earlier => Entry::change(&self.name, &state, earlier),
+                };
                 StateUpdate {
                     base_version,
                     state,

@@ -4,6 +4,9 @@
 //! every encoded part passed through the hook. The hook must return the current encoding, so the stored schemas are
 //! discarded.
 
+mod flatten;
+
+pub(super) use self::flatten::flatten_all;
 use super::content::ResourceContent;
 use super::entry::{frame, items_of, parse_intention, take_framed, take_name};
 use super::entry::{FIELD, INTENDED, ITEMS, NOTHING, RECORD, SEVERAL, WHOLE};

@@ -168,6 +168,11 @@ impl Wal {
                 content.load()?;
             }
 
+            // A byte-level migration discards the schema, and may add fields that only the initial value supplies. They
+            // must be stored before a delta refers to them, or the next migration would lack the delta's base.
+            let may_lack_fields = stored.as_ref() != Some(types.descriptor())
+                && content.as_ref().is_some_and(|content| content.has_fields());
+
             let open = || make(content, converter.as_ref());
             let (resource, renamings) = match history {
                 Some(history) => history.convert(open),
@@ -177,7 +182,7 @@ impl Wal {
 
             // Dropping the resource needs the catalog's lock, so the error must wait until that is released.
             renaming_check = opaque_sets::check(name, &renamings);
-            let is_converted = converter.is_some() || !renamings.is_empty();
+            let is_converted = converter.is_some() || may_lack_fields || !renamings.is_empty();
             if renaming_check.is_ok()
                 && (is_converted || stored.as_ref() != Some(types.descriptor()))
             {

@@ -163,7 +163,7 @@ async fn write_snapshot(
         &FileHeader {
             snapshot_length,
             until,
-            is_format_4: false,
+            older_format: None,
             ..header
         }
         .bytes(),

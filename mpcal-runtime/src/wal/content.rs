@@ -11,12 +11,13 @@ use serde::de::DeserializeOwned;
 
 use super::catalog::ChangeEmitter;
 use super::entry::{
-    apply_change, encode_in_chunks, frame, parse_intention, supersedes_earlier, take_framed, Entry,
-    NamedChanges,
+    apply_change, encode_in_chunks, frame, parse_intention, supersedes_earlier, take_framed,
+    EncodedParts, Entry, NamedChanges,
 };
-use super::entry::{ALL_ENTRIES, CHUNK_BYTES, DESCRIPTOR, ENTRIES, SEVERAL, WHOLE};
+use super::entry::{ALL_ENTRIES, CHUNK_BYTES, DESCRIPTOR, ENTRIES, RECORD, SEVERAL, WHOLE};
 use super::extent::{Extent, FileOffset};
 use crate::base::encoding::decode;
+use crate::value::delta::{Delta, DeltaSource};
 use crate::value::opaque::interning::with_interning;
 use crate::value::Data;
 
@@ -158,6 +159,21 @@ impl ResourceContent {
             let mut rest = &piece[..];
             std::iter::from_fn(move || take_framed(&mut rest))
         })
+    }
+
+    /// Passes each stored delta to `apply`, oldest first. Returns `None` if one is malformed or `apply` returns `None`.
+    pub(crate) fn for_each_delta(
+        &self,
+        mut apply: impl FnMut(Delta<EncodedParts<'_>>) -> Option<()>,
+    ) -> Option<()> {
+        self.is_intact().then_some(())?;
+        self.changes()
+            .try_for_each(|change| EncodedParts::One(change).for_each(&mut apply))
+    }
+
+    /// Returns `true` if the value is a record that is stored field by field.
+    pub(super) fn has_fields(&self) -> bool {
+        matches!(self.changes().next(), Some([RECORD]))
     }
 
     /// Converts the stored value into a closure that compaction calls later to write the value to a snapshot. The

@@ -1,17 +1,20 @@
 //! Log entries: the encoding of one resource's change within a record.
 //!
 //! This module encodes values and deltas as bytes, and applies encoded changes to values. A change is a tag byte
-//! followed by length-prefixed parts. A log can therefore be read, migrated and compacted without knowing the
-//! resources' types.
+//! followed by length-prefixed parts. A log can therefore be read and compacted without knowing the resources' types.
+
+mod nested;
 
 use std::sync::Arc;
 
 use serde::de::DeserializeOwned;
 use serde::Serialize;
 
+pub(super) use self::nested::{is_nested, parse_delta};
 use super::catalog::ChangeEmitter;
 use crate::base::encoding::{decode, decode_prefix, encode_into};
 use crate::value::changes::{self, Change, Changes};
+use crate::value::delta::DeltaSource;
 use crate::value::Data;
 
 /// The tag of a change that replaces the whole value.
@@ -139,23 +142,85 @@ impl Entry {
     /// If `earlier` is `Some`, the entry holds only the delta from `earlier`. In that case, `earlier` must be the value
     /// that the log currently holds for the resource. If `earlier` is `None`, the entry holds the whole value.
     pub fn change<T: Data>(name: &Arc<str>, value: &T, earlier: Option<&T>) -> Self {
-        let mut several = NOTHING.to_vec();
-        let mut encoder = DeltaEncoder::new(usize::MAX, |change| frame(&mut several, change));
-        value.tell(earlier, &mut encoder);
-        let last = std::mem::take(&mut encoder.change);
-        let change = match (several.len(), last.is_empty()) {
-            (1, false) => last,
-            (_, true) => several,
-            (_, false) => {
-                frame(&mut several, &last);
-                several
-            }
-        };
+        Self::written_by(name, |sink| value.tell(earlier, sink))
+    }
+
+    /// Creates an entry with the nested delta from `earlier` to `value`. The log must hold the schema of `T`, without
+    /// which a migration could not follow the delta.
+    pub(crate) fn nested_change<T: Data>(name: &Arc<str>, value: &T, earlier: &T) -> Self {
         Self {
             name: name.clone(),
-            change,
+            change: nested::encode_delta(value, earlier),
         }
     }
+
+    /// Creates an entry with the changes that `write` produces.
+    pub(crate) fn written_by(
+        name: &Arc<str>,
+        write: impl FnOnce(&mut DeltaEncoder<Bundle>),
+    ) -> Self {
+        Self {
+            name: name.clone(),
+            change: Bundle::of(write),
+        }
+    }
+}
+
+/// A receiver of encoded changes.
+pub(crate) trait ChangeOutput {
+    fn emit(&mut self, change: &[u8]);
+}
+
+impl<F: FnMut(&[u8])> ChangeOutput for F {
+    fn emit(&mut self, change: &[u8]) {
+        self(change);
+    }
+}
+
+/// A [`SEVERAL`] change under construction.
+pub(crate) struct Bundle(Vec<u8>);
+
+impl ChangeOutput for Bundle {
+    fn emit(&mut self, change: &[u8]) {
+        frame(&mut self.0, change);
+    }
+}
+
+impl Bundle {
+    /// Returns the only change that `write` produces, or else a bundle of its changes.
+    fn of(write: impl FnOnce(&mut DeltaEncoder<Self>)) -> Vec<u8> {
+        let mut encoder = DeltaEncoder::new(usize::MAX, Self(NOTHING.to_vec()));
+        write(&mut encoder);
+        Self::finish(encoder)
+    }
+
+    fn finish(mut encoder: DeltaEncoder<Self>) -> Vec<u8> {
+        if encoder.output.0 == NOTHING && !encoder.change.is_empty() {
+            return encoder.change;
+        }
+        encoder.end();
+
+        let Self(mut bundle) = encoder.output;
+        let mut rest = &bundle[1..];
+        if let Some(only) = take_framed(&mut rest).filter(|_| rest.is_empty()) {
+            let prefix_length = bundle.len() - only.len();
+            bundle.drain(..prefix_length);
+        }
+        bundle
+    }
+}
+
+/// Iterates over the changes in a bundle, or over any other change alone. A malformed bundle ends with a `None` item.
+pub(super) fn bundle_parts(change: &[u8]) -> impl Iterator<Item = Option<&[u8]>> {
+    let mut rest = change.strip_prefix(&[SEVERAL]);
+    let single = rest.is_none().then_some(Some(change));
+
+    single.into_iter().chain(std::iter::from_fn(move || {
+        let mut bytes = rest.filter(|bytes| !bytes.is_empty())?;
+        let part = take_framed(&mut bytes);
+        rest = part.map(|_| bytes);
+        Some(part)
+    }))
 }
 
 /// Encodes `value` in pieces, so that a large value needs no single large buffer. Calls `emit` with each piece.
@@ -169,31 +234,29 @@ pub(crate) fn encode_in_chunks<T: Data>(value: &T, emit: impl FnMut(&[u8])) {
 }
 
 /// An encoder that turns the differences between two versions of a value into the byte format of the write-ahead log.
-/// It passes each encoded change to the callback `emit`.
-struct DeltaEncoder<F: FnMut(&[u8])> {
+pub(crate) struct DeltaEncoder<O> {
     /// The location of the nested field that is being encoded, as a list of encoded field names from the outermost
     /// record inwards. Each emitted change starts with this prefix.
     path: Vec<u8>,
-    /// The bytes of the change that the encoder is building and has not yet passed to `emit`. Empty between changes.
+    /// The bytes of the change that the encoder is building and has not yet passed to `output`. Empty between changes.
     change: Vec<u8>,
     /// The number of items that the sequence has after the changes encoded so far. When a long run of appended items is
     /// split into several changes, each new change must state that it keeps this many items.
     kept: usize,
     /// The size in bytes at which the encoder splits its output. Once `change` reaches this size, the encoder passes it
-    /// to `emit` and starts another change.
+    /// to `output` and starts another change.
     limit: usize,
-    /// The callback that receives each finished change.
-    emit: F,
+    output: O,
 }
 
-impl<F: FnMut(&[u8])> DeltaEncoder<F> {
-    fn new(limit: usize, emit: F) -> Self {
+impl<O: ChangeOutput> DeltaEncoder<O> {
+    fn new(limit: usize, output: O) -> Self {
         Self {
             path: Vec::new(),
             change: Vec::new(),
             kept: 0,
             limit,
-            emit,
+            output,
         }
     }
 
@@ -206,13 +269,13 @@ impl<F: FnMut(&[u8])> DeltaEncoder<F> {
     /// Emits the change under construction, if there is one.
     fn end(&mut self) {
         if !self.change.is_empty() {
-            (self.emit)(&self.change);
+            self.output.emit(&self.change);
             self.change.clear();
         }
     }
 }
 
-impl<F: FnMut(&[u8])> Changes for DeltaEncoder<F> {
+impl<O: ChangeOutput> Changes for DeltaEncoder<O> {
     fn whole<T: Serialize>(&mut self, value: &T) {
         self.begin(WHOLE);
         encode_into(&mut self.change, value);
@@ -315,11 +378,18 @@ pub(super) fn take_framed<'b>(bytes: &mut &'b [u8]) -> Option<&'b [u8]> {
 
 /// A cursor over the encoded data inside one logged change, such as a whole new value or the items appended to a
 /// sequence. The decoder takes these parts one at a time.
-enum EncodedParts<'b> {
+pub(crate) enum EncodedParts<'b> {
     /// Any number of parts, such as the items of a sequence. Each part is prefixed with its length.
     Framed(&'b [u8]),
     /// A single encoded value that fills the whole slice, and so needs no length prefix.
     One(&'b [u8]),
+}
+
+impl<'b> EncodedParts<'b> {
+    pub(super) fn bytes(&self) -> &'b [u8] {
+        let (Self::Framed(bytes) | Self::One(bytes)) = self;
+        bytes
+    }
 }
 
 impl changes::Parts for EncodedParts<'_> {
@@ -394,11 +464,7 @@ fn parse_change(change: &[u8]) -> Option<Change<EncodedParts<'_>>> {
 /// Decodes a `change` from the log and applies it to `value`. Returns `None` if the change is malformed or cannot apply
 /// to this value, for example a sequence delta for a set.
 pub(super) fn apply_change<T: Data>(value: &mut T, change: &[u8]) -> Option<()> {
-    if change == [RECORD] {
-        // A field that the log does not mention keeps its initial value.
-        return Some(());
-    }
-    value.take_in(parse_change(change)?)
+    EncodedParts::One(change).apply_to(value)
 }
 
 /// Checks whether an encoded change makes all earlier changes to its resource obsolete, as writing a whole value does.
@@ -408,7 +474,7 @@ pub(super) fn supersedes_earlier(change: &[u8]) -> Option<bool> {
         (&(WHOLE | ALL_ENTRIES | RECORD | INTENDED), _) => Some(true),
         (&(ENTRIES | FIELD), _) => Some(false),
         (&ITEMS, bytes) => Some(items_of(bytes)?.1 == 0),
-        _ => None,
+        _ => is_nested(change).then_some(false),
     }
 }
 

@@ -88,7 +88,7 @@ impl LogFile {
     pub(super) fn rewrite(&mut self, inner: &WalInner, schema: u32) -> io::Result<()> {
         let last = inner.flushed();
         let header = FileHeader {
-            is_format_4: false,
+            older_format: None,
             schema,
             after: last,
             until: last,
@@ -119,7 +119,7 @@ impl LogFile {
     /// compacted. Returns the file header that the compaction's snapshot must use.
     fn start_segment(&mut self, last: u64) -> io::Result<FileHeader> {
         let header = FileHeader {
-            is_format_4: false,
+            older_format: None,
             snapshot_length: 0,
             after: last,
             until: last,
@@ -183,8 +183,8 @@ impl LogFile {
 
 impl Storage for LogFile {
     fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
-        // A log of format 4 stays readable by the previous release until its first record is appended.
-        if self.active.header.is_format_4 && !bytes.is_empty() {
+        // A log of an older format stays readable by its release until its first record is appended.
+        if self.active.header.older_format.is_some() && !bytes.is_empty() {
             self.start_segment(self.opened_at)?;
         }
         self.active.file.write_all(bytes)?;

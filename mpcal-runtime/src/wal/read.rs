@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::io::{self, Read};
 use std::sync::Arc;
 
-use super::byte_migration::migrate_content;
+use super::byte_migration::{flatten_all, migrate_content};
 use super::content::ResourceContent;
 use super::extent::{FileOffset, SourceFile};
 use super::record::{
@@ -255,9 +255,13 @@ impl LogContents {
         let Some(hook) = config.migrate.filter(|_| stored != config.schema) else {
             return Ok(());
         };
-        for (name, content) in &mut self.resources {
-            content.load()?;
 
+        self.resources
+            .values_mut()
+            .try_for_each(ResourceContent::load)?;
+        flatten_all(&mut self.resources).map_err(damaged)?;
+
+        for (name, content) in &mut self.resources {
             // The hook knows a resource by its name in shard 0.
             let name = shard_name::unqualify(name).unwrap_or(name);
             *content = migrate_content(name, stored, content, hook).map_err(damaged)?;

@@ -21,9 +21,9 @@ use super::entry::{frame, take_framed};
 
 pub(super) const MAGIC: &[u8; 8] = b"mpcalwal";
 
-/// The version of the log's file format that this release writes. Version 5 differs from version 4 only in that the log
-/// also stores descriptions of each resource's types.
-const VERSION: u32 = 5;
+/// The version of the log's file format that this release writes. Each version extends the previous one: 5 added
+/// the descriptions of types, and 6 added nested deltas.
+const VERSION: u32 = 6;
 
 /// The length of a file header: the magic bytes, the format version, the fields of a [`FileHeader`] and a checksum.
 pub(super) const FILE_HEADER_LEN: usize = 64;
@@ -38,9 +38,9 @@ const SECTOR: usize = 512;
 /// The header at the start of each file of a log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct FileHeader {
-    /// `true` if the file was written in version 4 of the file format, the predecessor of the current version. Such a
-    /// file can be read without conversion, but new records are never appended to it.
-    pub(super) is_format_4: bool,
+    /// The version of the file's format, unless it is the current one. An older file can be read without conversion,
+    /// but new records are never appended to it.
+    pub(super) older_format: Option<u32>,
     /// The value of `WalConfig::schema` with which the file was written.
     pub(super) schema: u32,
     /// The index of this file among the log's numbered files (segments). The log's first file holds a snapshot and is
@@ -63,7 +63,7 @@ pub(super) struct FileHeader {
 
 impl FileHeader {
     pub(super) fn bytes(&self) -> Vec<u8> {
-        let version = if self.is_format_4 { 4 } else { VERSION };
+        let version = self.older_format.unwrap_or(VERSION);
         let mut bytes = [
             &MAGIC[..],
             &version.to_le_bytes(),
@@ -89,7 +89,7 @@ impl FileHeader {
         // Other formats keep their checksum elsewhere, so trust a small version number without verifying it.
         if bytes.starts_with(MAGIC) && !(4..=VERSION).contains(&version) && version < 16 {
             return Err(format!(
-                "the log has format {version}, but this program reads only formats 2, 4 and {VERSION}"
+                "the log has format {version}, but this program reads only formats 2, 4, 5 and {VERSION}"
             ));
         }
         let whole = || {
@@ -105,7 +105,7 @@ impl FileHeader {
             return Err("the file is too short to be a write-ahead log".to_owned());
         };
         let header = Self {
-            is_format_4: version == 4,
+            older_format: (4..VERSION).contains(&version).then_some(version),
             schema: u32::from_le_bytes(schema),
             number,
             nonce,

@@ -20,6 +20,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::layout::Layout;
+pub(super) use self::replay::replay;
 use super::content::ResourceContent;
 use super::format2::{as_in_format_2, has_dynamic_part};
 use crate::base::encoding::{decode, decode_dynamic, encode, take_dynamic};
@@ -59,6 +60,29 @@ pub(super) fn without_schemas(descriptor: &[u8]) -> Option<Arc<[u8]>> {
         decode::<Descriptor>(descriptor).filter(|descriptor| descriptor.version > 0)?;
     descriptor.schemas.fill(None);
     Some(encode(&descriptor).into())
+}
+
+/// Returns the schema of the payload in a stored descriptor.
+pub(super) fn payload_schema(descriptor: &[u8]) -> Option<Schema> {
+    decode::<Descriptor>(descriptor)?
+        .schemas
+        .get_mut(PAYLOAD)?
+        .take()
+}
+
+/// Replays a stored variable that was written with `schema`.
+fn replay_content(schema: &Schema, content: &ResourceContent, initial: &Value) -> Option<Value> {
+    content.is_intact().then_some(())?;
+    replay(schema, content.changes(), initial)
+}
+
+impl ResourceContent {
+    /// Replays a history that starts with a whole value by its stored schema, and returns the encoded result.
+    pub(crate) fn encode_by_schema(&self) -> Option<Vec<u8>> {
+        let schema = payload_schema(self.descriptor.as_deref()?)?;
+        let value = replay_content(&schema, self, &Value::DEFAULT_INIT)?;
+        resolve::resolve(&schema, &value, None).ok()
+    }
 }
 
 /// A function that the user registered to upgrade a resource's stored value. It is wrapped to take and return a
@@ -271,13 +295,25 @@ impl Converter<'_> {
         initial: &T,
     ) -> io::Result<T> {
         let initial = initial.to_value();
-        let replay = |schema: &Schema| replay::replay(schema, content, &initial);
+        let replay = |schema: &Schema| replay_content(schema, content, &initial);
         let mut value = replay(self.stored_schema(PAYLOAD)?);
         if value.is_none() && self.may_be_dynamic {
             value =
                 replay(&Schema::Value).or_else(|| replay(&Schema::Seq(Box::new(Schema::Value))));
         }
         self.data(value, &initial)
+    }
+
+    /// Converts the stored state of an archetype like [`variable`](Self::variable). `initial` and the result are encoded.
+    pub(crate) fn state(&self, content: &ResourceContent, initial: &[u8]) -> io::Result<Vec<u8>> {
+        // The history starts with a whole state, so the replay needs no initial value.
+        let stored = replay_content(self.stored_schema(PAYLOAD)?, content, &Value::DEFAULT_INIT);
+        let stored = stored.ok_or_else(|| self.corrupt(PAYLOAD))?;
+        self.convert(PAYLOAD, stored, self.decode_current(initial).as_ref())
+    }
+
+    fn decode_current(&self, payload: &[u8]) -> Option<Value> {
+        decode_dynamic(self.types.current.schemas[PAYLOAD].as_ref()?, payload)
     }
 
     /// Decodes `bytes`, a complete value that was written with an older type, and converts the value to `T`. A record
@@ -300,9 +336,7 @@ impl Converter<'_> {
     ///
     /// `initial` is an encoded value of the new type. It supplies the record fields that the stored payload lacks.
     pub(crate) fn payload(&self, mut bytes: &[u8], initial: Option<&[u8]>) -> io::Result<Vec<u8>> {
-        let initial = initial.and_then(|initial| {
-            decode_dynamic(self.types.current.schemas[PAYLOAD].as_ref()?, initial)
-        });
+        let initial = initial.and_then(|initial| self.decode_current(initial));
         let converted = self.take(PAYLOAD, &mut bytes, initial.as_ref())?;
         bytes
             .is_empty()
@@ -318,8 +352,18 @@ impl Converter<'_> {
         bytes: &mut &[u8],
         initial: Option<&Value>,
     ) -> io::Result<Vec<u8>> {
-        let mut value =
+        let value =
             take_dynamic(self.stored_schema(index)?, bytes).ok_or_else(|| self.corrupt(index))?;
+        self.convert(index, value, initial)
+    }
+
+    /// Migrates a stored value, and encodes it as the current type at `index`.
+    fn convert(
+        &self,
+        index: usize,
+        mut value: Value,
+        initial: Option<&Value>,
+    ) -> io::Result<Vec<u8>> {
         if index == PAYLOAD {
             value = self.migrated(value)?;
         }

@@ -1,4 +1,4 @@
-//! A golden test of the bytes of write-ahead log format 5.
+//! A golden test of the bytes of write-ahead log format 6.
 //!
 //! If it fails, users' logs may no longer open. Either keep the old encoding, or raise the format version, keep reading
 //! the old version, and add a log in that version to `tests/compat`.
@@ -6,12 +6,12 @@
 use mpcal_runtime::conformance::commit;
 use mpcal_runtime::resource::Durable;
 use mpcal_runtime::value::generated::record;
-use mpcal_runtime::value::{Atom, Function, Seq, Set, Slot, Str, Value};
+use mpcal_runtime::value::{Atom, Data, Function, Seq, Set, Slot, Str, Value};
 use mpcal_runtime::wal::{Wal, WalConfig};
 use mpcal_runtime::MappingMacro;
 use serde::{Deserialize, Serialize};
 
-/// A type with every kind of schema and every kind of delta.
+/// A type with every kind of schema and every kind of flat change.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 struct All {
     f: Function<Str, (bool, Value)>,
@@ -33,7 +33,7 @@ fn bodies(mut records: &[u8]) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn the_encoding_of_format_5_is_stable() {
+async fn the_encoding_of_format_6_is_stable() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("wal");
     let wal = Wal::open(
@@ -63,14 +63,49 @@ async fn the_encoding_of_format_5_is_stable() {
     wal.close().await.unwrap();
 
     let bytes = std::fs::read(path).unwrap();
-    assert_eq!(bytes[..16], *b"mpcalwal\x05\0\0\0\x07\0\0\0");
+    assert_eq!(bytes[..16], *b"mpcalwal\x06\0\0\0\x07\0\0\0");
     let expected = [
         r"\x04slot\x1at\x01\x01\x01\n\x02\x0b\x03\x10defaultInitValue\x02\x04slot\x03w\x01\x03",
         concat!(
             r"\x03all\x19t\x00\x01\x01\t\x04\x01f\x07\x03\x08\x02\x01\x00\x01n\x02\x01q\x05\x04\x01s\x06\x02",
             r"\x03all\x1as\x01r\x04f\x01fa\x05f\x01nw\x00\x06f\x01qi\x00\x00\x04f\x01sa",
         ),
-        r"\x03all!s\x0cf\x01fe\x02\x01k\x04\x01\x01\x01\x02\tf\x01qi\x00\x00\x02\x01m\x08f\x01se\x01\x08\x01\x01",
+        r"\x03all\x1es\x0bp\x00e\x02\x01k\x04\x01\x01\x01\x02\x08p\x02i\x00\x00\x02\x01m\x07p\x03e\x01\x08\x01\x01",
     ];
     assert_eq!(bodies(&bytes[64..]), expected);
+}
+
+#[tokio::test]
+async fn the_encoding_of_nested_deltas_is_stable() {
+    let items = |from: i64, to: i64| (from..to).collect::<Seq<i64>>();
+    let nested = |value: Seq<i64>, element: Seq<i64>, dynamic: Seq<i64>| {
+        (
+            Function::from_iter([(1_i64, value)]),
+            Set::from([element]),
+            dynamic.to_value(),
+        )
+    };
+    let mut edited = items(0, 200);
+    *edited.at_mut(1).unwrap() = -2;
+    let before = nested(items(0, 200), items(0, 200), items(0, 200));
+    let after = nested(items(-1, 199), edited, items(1, 200));
+
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("wal");
+    let wal = Wal::open(&path, &WalConfig::default()).unwrap();
+    let mut stored = Durable::new(&wal, "v", before.clone()).unwrap();
+    for value in [before, after] {
+        commit(|section| stored.write(section, &(), value.clone()))
+            .await
+            .unwrap();
+    }
+    wal.close().await.unwrap();
+
+    let expected = concat!(
+        r"\x01v%s",
+        r"\x11p\x00k\x01\x02s\x05g\x01\x00\xc7\x01\x04n\x00\x01\x01",
+        r"\x08p\x01m\x00p\x00w\x03",
+        r"\x08p\x02p\x05i\x01\xc7\x01",
+    );
+    assert_eq!(bodies(&std::fs::read(path).unwrap()[64..])[1], expected);
 }

@@ -3,7 +3,8 @@
 //! [`Data::tell`] diffs a value against an earlier version and writes the delta to a [`Changes`] sink.
 //! [`Data::take_in`] applies a decoded [`Change`] to rebuild the value.
 //!
-//! A diff skips the parts that both versions share in memory.
+//! A diff skips the parts that both versions share in memory. These deltas are flat: they hold a changed item or entry
+//! whole. For the types of this crate and for generated types, the log also descends into items and entries.
 
 use serde::de::DeserializeOwned;
 use serde::Serialize;

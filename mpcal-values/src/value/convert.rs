@@ -9,6 +9,7 @@ use serde::de::DeserializeOwned;
 use serde::Serialize;
 
 use super::changes::{Change, Changes, Parts};
+use super::delta::{collections, dynamic, Delta, DeltaSink, DeltaSource};
 use crate::{fail, Atom, Eval, Function, Schema, Seq, Set, Slot, Str, Value};
 
 /// A Rust type that represents TLA+ values. All generated types implement it.
@@ -115,6 +116,22 @@ pub trait Data:
     /// From now on, a sequence and its clones record how many items they lose at the front, which
     /// [`tell`](Self::tell) then reports. Sets and functions need no tracking.
     fn mark(&mut self) {}
+
+    /// `true` if the type overrides [`write_delta`](Self::write_delta), and writes nothing for an unchanged value.
+    #[doc(hidden)]
+    const HAS_NESTED_DELTAS: bool = false;
+
+    /// Writes the change from `earlier` to `self`, at any depth.
+    #[doc(hidden)]
+    fn write_delta(&self, earlier: &Self, sink: &mut impl DeltaSink) {
+        self.tell(Some(earlier), sink);
+    }
+
+    /// Applies one delta of [`write_delta`](Self::write_delta) or [`tell`](Self::tell). Returns `None` if it does not fit.
+    #[doc(hidden)]
+    fn apply_delta(&mut self, delta: Delta<impl DeltaSource>) -> Option<()> {
+        delta.apply_flat(self)
+    }
 }
 
 /// Overwrites `value` with the new value in `change`. Returns `None` if `change` is a partial update instead of a whole
@@ -154,6 +171,13 @@ impl Data for Value {
     }
     fn from_value(value: &Value) -> Eval<Self> {
         Ok(value.clone())
+    }
+    const HAS_NESTED_DELTAS: bool = true;
+    fn write_delta(&self, earlier: &Self, sink: &mut impl DeltaSink) {
+        dynamic::write(self, earlier, sink);
+    }
+    fn apply_delta(&mut self, delta: Delta<impl DeltaSource>) -> Option<()> {
+        dynamic::apply(self, delta)
     }
 }
 
@@ -294,6 +318,13 @@ impl<T: Data> Data for Seq<T> {
     fn mark(&mut self) {
         Self::mark(self);
     }
+    const HAS_NESTED_DELTAS: bool = true;
+    fn write_delta(&self, earlier: &Self, sink: &mut impl DeltaSink) {
+        collections::write_seq(self, earlier, sink);
+    }
+    fn apply_delta(&mut self, delta: Delta<impl DeltaSource>) -> Option<()> {
+        collections::apply_to_seq(self, delta)
+    }
 }
 
 impl<T: Data> Data for Set<T> {
@@ -335,6 +366,13 @@ impl<T: Data> Data for Set<T> {
             return replace(self, change);
         }
         self.apply_elements(change)
+    }
+    const HAS_NESTED_DELTAS: bool = true;
+    fn write_delta(&self, earlier: &Self, sink: &mut impl DeltaSink) {
+        collections::write_set(self, earlier, sink);
+    }
+    fn apply_delta(&mut self, delta: Delta<impl DeltaSource>) -> Option<()> {
+        collections::apply_to_set(self, delta)
     }
 }
 
@@ -385,6 +423,13 @@ impl<K: Data, V: Data> Data for Function<K, V> {
         }
         self.apply_entries(change)
     }
+    const HAS_NESTED_DELTAS: bool = true;
+    fn write_delta(&self, earlier: &Self, sink: &mut impl DeltaSink) {
+        collections::write_function(self, earlier, sink);
+    }
+    fn apply_delta(&mut self, delta: Delta<impl DeltaSource>) -> Option<()> {
+        collections::apply_to_function(self, delta)
+    }
 }
 
 impl<T: Data> Data for Slot<T> {
@@ -407,6 +452,7 @@ impl<T: Data> Data for Slot<T> {
             T::from_value(value).map(Slot::Value)
         }
     }
+    crate::__deltas!(wrappers 1 { Value });
 }
 
 impl Data for () {
@@ -440,6 +486,7 @@ macro_rules! tuples {
                     _ => expected(concat!("a tuple of length ", $count), value),
                 }
             }
+            crate::__deltas!(fields { $($index),+ });
         }
     )+};
 }

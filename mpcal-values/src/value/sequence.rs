@@ -174,6 +174,12 @@ impl<T: Data> Seq<T> {
         &self.items
     }
 
+    /// Returns the items for arbitrary modification, which ends change tracking.
+    pub(crate) fn list_mut(&mut self) -> &mut List<T> {
+        self.origin = None;
+        &mut self.items
+    }
+
     /// Iterates over the items in order.
     pub fn iter(&self) -> impl Iterator<Item = &T> + '_ {
         self.items.iter()

@@ -10,6 +10,7 @@ use crate::exec::archetype::{Archetype, Fairness};
 use crate::resource::Durable;
 use crate::txn::mapping::MappingMacro;
 use crate::txn::section::Section;
+use crate::value::delta::{DeltaSink, DeltaSource};
 use crate::value::{Data, Schema, Value};
 
 /// An archetype together with the storage of its durable local variables.
@@ -105,6 +106,18 @@ impl<A: Archetype> Archetype for DurableLocals<A> {
 
     fn state_schema() -> Option<Schema> {
         A::state_schema()
+    }
+
+    fn write_state_delta(state: &A::State, earlier: &A::State, sink: &mut impl DeltaSink) {
+        A::write_state_delta(state, earlier, sink);
+    }
+
+    fn apply_state_delta(
+        state: &mut A::State,
+        index: usize,
+        deltas: impl DeltaSource,
+    ) -> Option<()> {
+        A::apply_state_delta(state, index, deltas)
     }
 
     fn parameters(&self) -> Vec<(&'static str, Option<Value>)> {

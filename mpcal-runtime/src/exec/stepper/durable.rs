@@ -1,9 +1,10 @@
-//! Durable archetypes, whose label, local variables and procedure stack are part of each step's log record.
+//! Durable archetypes, whose steps log the changes of their label, local variables and procedure stack.
 
 use std::io;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use serde::Serialize;
 
 use super::Stepper;
 use crate::base::encoding::{decode, encode};
@@ -11,54 +12,60 @@ use crate::base::error::StepResult;
 use crate::exec::archetype::Archetype;
 use crate::txn::cell::{Cell, CellHeader};
 use crate::txn::section::Section;
+use crate::value::changes::{Change, Parts};
+use crate::value::delta::Delta;
 use crate::wal::{name_in_use, ChangeEmitter, Entry, LoggedResource, ResourceContent, Wal};
 
-/// The durable store of an archetype's local state.
-pub(super) struct StateStore<S> {
-    cell: Arc<StateCell>,
-    encode: fn(&Arc<str>, &S) -> Entry,
-}
+/// The durable store of an archetype's local state. It is a trait object, so that only durable archetypes compile it.
+pub(super) struct StateStore<S>(Box<Stager<S>>);
 
-/// The participant in a critical section's commit that saves the archetype's local state. It adds that state to the
-/// commit's record in the write-ahead log.
-struct StateCell {
-    core: Arc<CellHeader>,
-    wal: Wal,
-    name: Arc<str>,
-    /// The archetype's serialized local state after its last committed step, or `None` if no step has been committed.
-    last: Mutex<Option<Entry>>,
-}
-
-impl Drop for StateCell {
-    fn drop(&mut self) {
-        self.wal.release(&self.name, || {
-            self.last.lock().as_ref().map(ResourceContent::whole)
-        });
-    }
-}
-
-impl LoggedResource for StateCell {
-    fn commit_lock(&self) -> &Mutex<()> {
-        &self.core.commit_lock
-    }
-
-    fn capture(&self) -> Option<ChangeEmitter> {
-        self.last.lock().clone().map(Entry::into_emitter)
-    }
-}
+type Stager<S> = dyn Fn(&S, &mut Section) -> StepResult<()> + Send + Sync;
 
 impl<S> StateStore<S> {
     /// Adds the archetype's local state `state` to the pending writes of the critical section `section`. When the
     /// section commits, the state is written to the write-ahead log atomically with the section's other changes.
     pub(super) fn stage(&self, state: &S, section: &mut Section) -> StepResult<()> {
-        self.cell.wal.check()?;
-        *section.stage(&self.cell) = Some((self.encode)(&self.cell.name, state));
-        Ok(())
+        (self.0)(state, section)
     }
 }
 
-impl Cell for StateCell {
-    type Staged = Option<Entry>;
+/// The participant in a critical section's commit that saves the archetype's local state. It adds the state's change
+/// to the commit's record in the write-ahead log.
+struct StateCell<S: Serialize> {
+    core: Arc<CellHeader>,
+    wal: Wal,
+    name: Arc<str>,
+    /// The state that the log holds, if any. Only the archetype's steps replace it, one at a time, so a staged delta
+    /// cannot become stale.
+    last: Mutex<Option<S>>,
+}
+
+impl<S: Serialize> Drop for StateCell<S> {
+    fn drop(&mut self) {
+        self.wal.release(&self.name, || {
+            let entry = Entry::whole(&self.name, self.last.lock().as_ref()?);
+            Some(ResourceContent::whole(&entry))
+        });
+    }
+}
+
+impl<S: Serialize + Clone + Send + Sync + 'static> LoggedResource for StateCell<S> {
+    fn commit_lock(&self) -> &Mutex<()> {
+        &self.core.commit_lock
+    }
+
+    fn capture(&self) -> Option<ChangeEmitter> {
+        // The caller holds the commit lock, so the encoding is left to the emitter.
+        let state = self.last.lock().clone()?;
+        let name = self.name.clone();
+        Some(Box::new(move |emit| {
+            Entry::whole(&name, &state).into_emitter()(emit)
+        }))
+    }
+}
+
+impl<S: Serialize + Send + Sync + 'static> Cell for StateCell<S> {
+    type Staged = Option<(S, Entry)>;
 
     fn core(&self) -> &Arc<CellHeader> {
         &self.core
@@ -69,16 +76,35 @@ impl Cell for StateCell {
     }
 
     fn journal(&self, staged: &mut Self::Staged) -> Option<(Wal, Entry)> {
-        Some((self.wal.clone(), staged.clone()?))
+        let (_, entry) = staged.as_ref()?;
+        Some((self.wal.clone(), entry.clone()))
     }
 
     fn commit(&self, staged: &mut Self::Staged) {
-        *self.last.lock() = staged.take();
+        if let Some((state, _)) = staged.take() {
+            *self.last.lock() = Some(state);
+        }
     }
 }
 
+/// Replays a state that was stored with the current type.
+fn recover<A: Archetype>(content: &ResourceContent) -> Option<A::State> {
+    let mut state = None;
+    content.for_each_delta(|delta| {
+        if let Delta::Part(index, deltas) = delta {
+            return A::apply_state_delta(state.as_mut()?, index, deltas);
+        }
+        let Delta::Flat(Change::Whole(mut whole)) = delta else {
+            return None;
+        };
+        state = Some(whole.value()?);
+        Some(())
+    })?;
+    state
+}
+
 impl<A: Archetype> Stepper<A> {
-    /// Creates a stepper that logs the archetype's local state to `wal` under `name` with every step.
+    /// Creates a stepper that logs the changes of the archetype's local state to `wal` under `name` with every step.
     ///
     /// If the log already holds a state under `name`, the archetype resumes from it. Labels and variables are matched
     /// by name, and a variable that the stored state lacks keeps its initial value.
@@ -86,20 +112,23 @@ impl<A: Archetype> Stepper<A> {
     /// # Errors
     /// Fails if the stored state does not fit this archetype, or if `name` is already in use.
     pub fn durable(mut archetype: A, wal: &Wal, name: &str) -> io::Result<Self> {
-        let types = wal.types(name, vec![A::state_schema()]);
+        let schema = A::state_schema();
+        let has_schema = schema.is_some();
+        let types = wal.types(name, vec![schema]);
+
         let (cell, is_new) = wal.claim_typed(name, &types, |content, converter| {
             let (wal, name): (_, Arc<str>) = (wal.clone(), name.into());
             let mut last = None;
             if let Some(content) = content {
-                let stored = content.bytes().ok_or_else(|| types.undecodable())?;
                 let state = match converter {
                     Some(converter) => {
-                        decode(&converter.payload(stored, Some(&encode(archetype.state())))?)
+                        decode(&converter.state(content, &encode(archetype.state()))?)
                     }
-                    None => decode(stored),
+                    // A user's wrapper around a generated archetype has its schema, but cannot apply its deltas.
+                    None => recover::<A>(content).or_else(|| decode(&content.encode_by_schema()?)),
                 };
                 *archetype.state_mut() = state.ok_or_else(|| types.undecodable())?;
-                last = Some(Entry::whole(&name, archetype.state()));
+                last = Some(archetype.state().clone());
             }
             Ok(Arc::new(StateCell {
                 core: CellHeader::new(),
@@ -113,12 +142,19 @@ impl<A: Archetype> Stepper<A> {
         }
         archetype.on_recovery().map_err(io::Error::other)?;
 
-        let store = Some(StateStore {
-            cell,
-            encode: |name, state| Entry::whole(name, state),
-        });
+        let stage = move |state: &A::State, section: &mut Section| {
+            cell.wal.check()?;
+            let entry = match cell.last.lock().as_ref().filter(|_| has_schema) {
+                Some(last) => {
+                    Entry::written_by(&cell.name, |sink| A::write_state_delta(state, last, sink))
+                }
+                None => Entry::whole(&cell.name, state),
+            };
+            *section.stage(&cell) = Some((state.clone(), entry));
+            Ok(())
+        };
         Ok(Self {
-            store,
+            store: Some(StateStore(Box::new(stage))),
             ..Self::new(archetype)
         })
     }

@@ -2,159 +2,237 @@
 //!
 //! The input is the deltas and the schema that they were written with. The output is the final value. Only that value
 //! is resolved against the new type, so a variant that occurs only in overwritten history does not cause an error.
+//!
+//! Until the end, a function stays a `Value::Function` even if its domain is `1..n`. Converting it back for each delta
+//! would take linear time.
 
-use std::collections::{BTreeMap, VecDeque};
-
-use super::resolve::{entries, field};
+use super::resolve::entries;
 use crate::base::encoding::decode_dynamic;
-use crate::value::{Schema, Value};
-use crate::wal::content::ResourceContent;
-use crate::wal::entry::{
-    items_of, take_framed, take_name, ALL_ENTRIES, ENTRIES, FIELD, ITEMS, RECORD, WHOLE,
-};
+use crate::value::changes::Change;
+use crate::value::delta::{Delta, DeltaSource};
+use crate::value::{Data, Function, Schema, Seq, Set, Value};
+use crate::wal::entry::{take_framed, EncodedParts};
 
-/// Reconstructs a stored variable without its Rust type, by applying the logged deltas in `content`. Returns `None` if
-/// the deltas do not match `schema`.
+type EncodedDelta<'b> = Delta<EncodedParts<'b>>;
+
+/// Reconstructs a stored variable from its logged `changes`. Returns `None` if they do not match `schema`.
 ///
 /// A record field that the log has never stored keeps its value from `initial`, as it does when the Rust type is known.
-pub(super) fn replay(schema: &Schema, content: &ResourceContent, initial: &Value) -> Option<Value> {
-    let mut state = ReplayState::Whole(Some(initial.clone()));
-    content.is_intact().then_some(())?;
-    content
-        .changes()
-        .try_for_each(|change| state.apply(schema, change))?;
-    state.finish(schema)
+pub(in crate::wal) fn replay<'c>(
+    schema: &Schema,
+    changes: impl IntoIterator<Item = &'c [u8]>,
+    initial: &Value,
+) -> Option<Value> {
+    let mut value = initial.clone();
+    for change in changes {
+        apply_all(&mut value, schema, EncodedParts::One(change))?;
+    }
+
+    keep_stored_fields(&mut value, schema)?;
+    Some(canonical(&value))
 }
 
-/// The intermediate value of a variable while its deltas are replayed. The representation lets each delta be applied in
-/// time proportional to the delta's size.
-enum ReplayState {
-    /// A value that is held in one piece. The other variants break a value into its parts, so that deltas can update
-    /// those parts.
-    ///
-    /// Holds `None` for a record field that has no value, because neither the log nor the variable's initial value
-    /// provides one.
-    Whole(Option<Value>),
-    Items(VecDeque<Value>),
-    /// The entries of a TLA+ function, by key. A set is represented in the same way, with its elements as the keys.
-    Entries(BTreeMap<Value, Value>),
-    Fields(BTreeMap<String, ReplayState>),
+fn apply_all(value: &mut Value, schema: &Schema, deltas: EncodedParts<'_>) -> Option<()> {
+    deltas.for_each(&mut |delta| apply(value, schema, delta))
 }
 
-impl ReplayState {
-    fn apply(&mut self, schema: &Schema, change: &[u8]) -> Option<()> {
-        let (&kind, mut rest) = change.split_first()?;
-        if kind == WHOLE {
-            *self = Self::Whole(Some(decode_dynamic(schema, rest)?));
-            return Some(());
+fn apply(value: &mut Value, schema: &Schema, delta: EncodedDelta<'_>) -> Option<()> {
+    match (schema, delta) {
+        (_, Delta::Flat(Change::Whole(whole))) => {
+            *value = decode_dynamic(schema, whole.bytes())?;
+            Some(())
         }
-        self.expand(schema);
-        match (self, schema, kind) {
-            (Self::Fields(_), _, RECORD) => {}
-            (Self::Fields(states), Schema::Record(fields, _), FIELD) => {
-                let name = take_name(&mut rest)?;
-                let (_, schema) = fields.iter().find(|(field, _)| field == name)?;
-                states.get_mut(name)?.apply(schema, rest)?;
-            }
-            (Self::Items(items), Schema::Seq(item), ITEMS) => {
-                let (dropped, kept, mut added) = items_of(rest)?;
-                let dropped = usize::try_from(dropped).ok()?;
-                let kept = usize::try_from(kept).ok()?;
-                if kept > 0 {
-                    (dropped.checked_add(kept)? <= items.len()).then_some(())?;
-                    items.drain(..dropped);
-                }
-                items.truncate(kept);
-                while !added.is_empty() {
-                    items.push_back(decode_dynamic(item, take_framed(&mut added)?)?);
-                }
-            }
-            (Self::Entries(map), Schema::Set(element), ENTRIES | ALL_ENTRIES) => {
-                apply_entries(map, (element, &Schema::Tuple(Vec::new())), kind, rest)?;
-            }
-            (Self::Entries(map), Schema::Function(both), ENTRIES | ALL_ENTRIES) => {
-                apply_entries(map, (&both.0, &both.1), kind, rest)?;
-            }
-            _ => return None,
+        (Schema::Value, delta) => value.apply_delta(delta),
+        (Schema::Seq(item), delta) => apply_to_seq(as_seq(value)?, item, delta),
+        (Schema::Set(element), delta) => apply_to_set(as_set(value)?, element, delta),
+        (Schema::Function(both), delta) => apply_to_function(as_function(value)?, both, delta),
+        (Schema::OneOf(variants), Delta::Part(index, deltas)) => {
+            apply_all(value, variants.get(index)?, deltas)
+        }
+        (Schema::Tuple(items), delta @ Delta::Part(index, _)) => {
+            apply_to_seq(as_seq(value)?, items.get(index)?, delta)
+        }
+        (Schema::Record(fields, _), Delta::Part(index, deltas)) => {
+            apply_to_field(value, fields.get(index)?, deltas)
+        }
+        (Schema::Record(fields, _), Delta::Flat(Change::Field { name, change })) => {
+            let field = fields.iter().find(|(field, _)| *field == name)?;
+            apply_to_field(value, field, change)
+        }
+        _ => None,
+    }
+}
+
+fn apply_to_field(
+    record: &mut Value,
+    (name, schema): &(String, Schema),
+    deltas: EncodedParts<'_>,
+) -> Option<()> {
+    let record = as_function(record)?;
+    let name = Value::Str(name.as_str().into());
+    if record.get(&name).is_none() {
+        record.insert(name.clone(), Value::DEFAULT_INIT);
+    }
+    apply_all(record.get_mut(&name)?, schema, deltas)
+}
+
+fn apply_to_seq(items: &mut Seq<Value>, item: &Schema, delta: EncodedDelta<'_>) -> Option<()> {
+    let push_all = |items: &mut Seq<Value>, mut bytes: &[u8]| {
+        while !bytes.is_empty() {
+            items.push(decode_dynamic(item, take_framed(&mut bytes)?)?);
         }
         Some(())
-    }
+    };
 
-    /// Converts a value that is held in one piece into a form that a delta can update in place: a list of items, a map
-    /// of entries or a map of fields. `schema` determines the form.
-    fn expand(&mut self, schema: &Schema) {
-        let Self::Whole(value) = self else { return };
-        let pairs = || {
-            value
-                .iter()
-                .flat_map(entries)
-                .map(|(key, value)| (key, value.clone()))
-        };
-        *self = match (schema, &*value) {
-            (Schema::Seq(_), _) => Self::Items(pairs().map(|(_, item)| item).collect()),
-            (Schema::Set(_), Some(Value::Set(set))) => {
-                Self::Entries(set.iter().map(|e| (e.clone(), e.clone())).collect())
-            }
-            (Schema::Set(_) | Schema::Function(_), _) => Self::Entries(pairs().collect()),
-            (Schema::Record(fields, _), _) => {
-                let state = |name| {
-                    Self::Whole(
-                        value
-                            .as_ref()
-                            .and_then(|record| field(record, name))
-                            .cloned(),
-                    )
-                };
-                Self::Fields(
-                    fields
-                        .iter()
-                        .map(|(name, _)| (name.clone(), state(name)))
-                        .collect(),
-                )
-            }
-            _ => return,
-        };
-    }
-
-    fn finish(self, schema: &Schema) -> Option<Value> {
-        match (self, schema) {
-            (Self::Whole(value), _) => value,
-            (Self::Items(items), _) => Some(Value::Seq(items.into_iter().collect())),
-            (Self::Entries(map), Schema::Set(_)) => Some(Value::Set(map.into_keys().collect())),
-            (Self::Entries(map), _) => Some(Value::function(map.into_iter().collect())),
-            (Self::Fields(mut states), Schema::Record(fields, _)) => {
-                let finish = |(name, schema): &(String, Schema)| {
-                    Some((
-                        Value::Str(name.as_str().into()),
-                        states.remove(name)?.finish(schema)?,
-                    ))
-                };
-                fields
-                    .iter()
-                    .map(finish)
-                    .collect::<Option<_>>()
-                    .map(Value::function)
-            }
-            (Self::Fields(_), _) => None,
+    match delta {
+        Delta::Flat(Change::Items {
+            dropped,
+            kept,
+            added,
+        }) => {
+            items.take_in(Change::Items {
+                dropped,
+                kept,
+                added: EncodedParts::Framed(&[]),
+            })?;
+            push_all(items, added.bytes())
         }
+        Delta::Insertion(position, added) => {
+            (position <= items.len()).then_some(())?;
+            let rest = items.part(position, items.len());
+            *items = items.part(0, position);
+            push_all(items, added.bytes())?;
+            items.append(&rest);
+            Some(())
+        }
+        Delta::Part(position, deltas) => {
+            let index = i64::try_from(position).ok()?.checked_add(1)?;
+            apply_all(items.at_mut(index).ok()?, item, deltas)
+        }
+        Delta::Ranges(_) => items.apply_delta(delta),
+        Delta::Flat(_) | Delta::ValueAt(..) | Delta::Element(..) => None,
     }
 }
 
-fn apply_entries(
-    map: &mut BTreeMap<Value, Value>,
-    (key, value): (&Schema, &Schema),
-    kind: u8,
-    mut bytes: &[u8],
-) -> Option<()> {
-    if kind == ALL_ENTRIES {
-        map.clear();
+fn apply_to_set(set: &mut Set<Value>, schema: &Schema, delta: EncodedDelta<'_>) -> Option<()> {
+    if let Delta::Element(position, deltas) = delta {
+        let mut element = set.iter().nth(position)?.clone();
+        set.remove(&element);
+        apply_all(&mut element, schema, deltas)?;
+        set.insert(element);
+        return Some(());
     }
+
+    let Delta::Flat(Change::Entries { anew, changed }) = delta else {
+        return None;
+    };
+    if anew {
+        *set = Set::new();
+    }
+    let mut bytes = changed.bytes();
     while !bytes.is_empty() {
-        let key = decode_dynamic(key, take_framed(&mut bytes)?)?;
-        match take_framed(&mut bytes)?.split_first() {
-            Some((_, bytes)) => map.insert(key, decode_dynamic(value, bytes)?),
-            None => map.remove(&key),
-        };
+        let element = decode_dynamic(schema, take_framed(&mut bytes)?)?;
+        match take_framed(&mut bytes)? {
+            [] => set.remove(&element),
+            [_] => set.insert(element),
+            _ => return None,
+        }
     }
     Some(())
+}
+
+fn apply_to_function(
+    function: &mut Function<Value, Value>,
+    (key_schema, value_schema): &(Schema, Schema),
+    delta: EncodedDelta<'_>,
+) -> Option<()> {
+    if let Delta::ValueAt(key, deltas) = delta {
+        let key = decode_dynamic(key_schema, key.bytes())?;
+        return apply_all(function.get_mut(&key)?, value_schema, deltas);
+    }
+
+    let Delta::Flat(Change::Entries { anew, changed }) = delta else {
+        return None;
+    };
+    if anew {
+        *function = Function::new();
+    }
+    let mut bytes = changed.bytes();
+    while !bytes.is_empty() {
+        let key = decode_dynamic(key_schema, take_framed(&mut bytes)?)?;
+        match take_framed(&mut bytes)? {
+            [] => function.remove(&key),
+            [_, value @ ..] => function.insert(key, decode_dynamic(value_schema, value)?),
+        }
+    }
+    Some(())
+}
+
+// The initial value has the new type. Where that is another kind of value, the next three functions start empty.
+
+fn as_seq(value: &mut Value) -> Option<&mut Seq<Value>> {
+    if !matches!(value, Value::Seq(_)) {
+        *value = Value::Seq(Seq::new());
+    }
+    let Value::Seq(items) = value else {
+        return None;
+    };
+    Some(items)
+}
+
+fn as_set(value: &mut Value) -> Option<&mut Set<Value>> {
+    if !matches!(value, Value::Set(_)) {
+        *value = Value::Set(Set::new());
+    }
+    let Value::Set(set) = value else { return None };
+    Some(set)
+}
+
+fn as_function(value: &mut Value) -> Option<&mut Function<Value, Value>> {
+    if !matches!(value, Value::Function(_)) {
+        let pairs = entries(value).map(|(key, value)| (key, value.clone()));
+        *value = Value::Function(pairs.collect());
+    }
+    let Value::Function(function) = value else {
+        return None;
+    };
+    Some(function)
+}
+
+/// Removes the record fields that only the new type has, which came from the initial value. Returns `None` if a field
+/// of the stored type has no value.
+fn keep_stored_fields(value: &mut Value, schema: &Schema) -> Option<()> {
+    let Schema::Record(fields, _) = schema else {
+        return Some(());
+    };
+
+    let mut stored = Function::new();
+    for (name, schema) in fields {
+        let name = Value::Str(name.as_str().into());
+        let mut field = as_function(value)?.get(&name)?.clone();
+        keep_stored_fields(&mut field, schema)?;
+        stored.insert(name, field);
+    }
+    *value = Value::Function(stored);
+    Some(())
+}
+
+/// Returns `value` with each function on `1..n` as a sequence.
+fn canonical(value: &Value) -> Value {
+    match value {
+        Value::Bool(_) | Value::Int(_) | Value::Str(_) | Value::Model(_) => value.clone(),
+        Value::Set(set) => Value::Set(set.iter().map(canonical).collect()),
+        Value::Seq(items) => Value::Seq(items.iter().map(canonical).collect()),
+        Value::Function(function) => {
+            // Updating a clone keeps the field names that records share.
+            let mut result = function.clone();
+            for (key, value) in function
+                .iter()
+                .filter(|(_, value)| value.address().is_some())
+            {
+                result.insert(key, canonical(value));
+            }
+            Value::function(result)
+        }
+    }
 }
