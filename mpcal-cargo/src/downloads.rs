@@ -16,8 +16,7 @@ pub(crate) fn find(lock_file: &Path, package: &str) -> Option<PathBuf> {
     let entry = single(entries.filter(|entry| value(entry, "name") == Some(package)))?;
     let source = value(entry, "source")?;
 
-    let home = std::env::var_os("CARGO_HOME").map(PathBuf::from);
-    let home = home.or_else(|| Some(std::env::home_dir()?.join(".cargo")))?;
+    let home = crate::cargo_home()?;
 
     if source.starts_with("git+") {
         let (_, commit) = source.rsplit_once('#')?;
@@ -37,6 +36,11 @@ pub(crate) fn find(lock_file: &Path, package: &str) -> Option<PathBuf> {
     single(candidates.filter(|path| path.is_file()))
 }
 
+/// Returns `true` if `package` is in `directory` or below it.
+pub(crate) fn contains(directory: &Path, package: &str) -> bool {
+    search(directory.to_owned(), package, MAX_DEPTH).is_some()
+}
+
 fn search(directory: PathBuf, package: &str, depth: usize) -> Option<PathBuf> {
     let manifest = directory.join("Cargo.toml");
     let text = fs::read_to_string(&manifest).unwrap_or_default();
@@ -53,7 +57,7 @@ fn search(directory: PathBuf, package: &str, depth: usize) -> Option<PathBuf> {
 fn value<'t>(table: &'t str, key: &str) -> Option<&'t str> {
     let mut pairs = table.lines().filter_map(|line| line.split_once('='));
     let (_, quoted) = pairs.find(|(name, _)| name.trim() == key)?;
-    quoted.split('"').nth(1)
+    quoted.split(['"', '\'']).nth(1)
 }
 
 fn children(directory: PathBuf) -> impl Iterator<Item = PathBuf> {

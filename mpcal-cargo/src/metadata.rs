@@ -16,6 +16,10 @@ pub(crate) struct Dependency {
     pub(crate) package: String,
     /// The directory of a path dependency.
     pub(crate) path: Option<PathBuf>,
+    /// The key in the manifest, if it is not the name of the package.
+    rename: Option<String>,
+    /// `"build"` or `"dev"`, or `None` for a dependency that the program links.
+    kind: Option<String>,
 }
 
 impl Metadata {
@@ -25,9 +29,11 @@ impl Metadata {
     }
 
     /// Describes the whole dependency graph, all of which must have been downloaded.
-    pub(crate) fn resolved(manifest: &Path) -> Result<Self, String> {
+    pub(crate) fn resolved(manifest: &Path, has_all_features: bool) -> Result<Self, String> {
         let target = std::env::var("TARGET").unwrap_or_else(|_| "host-tuple".to_owned());
-        Self::run(manifest, &["--locked", "--filter-platform", &target])
+        let mut flags = vec!["--locked", "--filter-platform", &target];
+        flags.extend(has_all_features.then_some("--all-features"));
+        Self::run(manifest, &flags)
     }
 
     fn run(manifest: &Path, flags: &[&str]) -> Result<Self, String> {
@@ -82,7 +88,9 @@ impl Metadata {
             key.is_some_and(|key| identifier(key) == name)
         };
 
-        let (entry, path) = match list(package, "dependencies").find(|entry| is_named(entry)) {
+        // The program's own dependency comes before one of its build script, and that before one of its tests.
+        let entries = list(package, "dependencies").filter(|entry| is_named(entry));
+        let (entry, path) = match entries.min_by_key(|entry| text(entry, "kind")) {
             Some(entry) => (entry, text(entry, "path").map(PathBuf::from)),
             None if is_named(package) => (package, manifest.parent().map(Path::to_owned)),
             None => {
@@ -93,34 +101,42 @@ impl Metadata {
             }
         };
         let package = text(entry, "name").unwrap_or_default().to_owned();
-        Ok(Dependency { package, path })
+        Ok(Dependency {
+            package,
+            path,
+            rename: text(entry, "rename").map(identifier),
+            kind: text(entry, "kind").map(str::to_owned),
+        })
     }
 
-    /// Returns the manifest of the version of `package` that the crate at `user` depends on as `name`.
-    pub(crate) fn manifest_of(
-        &self,
-        user: &Path,
-        name: &str,
-        package: &str,
-    ) -> Result<PathBuf, String> {
-        let id = text(self.package(user)?, "id");
-        let nodes = field(&self.0, "resolve")
-            .into_iter()
-            .flat_map(|graph| list(graph, "nodes"));
-        let own = nodes.filter(|node| text(node, "id") == id);
+    /// Returns the manifest to which Cargo resolves `dependency` of the crate at `user`, or `None` if the graph lacks it.
+    pub(crate) fn manifest_of(&self, user: &Path, dependency: &Dependency) -> Option<PathBuf> {
+        let id = text(self.package(user).ok()?, "id");
+        let node = list(field(&self.0, "resolve")?, "nodes").find(|node| text(node, "id") == id)?;
 
+        list(node, "deps").find_map(|edge| {
+            let package = list(&self.0, "packages")
+                .find(|package| text(package, "id") == text(edge, "pkg"))?;
+            manifest_path(package).filter(|_| dependency.is_edge(edge, package))
+        })
+    }
+}
+
+impl Dependency {
+    /// Returns `true` if `edge`, which leads to `package`, stands for this dependency and not for another version.
+    fn is_edge(&self, edge: &JsonValue, package: &JsonValue) -> bool {
         // An edge has the name of the library target, unless the manifest renames the dependency.
-        let mut edges: Vec<_> = own.flat_map(|node| list(node, "deps")).collect();
-        edges.sort_by_key(|edge| text(edge, "name") != Some(name));
+        let name = text(edge, "name").map(identifier);
+        let has_name = match self.rename {
+            Some(_) => name == self.rename,
+            None => {
+                list(package, "targets").any(|target| text(target, "name").map(identifier) == name)
+            }
+        };
 
-        let target =
-            |edge| list(&self.0, "packages").find(|it| text(it, "id") == text(edge, "pkg"));
-        edges
-            .into_iter()
-            .filter_map(target)
-            .find(|target| text(target, "name") == Some(package))
-            .and_then(manifest_path)
-            .ok_or_else(|| "it is optional, or only for another platform".to_owned())
+        let has_kind =
+            list(edge, "dep_kinds").any(|kind| text(kind, "kind") == self.kind.as_deref());
+        has_name && has_kind && text(package, "name") == Some(self.package.as_str())
     }
 }
 
