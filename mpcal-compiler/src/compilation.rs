@@ -16,6 +16,7 @@
 //!    `self.network.read(section, &self.id)?`.
 
 mod environment;
+mod meaning;
 mod scenario;
 #[cfg(feature = "interpret")]
 pub(crate) mod spec;
@@ -37,7 +38,9 @@ use crate::front::imports::{self, Libraries};
 use crate::front::load::{Loader, ModuleReader};
 use crate::ir::normal::{Normal, ReadWriteSet};
 use crate::ir::origins::Origins;
+use crate::ir::overrides::Reach;
 use crate::ir::resolved::{Model, Role};
+use crate::ir::translated::TranslatedItem;
 use crate::ir::trees::{CheckableModel, Trees};
 use crate::middle::infer::TypedModel;
 use crate::middle::specialize;
@@ -131,6 +134,7 @@ pub struct Compilation {
     rewritten_tla: OnceLock<QueryResult<String>>,
     separation_check: OnceLock<QueryResult<()>>,
     origins: OnceLock<QueryResult<Origins>>,
+    renamings: OnceLock<QueryResult<Vec<TranslatedItem>>>,
     checkable: OnceLock<QueryResult<CheckableModel>>,
     rust: OnceLock<QueryResult<crate::back::rust::Module>>,
 }
@@ -236,6 +240,7 @@ impl Compilation {
             rewritten_tla: OnceLock::new(),
             separation_check: OnceLock::new(),
             origins: OnceLock::new(),
+            renamings: OnceLock::new(),
             checkable: OnceLock::new(),
             rust: OnceLock::new(),
             deployment: false,
@@ -268,6 +273,7 @@ impl Compilation {
             self.rewritten_tla.get().map(|a| &a.diagnostics),
             self.separation_check.get().map(|a| &a.diagnostics),
             self.origins.get().map(|a| &a.diagnostics),
+            self.renamings.get().map(|a| &a.diagnostics),
             self.checkable.get().map(|a| &a.diagnostics),
             self.rust.get().map(|a| &a.diagnostics),
         ];
@@ -277,7 +283,7 @@ impl Compilation {
             .flat_map(Diagnostics::iter)
             .cloned()
             .for_each(|d| all.push(d));
-        all.remove_superseded(&["ignored-annotation", "unknown-property"]);
+        all.remove_superseded(&["ignored-annotation", "renamed-name", "unknown-property"]);
         let mut all = all.sorted();
         if self.tla_is_replaced() {
             all.retain(|d| d.code != "stale-translation");
@@ -477,7 +483,7 @@ impl Compilation {
                 .any(|(role, name, _)| *role == Role::Property && &**name == "Termination");
             PlusCalOptions::read(self.sources.model(), out)
                 .warn_unchecked_termination(is_checked, out);
-            let mut checkable = self.with_properties(&operators, out)?;
+            let mut checkable = self.with_properties(&operators, Reach::Tlc, out)?;
             self.configuration()?
                 .refuse_translated(&checkable.names, out);
             specialize::specialize(&mut checkable.model, &mut checkable.normal);
@@ -491,10 +497,12 @@ impl Compilation {
     fn with_properties(
         &self,
         operators: &[(Role, Symbol, Span)],
+        reach: Reach,
         out: &mut Diagnostics,
     ) -> Option<CheckableModel> {
         let (file, modules) = self.files()?;
         let Trees { model, normal } = self.normal()?;
+        self.check_renamings();
         let names = pluscal::observe(&self.sources, file, modules, model, normal, out)?;
         let procedures: Vec<_> = names.copies.iter().map(|copy| copy.name).collect();
         let asked = crate::front::resolve::PropertyScope {
@@ -511,7 +519,7 @@ impl Compilation {
             module,
             modules,
             block,
-            configuration,
+            (configuration, reach),
             Some(&asked),
             out,
         );
@@ -540,7 +548,7 @@ impl Compilation {
         let operators: Vec<_> = invariants
             .map(|name| (Role::Property, Symbol::from(name.as_str()), at))
             .collect();
-        let mut checkable = self.with_properties(&operators, out)?;
+        let mut checkable = self.with_properties(&operators, self.compiled_reach(), out)?;
         crate::middle::assertions::insert(&mut checkable, at, out);
         Some(Trees {
             model: checkable.model,
@@ -611,6 +619,16 @@ impl Compilation {
         self.memoize(&self.rust, find).ok()
     }
 
+    /// Returns the reach of overrides in generated code.
+    fn compiled_reach(&self) -> Reach {
+        // Closed code runs in the checker, where it must take the interpreter's steps.
+        if self.options.closed || Edition::of(&self.sources) >= Edition::Second {
+            Reach::Tlc
+        } else {
+            Reach::FirstEdition
+        }
+    }
+
     /// Returns the result cached in `cell`, calling `compute` on first use.
     fn memoize<'a, T: Send + Sync>(
         &self,
@@ -648,7 +666,7 @@ impl Compilation {
                 &file.module,
                 &parsed.modules,
                 &file.block,
-                configuration,
+                (configuration, self.compiled_reach()),
                 None,
                 out,
             );

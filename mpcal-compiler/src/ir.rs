@@ -7,6 +7,7 @@
 //! * `storage`: the node on which each variable lives, and what a crash loses.
 //! * `environment`: the choices that mapping macros leave to the environment.
 //! * `observed`: the local variables and labels that mapping macros read.
+//! * `overrides`: the entries of the configuration that passes after name resolution apply.
 //! * `trees`: a resolved model bundled with its normal form.
 //! * `types`: the static types that inference assigns.
 //! * `layout`: the encodings of those types, for comparing two versions of a model.
@@ -27,6 +28,7 @@ pub(crate) mod observed;
 pub(crate) mod opaque;
 pub(crate) mod open_sets;
 pub(crate) mod origins;
+pub(crate) mod overrides;
 pub(crate) mod production;
 pub(crate) mod regions;
 pub(crate) mod requests;

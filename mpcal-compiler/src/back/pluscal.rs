@@ -29,6 +29,7 @@ mod fold;
 mod hoist;
 mod inline;
 mod instantiate;
+mod items;
 mod join;
 pub(crate) mod layout;
 mod lookahead;
@@ -62,6 +63,7 @@ use crate::ir::trees::Trees;
 use crate::syntax::ast::{Fairness, Module};
 use crate::syntax::File;
 
+pub(crate) use items::items;
 pub(crate) use observe::observe;
 pub(crate) use verify::verify;
 

@@ -451,6 +451,7 @@ impl Translator<'_> {
                 source,
                 has_algorithm,
                 needs_tlc: false,
+                items: Vec::new(),
             };
         }
         let options = Options {
@@ -477,6 +478,7 @@ impl Translator<'_> {
                 source,
                 has_algorithm,
                 needs_tlc,
+                items: compilation.check_renamings().to_vec(),
             };
         }
         // A block without processes has no translation, but the rest of its module can still be used.
@@ -490,6 +492,7 @@ impl Translator<'_> {
             source,
             has_algorithm,
             needs_tlc: false,
+            items: Vec::new(),
         }
     }
 }

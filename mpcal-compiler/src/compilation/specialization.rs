@@ -8,6 +8,7 @@ use crate::back::pluscal;
 use crate::base::diagnostic::Diagnostics;
 use crate::base::edition::Edition;
 use crate::base::symbol::Symbol;
+use crate::front::resolve::warn_specialized_values;
 use crate::ir::resolved::{Argument, Process};
 use crate::ir::translated::RefArgument;
 use crate::ir::trees::Trees;
@@ -44,7 +45,10 @@ impl Compilation {
             model.specializes_operators = self.specializes_operators
                 || model.edition >= Edition::Second
                 || self.sources.model().text.lines().any(has_annotation);
+
+            let written_count = model.operators.len();
             specialize(&mut model, &mut normal);
+            warn_specialized_values(&model, written_count, self.configuration()?, out);
 
             if model
                 .observed

@@ -82,6 +82,7 @@ impl Compilation {
         let find = |out: &mut Diagnostics| {
             let (file, modules) = self.files()?;
             portability::warn_module_name(self.sources.model(), &file.module, out);
+            self.check_renamings();
 
             let (trees, crashes) = self.translated_trees(out)?;
             if crashes.is_some() {
@@ -289,6 +290,7 @@ impl Compilation {
         let (trees, _) = self.translated_trees(out)?;
         let translation = self.translate_trees(file, modules, &trees, out)?;
         portability::warn_module_name(self.sources.model(), &file.module, out);
+        self.check_renamings();
         // Afterwards, no name has two meanings in the module.
         translation.check_names(out);
         // Afterwards, the text is valid plain PlusCal, unless an error was reported.

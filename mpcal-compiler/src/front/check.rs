@@ -19,6 +19,7 @@ mod old_value;
 mod open_set;
 mod procedure_set;
 mod ref_mismatch;
+mod renamed_name;
 mod requests;
 mod seam;
 mod standard_mapping;
@@ -31,6 +32,9 @@ pub(crate) use link_across_crash::warn_repeated_messages;
 pub(crate) use mixed_ids::mixed_ids;
 pub(crate) use old_value::warn_old_values;
 pub(crate) use open_set::check_open_sets;
+pub(crate) use renamed_name::warn_renamed_in_model;
+#[cfg(feature = "interpret")]
+pub(super) use renamed_name::warn_renamed_in_spec;
 pub(crate) use requests::check_requests;
 pub(crate) use unchecked_crash::warn_unchecked_crashes;
 

@@ -16,7 +16,8 @@ pub use self::parse::without_deadlock;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::ir::resolved::{Definition, Expr, ExprKind, Literal, Model, Role};
+use crate::ir::overrides::Reach;
+use crate::ir::resolved::{Definition, Expr, ExprKind, Literal, Model, OperatorId, Role};
 use crate::ir::translated::TranslatedNames;
 
 /// A parsed configuration. It is displayed in TLC's syntax, without comments and without entries that have no effect.
@@ -28,6 +29,8 @@ pub struct Configuration {
     pub(crate) named: Vec<SectionEntry>,
     /// The strings and model values, in source order.
     pub(crate) words: Vec<Symbol>,
+    /// The model's module, followed by the wrappers such as `MC.tla` that have been merged into it.
+    pub(crate) merged_modules: Vec<Symbol>,
     /// The `CHECK_DEADLOCK` setting, or `None` if the configuration does not give it.
     pub check_deadlock: Option<bool>,
 }
@@ -234,7 +237,7 @@ impl Override {
 
     /// Returns the value if this configuration entry has the form `name = value`. Returns `None` for any other form,
     /// and for an entry with a module or instance qualifier.
-    fn value(&self) -> Option<&Literal> {
+    pub(crate) fn value(&self) -> Option<&Literal> {
         match &self.by {
             ConfiguredValue::Value(value) if self.module.is_none() && !self.is_qualified() => {
                 Some(value)
@@ -291,10 +294,14 @@ impl Configuration {
 
     /// Returns the value of an entry `name = value`.
     pub(crate) fn value(&self, name: Symbol) -> Option<&Literal> {
+        self.value_entry(name)?.value()
+    }
+
+    /// Returns the entry `name = value`.
+    pub(crate) fn value_entry(&self, name: Symbol) -> Option<&Override> {
         self.overrides
             .iter()
-            .filter(|one| one.name == name)
-            .find_map(Override::value)
+            .find(|one| one.name == name && one.value().is_some())
     }
 
     /// Reports configuration entries that give a value to a definition in the TLA+ translation, such as `Init` or the
@@ -502,8 +509,12 @@ pub(crate) fn configure(model: &mut Model, configuration: &Configuration) {
             body,
             ..
         } = &model.operators[at];
-        if let (true, Some(value)) = (parameters.is_empty(), configuration.value(*name)) {
-            model.operators[at].body = literal(value, body.span, model);
+        let value = match model.overrides.reach {
+            Reach::Tlc => model.overrides.values.get(&OperatorId(at as u32)),
+            Reach::FirstEdition => configuration.value(*name).filter(|_| parameters.is_empty()),
+        };
+        if let Some(value) = value.cloned() {
+            model.operators[at].body = literal(&value, body.span, model);
         }
     }
 }

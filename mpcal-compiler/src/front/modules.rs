@@ -4,7 +4,7 @@
 //! [`expr`], [`mod@reference`] and [`selection`] resolve expressions; [`level`] checks their levels.
 //!
 //! The program knows no configuration. Its two consumers, `resolve` for an MPCal block and `spec` for the model
-//! checker, bind one with [`overrides`] and expand instances with [`contexts`].
+//! checker, bind one with [`overrides`] and [`reach`], and expand instances with [`contexts`].
 #![cfg_attr(
     not(feature = "interpret"),
     allow(dead_code, reason = "only the model checker uses the strict rules")
@@ -16,6 +16,7 @@ mod instance;
 pub(super) mod level;
 pub(super) mod overrides;
 pub(super) mod program;
+pub(super) mod reach;
 mod reference;
 mod selection;
 mod symbols;
@@ -29,6 +30,7 @@ pub(super) use self::reference::wrong_arity;
 use self::reference::Target;
 pub(super) use self::symbols::defined_twice;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
+use crate::base::operators::OPERATORS;
 use crate::base::source::{Sources, Span};
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition};
@@ -71,6 +73,32 @@ pub(super) struct Input<'a> {
     /// The names of the dependencies whose text is completed by `natives`.
     pub built_in: HashSet<Symbol>,
     pub natives: Vec<Native>,
+}
+
+impl<'a> Input<'a> {
+    /// Returns the input for the modules around an MPCal block.
+    pub(super) fn of_model(
+        sources: &'a Sources,
+        root: &'a ast::Module,
+        dependencies: &'a [ast::Module],
+        block: &'a ast::Block,
+    ) -> Self {
+        let natives = OPERATORS.iter().map(|op| Native {
+            module: op.module,
+            name: op.key(),
+            parameters: vec![0; op.arity()],
+            is_override: false,
+        });
+        Self {
+            rules: Rules::Lenient,
+            sources,
+            root,
+            block: Some(block),
+            dependencies,
+            built_in: HashSet::new(),
+            natives: natives.collect(),
+        }
+    }
 }
 
 /// The surroundings of an expression.

@@ -20,7 +20,7 @@ mod stmt;
 mod unknown_property;
 mod usage;
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 
 use crate::base::diagnostic::{count_of, Diagnostic, Diagnostics};
 use crate::base::operators;
@@ -29,7 +29,8 @@ use crate::base::symbol::Symbol;
 use crate::front::configuration::Configuration;
 use crate::front::modules::contexts::{ContextId, Contexts, ROOT};
 use crate::front::modules::program::{EntityId, EntityKind, ModuleId, Program};
-use crate::front::modules::{self, Input, Native, Rules};
+use crate::front::modules::{self, Input};
+use crate::ir::overrides::Reach;
 use crate::ir::resolved::{
     Archetype, ArchetypeId, Argument, BoundId, Constant, ConstantId, Expr, ExprKind, Initial,
     Model, OperatorId, Procedure, ProcedureId, Process, Variable, VariableId, VariableKind,
@@ -37,12 +38,14 @@ use crate::ir::resolved::{
 use crate::syntax::ast::{self, Block, Module, Name, ProcessKind};
 use crate::syntax::options::AlgorithmOptions;
 
+pub(crate) use overrides::warn_specialized_values;
 pub(crate) use properties::PropertyScope;
 pub(crate) use stmt::each_expr;
 
+use definitions::Occurrence;
 use globals::CapturedVariable;
 use mapping::Macros;
-use overrides::Overrides;
+use overrides::{EntryId, Overrides};
 
 /// The entity that a local name refers to during name resolution, such as a variable, a bound name or `self`.
 #[derive(Clone, Copy, Debug)]
@@ -66,8 +69,8 @@ struct ModelBuilder<'a, 'd> {
     modules: modules::Resolver<'a>,
     contexts: Contexts,
     constants: HashMap<EntityId, ConstantId>,
-    /// The copy of each definition that has been used, by the context of the use.
-    operators: HashMap<(ContextId, EntityId), OperatorId>,
+    /// The copy of each definition that has been used, by the context of the use and the entry that overrides it.
+    operators: HashMap<(Occurrence, Option<EntryId>), OperatorId>,
     /// The model's name for each local of the core terms that is in scope, innermost last.
     locals: Vec<(BoundId, BoundId)>,
     /// The span of the last name in the model's `EXTENDS`, after which a suggested fix can add a module.
@@ -128,32 +131,18 @@ enum MappingSide {
 /// Resolves all names in `block`, and returns the resulting model.
 ///
 /// `own` is the module that contains the block, and `modules` are its dependencies. `configuration` may override
-/// operators. If `properties` is given, the properties to check are resolved too and become part of the model.
+/// operators, as far as `reach` says. If `properties` is given, the properties to check become part of the model.
 pub(crate) fn resolve(
     source: &Sources,
     own: &Module,
     modules: &[Module],
     block: &Block,
-    configuration: &Configuration,
+    (configuration, reach): (&Configuration, Reach),
     properties: Option<&PropertyScope<'_>>,
     out: &mut Diagnostics,
 ) -> Model {
     let end_is_deadlock = AlgorithmOptions::of(source.model()).no_done_disjunct;
-    let natives = operators::OPERATORS.iter().map(|op| Native {
-        module: op.module,
-        name: op.key(),
-        parameters: vec![0; op.arity()],
-        is_override: false,
-    });
-    let input = Input {
-        rules: Rules::Lenient,
-        sources: source,
-        root: own,
-        block: Some(block),
-        dependencies: modules,
-        built_in: HashSet::new(),
-        natives: natives.collect(),
-    };
+    let input = Input::of_model(source, own, modules, block);
     let modules = modules::Resolver::new(input, out);
 
     let mut cx = ModelBuilder {
@@ -191,6 +180,7 @@ pub(crate) fn resolve(
         out,
     };
 
+    cx.model.overrides.reach = reach;
     cx.declare_constants();
     cx.find_overrides(properties.is_some());
     cx.block(block);
@@ -215,6 +205,9 @@ pub(crate) fn resolve(
         }
     }
 
+    for warning in cx.overrides.differences {
+        cx.out.push(warning);
+    }
     if let Some(error) = cx.contexts.overflow {
         cx.out.push(error);
     }

@@ -145,6 +145,7 @@ pub(crate) fn append(
             own.instantiates.extend(module.instantiates);
         }
     }
+    configuration.merged_modules = merged;
     checked
 }
 

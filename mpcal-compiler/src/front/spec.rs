@@ -21,6 +21,7 @@ use mpcal_eval::spec::{Dialect, Spec};
 
 use crate::base::diagnostic::Diagnostics;
 use crate::base::source::{Sources, Span};
+use crate::front::check::warn_renamed_in_spec;
 use crate::front::configuration::Configuration;
 use crate::front::modules::{Input, Native, Resolver, Rules};
 
@@ -68,6 +69,16 @@ pub(crate) fn resolve(
     }
     let mut spec = sections::build(&program, &overrides, configuration, proof, out);
     sections::check_behaviour(&spec, configuration, start, follow_tlc, out);
+    for (module, file) in files.by_name.iter().filter(|_| !follow_tlc) {
+        warn_renamed_in_spec(
+            &mut program,
+            sources,
+            configuration,
+            *module,
+            &file.items,
+            out,
+        );
+    }
     spec.names = name_order::names(files, configuration);
     spec.dialect = if is_compilable {
         Dialect::Rust

@@ -124,6 +124,8 @@ pub struct Model {
     /// The instance name `I` for each call of a built-in operator that is written as `I!Op`, as with
     /// `I == INSTANCE Sequences`. The key is the id of the call.
     pub qualifiers: HashMap<ExprId, Symbol>,
+    /// The overrides that later passes apply.
+    pub(crate) overrides: super::overrides::DeferredOverrides,
     /// The source statement of each expression.
     pub(crate) regions: super::regions::Regions,
     /// The choices that mapping macros leave to the environment.

@@ -60,3 +60,37 @@ pub struct RefArgument {
     /// The mapping macro through which the variable is accessed, if any.
     pub mapping: Option<MappingMacroId>,
 }
+
+/// The kind of a [`TranslatedItem`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ItemKind {
+    Label,
+    Variable,
+    Procedure,
+    Process,
+}
+
+/// A declaration that the translation renames if its name is taken.
+#[derive(Clone, Debug)]
+pub(crate) struct TranslatedItem {
+    pub kind: ItemKind,
+    pub written: Symbol,
+    pub translated: Symbol,
+    pub owner: ItemOwner,
+}
+
+/// The process declaration or the copy of a procedure to which a [`TranslatedItem`] belongs.
+#[derive(Clone, Debug)]
+pub(crate) struct ItemOwner {
+    pub name: Symbol,
+    /// The text of the process's id, or of its set of ids and their known elements. It is empty for a procedure.
+    pub ids: Vec<String>,
+    /// `true` for a set of processes.
+    pub is_set: bool,
+}
+
+impl TranslatedItem {
+    pub(crate) fn is_renamed(&self) -> bool {
+        self.written != self.translated
+    }
+}

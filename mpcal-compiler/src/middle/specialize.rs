@@ -189,8 +189,8 @@ impl Specializer<'_> {
 
     fn expr(&mut self, e: &mut Expr) {
         if let ExprKind::Builtin(op, args) = &mut e.kind {
-            if let Some(by) = self.model.replaced.get(op.name) {
-                e.kind = ExprKind::Call(*by, std::mem::take(args));
+            if let Some(by) = self.model.builtin_replacement(op, e.span) {
+                e.kind = ExprKind::Call(by, std::mem::take(args));
             }
         }
         if let ExprKind::Constant(id) | ExprKind::CallConstant(id, _) = e.kind {
@@ -264,7 +264,11 @@ impl Specializer<'_> {
             .iter()
             .map(|n| self.model.expr(ExprKind::Bound(*n), a.span))
             .collect();
-        let call = self.node(ExprKind::Builtin(op, args), a.span);
+        let kind = match self.model.builtin_replacement(op, a.span) {
+            Some(by) => ExprKind::Call(by, args),
+            None => ExprKind::Builtin(op, args),
+        };
+        let call = self.node(kind, a.span);
         a.kind = ExprKind::Lambda(names, Box::new(call));
     }
 

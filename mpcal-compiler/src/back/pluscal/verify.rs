@@ -8,6 +8,7 @@ use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Source, Sources, Span};
 use crate::front::check::{check, Rules};
 use crate::front::configuration::Configuration;
+use crate::ir::overrides::Reach;
 use crate::syntax::ast::{Block, Module, Name};
 
 /// Checks that `text`, the compiler's own output, is valid plain PlusCal. A failure is a compiler bug, and is reported
@@ -67,7 +68,7 @@ fn problems(sources: &Sources, own: &Module, modules: &[Module]) -> Diagnostics 
         &own,
         modules,
         &block,
-        &Configuration::default(),
+        (&Configuration::default(), Reach::Tlc),
         None,
         &mut out,
     );

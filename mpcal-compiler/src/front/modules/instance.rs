@@ -34,6 +34,7 @@ impl Resolver<'_> {
 
         self.program.instances.push(Instance {
             name: text.name.as_ref().map(|name| name.text),
+            is_local: text.local,
             span: text.module.span,
             owner: self.site.module,
             module,

@@ -58,10 +58,17 @@ pub(crate) fn find<'c>(
         let replaced = module.and_then(|module| matcher.replaced(module, entry));
 
         let replacement = match replaced {
+            Some(replaced) if matcher.is_ignored(entry, replaced) => {
+                let message = format!("this entry for `{}` has no effect", entry.name);
+                let warning = Diagnostic::warning("configuration", entry.span, message);
+                Err(Box::new(warning.because(
+                    "TLC applies `= [Module]` to no standard operator",
+                )))
+            }
             Some(replaced) => matcher.replacement(entry, replaced),
             // An entry like `a = a` only declares a model value.
             None if entry.by == ConfiguredValue::Value(Literal::Model(entry.name)) => continue,
-            None => Err(Box::new(matcher.unmatched(module, entry))),
+            None => Err(Box::new(unmatched(matcher.program, module, entry))),
         };
         matches.push(Match {
             entry,
@@ -70,6 +77,37 @@ pub(crate) fn find<'c>(
         });
     }
     matches
+}
+
+/// Returns the diagnostic for an entry that replaces nothing in `module`.
+pub(crate) fn unmatched(
+    program: &Program<'_>,
+    module: Option<ModuleId>,
+    entry: &Override,
+) -> Diagnostic {
+    let module = module.map(|module| &program.modules[module]);
+    let kind = match entry.module {
+        Some(_) => "definition",
+        None => "constant or definition",
+    };
+    let message = match module {
+        Some(module) => format!("module `{}` has no {kind} `{}`", module.name, entry.name),
+        None => format!(
+            "the specification uses no module `{}`",
+            entry.module.unwrap_or_default()
+        ),
+    };
+
+    // TLC ignores a value for an unknown name.
+    let diagnostic = match entry.by {
+        ConfiguredValue::Operator(_) => Diagnostic::error("configuration", entry.span, message),
+        ConfiguredValue::Value(_) | ConfiguredValue::Table(_) => {
+            Diagnostic::warning("configuration", entry.span, message)
+                .because("this entry has no effect")
+        }
+    };
+    let known = module.iter().flat_map(|module| module.names.keys());
+    diagnostic.suggest(&entry.name, known.map(|name| &**name))
 }
 
 struct Matcher<'m, 'a> {
@@ -104,6 +142,14 @@ impl Matcher<'_, '_> {
         self.program.lookup(module, op.name)
     }
 
+    /// Returns `true` if `entry` is `name = [M]value` for a standard operator, whose Java implementation TLC keeps.
+    fn is_ignored(&self, entry: &Override, replaced: EntityId) -> bool {
+        let module = self.program.modules[self.program.original(replaced).module].name;
+        let is_standard =
+            self.program.is_native(replaced) && operators::STANDARD_MODULES.contains(&&*module);
+        is_standard && entry.module.is_some() && !matches!(entry.by, ConfiguredValue::Operator(_))
+    }
+
     fn is_operator(&self, entity: EntityId) -> bool {
         !self.program.is_variable(entity) && self.program.instantiated(entity).is_none()
     }
@@ -120,33 +166,6 @@ impl Matcher<'_, '_> {
             .get(&parts.next()?)?
             .entity;
         parts.try_fold(first, |instance, name| self.program.member(instance, name))
-    }
-
-    /// Returns the diagnostic for an entry that replaces nothing in `module`.
-    fn unmatched(&self, module: Option<ModuleId>, entry: &Override) -> Diagnostic {
-        let module = module.map(|module| &self.program.modules[module]);
-        let kind = match entry.module {
-            Some(_) => "definition",
-            None => "constant or definition",
-        };
-        let message = match module {
-            Some(module) => format!("module `{}` has no {kind} `{}`", module.name, entry.name),
-            None => format!(
-                "the specification uses no module `{}`",
-                entry.module.unwrap_or_default()
-            ),
-        };
-
-        // TLC ignores a value for an unknown name.
-        let diagnostic = match entry.by {
-            ConfiguredValue::Operator(_) => Diagnostic::error("configuration", entry.span, message),
-            ConfiguredValue::Value(_) | ConfiguredValue::Table(_) => {
-                Diagnostic::warning("configuration", entry.span, message)
-                    .because("this entry has no effect")
-            }
-        };
-        let known = module.iter().flat_map(|module| module.names.keys());
-        diagnostic.suggest(&entry.name, known.map(|name| &**name))
     }
 
     /// Returns the entity that stands for the right-hand side of `entry`.

@@ -138,6 +138,7 @@ pub(crate) struct Instance {
     /// `true` if the statement is an `EXTENDS`. Inside an instance, a model has one copy of a definition for each path of
     /// `EXTENDS` that leads to it, and `MODEL_HASH` depends on that.
     pub is_extension: bool,
+    pub is_local: bool,
     pub name: Option<Symbol>,
     pub span: Span,
     /// The module that contains the statement.
@@ -393,6 +394,15 @@ impl<'a> Program<'a> {
 
         self.imports.insert((instance, inner), id);
         id
+    }
+
+    /// Returns `true` if SANY imports `inner` through the unnamed `instance` as the same entity, and not as a copy.
+    pub(super) fn is_shared(&self, instance: InstanceId, inner: EntityId) -> bool {
+        let instance = &self.instances[instance];
+        let origin = self.entity(self.source(inner)).module;
+        let is_closed = |id: ModuleId| self.modules[id].declarations.is_empty();
+        instance.is_extension
+            || !instance.is_local && (is_closed(origin) || is_closed(instance.module))
     }
 
     /// Returns the instance through which `id` is imported and the entity behind it, or `None` if `id` is no import.

@@ -109,10 +109,8 @@ impl Resolver<'_> {
 
             // The identity of an entity determines the reach of an override, so entities are shared exactly if SANY
             // shares them. Generated code has a copy of every instantiated definition.
-            let origin = self.program.entity(self.program.source(inner)).module;
-            let is_closed = |id: ModuleId| self.program.modules[id].declarations.is_empty();
             let is_shared = if self.is_strict() {
-                !text.local && (is_closed(origin) || is_closed(module))
+                self.program.is_shared(instance, inner)
             } else {
                 self.program.is_native(inner)
             };

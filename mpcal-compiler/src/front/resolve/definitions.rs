@@ -4,8 +4,9 @@
 
 use std::rc::Rc;
 
+use super::overrides::EntryId;
 use super::{ModelBuilder, SavedScope, ScopeEntry};
-use crate::base::operators::OPERATORS;
+use crate::base::operators::{Operator, OPERATORS};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::front::configuration::literal;
@@ -19,10 +20,10 @@ use crate::syntax::ast::{self, ExprKind as A};
 pub(super) type Occurrence = (ContextId, EntityId);
 
 impl ModelBuilder<'_, '_> {
-    /// Returns the meaning of `entity`, applied to `arguments`. An operator without its own arguments is being passed on.
+    /// Returns the meaning of `named`, applied to `arguments`. An operator without its own arguments is being passed on.
     pub(super) fn application(
         &mut self,
-        entity: EntityId,
+        named: EntityId,
         arguments: Vec<Expr>,
         span: Span,
     ) -> ExprKind {
@@ -35,7 +36,7 @@ impl ModelBuilder<'_, '_> {
         };
 
         let program = &self.modules.program;
-        let entity = self.contexts.follow(program, entity, &mut call);
+        let entity = self.contexts.follow(program, named, &mut call);
         let found = program.entity(entity);
         match &found.kind {
             EntityKind::Constant | EntityKind::Variable | EntityKind::Free
@@ -48,11 +49,11 @@ impl ModelBuilder<'_, '_> {
             EntityKind::Variable => self.module_variable(found.name, span),
             EntityKind::Free if call.arguments.is_empty() => self.name(found.name, span),
             EntityKind::Free => self.unknown_operator(found.name, found.span),
-            EntityKind::Defined(_) => self.call_definition(entity, call, span),
-            EntityKind::Native(at) if call.arguments.len() < found.parameters.len() => {
-                ExprKind::BuiltinRef(&OPERATORS[*at])
+            EntityKind::Defined(_) => {
+                let id = self.use_definition(self.module, named, (call.context, entity), span);
+                self.call_definition(id, entity, call, span)
             }
-            EntityKind::Native(at) => ExprKind::Builtin(&OPERATORS[*at], call.arguments),
+            EntityKind::Native(at) => self.builtin(named, &OPERATORS[*at], call.arguments, span),
             EntityKind::Value(value) => literal(value, span, &mut self.model).kind,
             // The error is reported elsewhere.
             EntityKind::Pending
@@ -60,6 +61,29 @@ impl ModelBuilder<'_, '_> {
             | EntityKind::Instance(_)
             | EntityKind::Import(..) => ExprKind::DefaultInit,
         }
+    }
+
+    fn builtin(
+        &mut self,
+        entity: EntityId,
+        operator: &'static Operator,
+        arguments: Vec<Expr>,
+        span: Span,
+    ) -> ExprKind {
+        let is_exception = self.use_builtin(entity, operator, span);
+        if arguments.len() >= operator.arity() {
+            return ExprKind::Builtin(operator, arguments);
+        }
+        if !is_exception {
+            return ExprKind::BuiltinRef(operator);
+        }
+
+        // An exception is found by the span of the call, so an operator that is passed on must be called here.
+        let names: Vec<_> = (1..=operator.arity())
+            .map(|n| self.new_bound(format!("item{n}").into(), span, 0))
+            .collect();
+        let call = ExprKind::Builtin(operator, self.operands(names.clone(), span));
+        ExprKind::Lambda(names, Box::new(self.node(call, span)))
     }
 
     fn constant(&mut self, entity: EntityId, arguments: Vec<Expr>, span: Span) -> ExprKind {
@@ -122,8 +146,13 @@ impl ModelBuilder<'_, '_> {
         kind
     }
 
-    fn call_definition(&mut self, entity: EntityId, mut call: Use<Expr>, span: Span) -> ExprKind {
-        let id = self.use_definition((call.context, entity));
+    fn call_definition(
+        &mut self,
+        id: OperatorId,
+        entity: EntityId,
+        mut call: Use<Expr>,
+        span: Span,
+    ) -> ExprKind {
         let entity = self.program().entity(entity);
         let own = entity.syntax.map_or(&[][..], |text| &text.parameters);
 
@@ -205,16 +234,21 @@ impl ModelBuilder<'_, '_> {
         self.in_definition = saved.in_definition;
     }
 
-    /// Returns the operator for a definition in a context. The first use copies the definition into the model.
-    pub(super) fn use_definition(&mut self, occurrence: Occurrence) -> OperatorId {
-        if let Some(id) = self.operators.get(&occurrence) {
+    /// Returns the operator for a definition in a context, as `entry` overrides it. The first call copies the
+    /// definition into the model.
+    pub(super) fn copy_definition(
+        &mut self,
+        occurrence: Occurrence,
+        entry: Option<EntryId>,
+    ) -> OperatorId {
+        if let Some(id) = self.operators.get(&(occurrence, entry)) {
             return *id;
         }
 
         let context = self.contexts.list[occurrence.0].clone();
         let entity = self.modules.program.entity(occurrence.1);
         let EntityKind::Defined(definition) = &entity.kind else {
-            unreachable!("`use_definition` is called only for definitions")
+            unreachable!("`copy_definition` is called only for definitions")
         };
         let definition = Rc::clone(definition);
         let syntax = entity.syntax;
@@ -227,12 +261,12 @@ impl ModelBuilder<'_, '_> {
         let id = OperatorId(self.model.operators.len() as u32);
         let name = match syntax {
             Some(text) => {
-                self.operators.insert(occurrence, id);
-                self.record_copy(text, id);
+                self.operators.insert((occurrence, entry), id);
                 format!("{}{}", context.prefix, text.name.text)
             }
             None => format!("{}_configured", entity.name),
         };
+        let home = entry.and_then(|entry| self.record_copy(entry, occurrence, id));
 
         let saved = self.enter_definition(occurrence);
         let outer_locals = std::mem::take(&mut self.locals);
@@ -256,8 +290,9 @@ impl ModelBuilder<'_, '_> {
 
         let body = match syntax {
             // An override reaches the instances of a module through the model's own copy of the definition.
-            Some(text) if let Some(home) = self.shared_home(text, occurrence) => {
-                let call = ExprKind::Call(self.use_definition(home), self.operands(own, span));
+            Some(_) if let Some(home) = home => {
+                let call =
+                    ExprKind::Call(self.copy_definition(home, entry), self.operands(own, span));
                 self.node(call, span)
             }
             Some(text) if own.is_empty() && is_fresh_value_idiom(&text.body) => {
@@ -284,7 +319,7 @@ impl ModelBuilder<'_, '_> {
 
 /// Returns `true` if `e` has the form `CHOOSE n : n \notin S`, the TLA+ idiom for a value outside `S`. TLC cannot
 /// evaluate it, so configurations usually replace it by a model value. The compiler also treats it as a model value.
-fn is_fresh_value_idiom(e: &ast::Expr) -> bool {
+pub(super) fn is_fresh_value_idiom(e: &ast::Expr) -> bool {
     let A::Choose(b, body) = &e.kind else {
         return false;
     };

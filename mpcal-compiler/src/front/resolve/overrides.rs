@@ -1,33 +1,46 @@
 //! Application of a configuration's overrides to a model.
 //!
-//! An overridden definition keeps its operator, whose body becomes a call of the replacement. As in TLC, both
-//! `name <- Op` and `name <- [M]Op` replace the definition everywhere, including in instances of its module.
+//! The [`OverrideTable`] finds the entry for each use. An overridden definition keeps an operator of its name, whose body
+//! becomes a call of the replacement. The uses that the entry does not reach get another copy.
+
+mod compat;
 
 use std::collections::HashMap;
 
+pub(crate) use self::compat::warn_specialized_values;
 use super::definitions::Occurrence;
 use super::ModelBuilder;
 use crate::base::diagnostic::{Diagnostic, Severity};
-use crate::base::operators::{Fixity, OPERATORS};
+use crate::base::operators::{Fixity, Op, Operator, OPERATORS};
+use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::front::configuration::ConfiguredValue;
+use crate::front::configuration::{ConfiguredValue, Override};
 use crate::front::modules::contexts::{ContextId, ROOT};
 use crate::front::modules::overrides::{self, Match};
-use crate::front::modules::program::{EntityId, EntityKind};
+use crate::front::modules::program::{EntityId, EntityKind, ModuleId};
+use crate::front::modules::reach::OverrideTable;
+use crate::ir::overrides::Reach;
 use crate::ir::resolved::{ConstantId, ExprKind, OperatorId};
 use crate::syntax::ast;
+
+/// An index into [`Overrides::matches`].
+pub(super) type EntryId = usize;
 
 /// The overrides of a configuration, and the progress of their application.
 #[derive(Default)]
 pub(super) struct Overrides<'a> {
-    /// The entries that have not been applied yet. One for a definition waits until the model uses the occurrence.
-    pending: Vec<(Match<'a>, Option<Occurrence>)>,
-    /// The entries for definitions with a module qualifier, such as `name <- [M]Op`, which are not in `pending`.
-    scoped: Vec<(Match<'a>, &'a ast::Definition)>,
-    /// The entries for definitions without a module qualifier, each with the occurrence in the model's module.
-    plain: Vec<(Match<'a>, &'a ast::Definition, Occurrence)>,
-    /// The operators whose bodies an entry of `scoped` has yet to replace.
-    copies: Vec<(Match<'a>, OperatorId)>,
+    matches: Vec<Match<'a>>,
+    table: OverrideTable<EntryId>,
+    /// For an entry without a module qualifier, the occurrence of its definition in the model's module.
+    homes: HashMap<EntryId, Occurrence>,
+    /// The entry that replaces a standard operator in the model's module.
+    builtins: HashMap<Op, EntryId>,
+    /// The entries that have not been applied yet. One with a home waits until the model uses that occurrence.
+    pending: Vec<EntryId>,
+    /// The operators other than homes whose bodies an entry has yet to replace.
+    copies: Vec<(EntryId, OperatorId)>,
+    /// The warnings about entries whose reach in generated code is not TLC's.
+    pub(super) differences: Vec<Diagnostic>,
     /// `true` if the model is being resolved for the model checker. The checker must apply every override in the TLC
     /// configuration, whereas generated code ignores some.
     is_checked: bool,
@@ -50,51 +63,197 @@ impl<'a> ModelBuilder<'a, '_> {
         let matches = overrides::find(&mut self.modules.program, self.configuration, &is_merged);
 
         for mut one in matches.into_iter().filter(|one| !one.entry.is_qualified()) {
-            let definition = one.replaced.and_then(|id| Some((id, self.syntax(id)?)));
-            match definition {
-                None => self.overrides.pending.push((one, None)),
-                Some((entity, text)) if one.entry.module.is_none() => {
-                    let home = self.locate(ROOT, entity);
-                    self.overrides.plain.push((one.clone(), text, home));
-                    self.overrides.pending.push((one, Some(home)));
-                }
-                Some((entity, text)) => {
-                    // TLC would replace only the copy that belongs to the instance.
-                    let source = self.program().entity(self.program().source(entity));
-                    if source.syntax.is_none() && source.module != self.module {
-                        let why = "the module has this from an instance with substitutions";
-                        one.replacement = Err(Box::new(one.entry.refusal().because(why)));
-                    }
-                    self.overrides.scoped.push((one, text));
-                }
+            let id = self.overrides.matches.len();
+            if !self.names_unknown_module(one.entry) {
+                self.add_to_table(&one, id);
+            } else if self.model.overrides.reach == Reach::Tlc {
+                let problem = overrides::unmatched(self.program(), None, one.entry);
+                one.replacement = Err(Box::new(problem));
+                one.replaced = None;
             }
+
+            if is_checked && self.is_local_to_merged_module(one.entry) {
+                let why = "it is `LOCAL` to the model or to a module that extends the model";
+                self.out.push(one.entry.refusal().because(why));
+            }
+
+            self.schedule(&mut one, id);
+            self.overrides.matches.push(one);
         }
     }
 
-    /// Queues the operator `id`, a copy of `text`, if an entry `name <- [M]Op` replaces it. An entry without a module
-    /// qualifier takes precedence.
-    pub(super) fn record_copy(&mut self, text: &ast::Definition, id: OperatorId) {
-        if let (Some(one), None) = (self.scoped_override(text), self.plain_override(text)) {
-            self.overrides.copies.push((one.clone(), id));
+    /// Returns `true` if the `[M]` of `entry` is no module for TLC, such as an imported library or a nested module.
+    fn names_unknown_module(&self, entry: &Override) -> bool {
+        entry.module.is_some_and(|name| {
+            self.program().top_level(&name).is_none()
+                && !self.configuration.merged_modules.contains(&name)
+        })
+    }
+
+    /// Returns `true` if the reach of `entry` depends on a `LOCAL` whose scope was lost when wrappers were merged into
+    /// the model. Only the translation can check such an entry.
+    fn is_local_to_merged_module(&self, entry: &Override) -> bool {
+        if self.configuration.merged_modules.len() < 2 {
+            return false;
         }
+
+        let program = self.program();
+        let member = |module: ModuleId| program.modules[module].names.get(&entry.name);
+        let is_imported_locally = program.instances.iter().any(|instance| {
+            let is_exported = member(instance.module)
+                .is_some_and(|member| !member.is_local && !program.is_declaration(member.entity));
+            instance.owner == program.root
+                && instance.is_local
+                && instance.name.is_none()
+                && is_exported
+        });
+        is_imported_locally || member(program.root).is_some_and(|member| member.is_local)
+    }
+
+    fn add_to_table(&mut self, one: &Match<'_>, id: EntryId) {
+        self.overrides
+            .table
+            .insert(&mut self.modules.program, one, id);
+
+        // If a dependency instantiates the model, each definition of the model has a second entity.
+        let Some(text) = one.replaced.and_then(|entity| self.syntax(entity)) else {
+            return;
+        };
+        let is_twin =
+            |other: &ast::Definition| !std::ptr::eq(other, text) && self.is_same(other, text);
+        let mut entities = self.program().entities.iter();
+        if let Some(at) = entities.position(|entity| entity.syntax.is_some_and(is_twin)) {
+            let twin = Match {
+                replaced: Some(OperatorId(at as u32)),
+                ..one.clone()
+            };
+            self.overrides
+                .table
+                .insert(&mut self.modules.program, &twin, id);
+        }
+    }
+
+    /// Decides when the entry `id` is applied: at once, or on the first use of a definition.
+    fn schedule(&mut self, one: &mut Match<'_>, id: EntryId) {
+        let is_scoped = one.entry.module.is_some();
+        match one.replaced {
+            Some(entity) if self.syntax(entity).is_some() && is_scoped => {
+                // TLC would replace only the copy that belongs to the instance.
+                let source = self.program().entity(self.program().source(entity));
+                if source.syntax.is_none() && source.module != self.module {
+                    let why = "the module has this from an instance with substitutions";
+                    one.replacement = Err(Box::new(one.entry.refusal().because(why)));
+                }
+                return;
+            }
+            Some(entity) if self.syntax(entity).is_some() => {
+                let home = self.locate(ROOT, entity);
+                self.overrides.homes.insert(id, home);
+            }
+            Some(entity) if let EntityKind::Native(at) = self.program().original(entity).kind => {
+                if self.has_precedence(one.entry) {
+                    self.overrides.builtins.insert(OPERATORS[at].id, id);
+                }
+            }
+            Some(_) | None => {}
+        }
+        self.overrides.pending.push(id);
+    }
+
+    /// Returns `false` if `entry` has a module qualifier, and another entry for its name has none.
+    fn has_precedence(&self, entry: &Override) -> bool {
+        entry.module.is_none() || self.configuration.replacement(entry.name).is_none()
+    }
+
+    /// Returns the operator for the use of the definition `entity` at `span` in `module`, which leads to `occurrence`.
+    pub(super) fn use_definition(
+        &mut self,
+        module: ModuleId,
+        entity: EntityId,
+        occurrence: Occurrence,
+        span: Span,
+    ) -> OperatorId {
+        let mut entry = self.overrides.table.get(self.program(), module, entity);
+        if let (Reach::FirstEdition, Some(text)) = (self.model.overrides.reach, self.syntax(entity))
+        {
+            entry = self.first_edition_entry(text, occurrence, entry, span);
+        }
+        self.copy_definition(occurrence, entry)
+    }
+
+    /// Records the replacement for the use at `span` of `entity`, which is the standard `operator`. Returns `true` if
+    /// that use has another meaning than one in the model's module.
+    pub(super) fn use_builtin(
+        &mut self,
+        entity: EntityId,
+        operator: &Operator,
+        span: Span,
+    ) -> bool {
+        let usual = self.overrides.builtins.get(&operator.id).copied();
+        let entry = self
+            .overrides
+            .table
+            .get(self.program(), self.module, entity);
+        if entry == usual || !matches!(operator.fixity, Fixity::Call(_)) {
+            return false;
+        }
+        if self.model.overrides.reach == Reach::FirstEdition {
+            self.compare_reach(self.valid_entry(usual), self.valid_entry(entry), span);
+            return false;
+        }
+
+        let mut replacement = None;
+        if let Some(one) = entry.map(|id| self.overrides.matches[id].clone()) {
+            match self.replacement(&one) {
+                Ok(new) => replacement = Some(new),
+                Err(problem) => self.refuse_override(&one, *problem),
+            }
+        }
+        self.model
+            .overrides
+            .exceptions
+            .insert((operator.id, span), replacement);
+        true
+    }
+
+    /// Arranges that `entry` replaces the operator `id`, the copy for `occurrence`. Returns the entry's home if the
+    /// copy must call that instead.
+    pub(super) fn record_copy(
+        &mut self,
+        entry: EntryId,
+        occurrence: Occurrence,
+        id: OperatorId,
+    ) -> Option<Occurrence> {
+        match self.overrides.homes.get(&entry).copied() {
+            Some(home) if home == occurrence => {}
+            Some(home @ (ROOT, _)) => return Some(home),
+            Some(_) | None => self.overrides.copies.push((entry, id)),
+        }
+        None
     }
 
     /// Applies the overrides to the constants and definitions that the model has used so far. A replacement may itself
     /// use an overridden definition, so this repeats until no override applies.
     pub(super) fn replace_used(&mut self) {
         loop {
-            let is_due = |(_, home): &(_, Option<Occurrence>)| {
-                home.is_none_or(|home| self.operators.contains_key(&home))
+            let homes = &self.overrides.homes;
+            let copy_of = |entry: EntryId| {
+                self.operators
+                    .get(&(*homes.get(&entry)?, Some(entry)))
+                    .copied()
             };
-            let (one, operator) = if let Some(at) = self.overrides.pending.iter().position(is_due) {
-                let (one, home) = self.overrides.pending.remove(at);
-                (one, home.map(|home| self.operators[&home]))
-            } else if let Some((one, id)) = self.overrides.copies.pop() {
-                (one, Some(id))
+            let is_due = |entry: &EntryId| !homes.contains_key(entry) || copy_of(*entry).is_some();
+            let (entry, operator) = if let Some(at) = self.overrides.pending.iter().position(is_due)
+            {
+                let entry = self.overrides.pending.remove(at);
+                (entry, copy_of(entry))
+            } else if let Some((entry, id)) = self.overrides.copies.pop() {
+                (entry, Some(id))
             } else {
                 return;
             };
 
+            let one = self.overrides.matches[entry].clone();
             if let Err(problem) = self.replace(&one, operator) {
                 self.refuse_override(&one, *problem);
             }
@@ -108,9 +267,9 @@ impl<'a> ModelBuilder<'a, '_> {
             return;
         }
 
-        let scoped = self.overrides.scoped.iter().map(|(one, _)| one);
-        for one in scoped.chain(self.overrides.pending.iter().map(|(one, _)| one)) {
-            if let Err(problem) = &one.replacement {
+        for (id, one) in self.overrides.matches.iter().enumerate() {
+            let may_be_unused = one.entry.module.is_some() || self.overrides.pending.contains(&id);
+            if let (Err(problem), true) = (&one.replacement, may_be_unused) {
                 self.out.push((**problem).clone());
             }
         }
@@ -141,21 +300,14 @@ impl<'a> ModelBuilder<'a, '_> {
         let entry = one.entry;
         let replaced = one.replaced.map(|id| self.program().original(id));
         let arity = replaced.map_or(0, |entity| entity.parameters.len());
-        let is_scoped = entry.module.is_some();
 
         if let Some(EntityKind::Native(at)) = replaced.map(|entity| &entity.kind) {
             let op = &OPERATORS[*at];
-            if is_scoped && !matches!(entry.by, ConfiguredValue::Operator(_)) {
-                let message = format!("this entry for `{}` has no effect", entry.name);
-                let warning = Diagnostic::warning("configuration", entry.span, message);
-                let why = "TLC applies `= [Module]` to no standard operator";
-                return Err(Box::new(warning.because(why)));
-            }
             if !matches!(op.fixity, Fixity::Call(_)) {
                 let why = "a model cannot replace a standard operator symbol";
                 return Err(Box::new(entry.refusal().because(why)));
             }
-            if !is_scoped || self.configuration.replacement(entry.name).is_none() {
+            if self.has_precedence(entry) {
                 let new = self.replacement(one)?;
                 self.model.replaced.insert(op.name, new);
             }
@@ -163,7 +315,11 @@ impl<'a> ModelBuilder<'a, '_> {
         }
 
         // `configure` applies plain values later, after the passes that must not depend on them.
-        if !is_scoped && arity == 0 && matches!(entry.by, ConfiguredValue::Value(_)) {
+        if let Some(value) = entry.value().filter(|_| arity == 0) {
+            self.model
+                .overrides
+                .values
+                .extend(operator.map(|id| (id, value.clone())));
             return Ok(());
         }
 
@@ -184,7 +340,8 @@ impl<'a> ModelBuilder<'a, '_> {
     /// Returns the operator for the right-hand side of an entry.
     fn replacement(&mut self, one: &Match<'_>) -> Result<OperatorId, Box<Diagnostic>> {
         let refuse = |why| Err(Box::new(one.entry.refusal().because(why)));
-        let occurrence = self.locate(ROOT, one.replacement.clone()?);
+        let named = one.replacement.clone()?;
+        let occurrence = self.locate(ROOT, named);
         let entity = self.program().entity(occurrence.1);
         if !matches!(entity.kind, EntityKind::Defined(_)) {
             return refuse("the replacement is not a definition");
@@ -197,7 +354,7 @@ impl<'a> ModelBuilder<'a, '_> {
         }
 
         let before = self.out.len();
-        let new = self.use_definition(occurrence);
+        let new = self.use_definition(self.program().root, named, occurrence, one.entry.span);
         if self.out.len() > before {
             return refuse("the replacement has errors");
         }
@@ -206,26 +363,14 @@ impl<'a> ModelBuilder<'a, '_> {
 
     /// Returns the entry with a module qualifier that overrides `text`, if any.
     pub(super) fn scoped_override(&self, text: &ast::Definition) -> Option<&Match<'a>> {
-        let mut entries = self.overrides.scoped.iter();
-        let (one, _) = entries.find(|(_, target)| self.is_same(target, text))?;
-        Some(one)
+        let mut matches = self.overrides.matches.iter();
+        matches.find(|one| one.entry.module.is_some() && self.names_text(one, text))
     }
 
-    /// Returns the entry without a module qualifier that overrides `text`, and the occurrence that the entry names.
-    fn plain_override(&self, text: &ast::Definition) -> Option<(&Match<'a>, Occurrence)> {
-        let mut entries = self.overrides.plain.iter();
-        let (one, _, home) = entries.find(|(_, target, _)| self.is_same(target, text))?;
-        Some((one, *home))
-    }
-
-    /// Returns the overridden occurrence of `text` outside all instances, if there is one other than `copy`.
-    pub(super) fn shared_home(
-        &self,
-        text: &ast::Definition,
-        copy: Occurrence,
-    ) -> Option<Occurrence> {
-        let (_, home) = self.plain_override(text)?;
-        (home != copy && home.0 == ROOT).then_some(home)
+    /// Returns `true` if the left-hand side of `one` is a copy of the definition `text`.
+    fn names_text(&self, one: &Match<'_>, text: &ast::Definition) -> bool {
+        let target = one.replaced.and_then(|entity| self.syntax(entity));
+        target.is_some_and(|target| self.is_same(target, text))
     }
 
     /// Applies the TLC configuration's overrides to the definitions used so far. Does nothing unless the model is being
@@ -277,8 +422,14 @@ impl<'a> ModelBuilder<'a, '_> {
         entity: EntityId,
     ) -> Option<(ContextId, EntityId, &'a ast::Definition)> {
         let text = self.syntax(entity)?;
-        let plain = self.plain_override(text).map(|(one, _)| one);
-        let Some(one) = plain.or(self.scoped_override(text)) else {
+        let entry = match self.model.overrides.reach {
+            Reach::Tlc => self
+                .overrides
+                .table
+                .get(self.program(), self.module, entity),
+            Reach::FirstEdition => self.entry_by_text(text),
+        };
+        let Some(one) = entry.map(|id| &self.overrides.matches[id]) else {
             return Some((self.context, entity, text));
         };
 

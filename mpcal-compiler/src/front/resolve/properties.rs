@@ -150,7 +150,8 @@ impl<'a> ModelBuilder<'a, '_> {
             return Vec::new();
         };
         if role != Role::Property || self.configuration.value(*name).is_some() {
-            let operator = self.use_definition(occurrence);
+            let entity = self.find(name).expect("a checked definition is in scope");
+            let operator = self.use_definition(self.module, entity, occurrence, at);
             let holds = self.node(ExprKind::Call(operator, Vec::new()), d.name.span);
             let formula = if role == Role::ActionConstraint {
                 Formula::Steps(holds, None)

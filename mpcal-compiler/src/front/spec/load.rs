@@ -8,6 +8,7 @@ use crate::base::source::{Source, Sources};
 use crate::base::symbol::Symbol;
 use crate::front::load::{self, ModuleReader};
 use crate::front::modules::Rules;
+use crate::ir::translated::TranslatedItem;
 use crate::syntax::ast::{Module, Name};
 use crate::syntax::portability::warn_module_name;
 use crate::syntax::verbatim::{self, VerbatimModule};
@@ -19,6 +20,8 @@ pub(crate) struct Translated {
     pub has_algorithm: bool,
     /// `true` if the translation is ours and uses operators of the module `TLC`, which the author need not extend.
     pub needs_tlc: bool,
+    /// The items of the translation, if it is ours.
+    pub items: Vec<TranslatedItem>,
 }
 
 /// The facts about a file that its syntax tree lacks.
@@ -32,6 +35,8 @@ pub(super) struct File {
     /// The modules in other files that the module or a nested module instantiates.
     pub instantiates: Vec<Name>,
     pub is_built_in: bool,
+    /// The items, as in [`Translated::items`].
+    pub items: Vec<TranslatedItem>,
     has_algorithm: bool,
 }
 
@@ -67,7 +72,9 @@ pub(crate) fn load(
     sources: &mut Sources,
     out: &mut Diagnostics,
 ) -> Files {
+    let items = root.items.clone();
     let (mut root, mut file) = parse(sources.model(), root.has_algorithm, root.needs_tlc, out);
+    file.items = items;
     if let Some(source) = appendix.and_then(|source| sources.add(source)) {
         let (module, added) = parse(source, false, false, out);
         root.units.extend(module.units);
@@ -83,12 +90,14 @@ pub(crate) fn load(
                 source,
                 has_algorithm: false,
                 needs_tlc: false,
+                items: Vec::new(),
             },
             false => translate(source),
         };
         let source = sources.add(text.source)?;
         let (module, mut file) = parse(source, text.has_algorithm, text.needs_tlc, out);
         file.is_built_in = is_built_in;
+        file.items = text.items;
         by_name.extend(module.name.as_ref().map(|name| (name.text, file)));
         Some(module)
     };
@@ -129,6 +138,7 @@ fn parse(
         extends,
         instantiates,
         is_built_in: false,
+        items: Vec::new(),
         has_algorithm,
     };
     (module, file)

@@ -1,24 +1,16 @@
-//! The reach of the overrides of a configuration in a specification.
-//!
-//! The reach of an entry is as in TLC. An entry `Op <- Other` replaces the root module's `Op`. If the root module has
-//! `Op` from an instance with substitutions, the uses of `Op` inside the instantiated module stay as they are. An entry
-//! `Op <- [M]Other` replaces the body of `M`'s definition, and so reaches every instance of `M`.
-
-use std::collections::HashMap;
+//! The binding of a configuration's `CONSTANTS` in a specification.
 
 use super::symbolic::{self, Bindings};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::front::configuration::Configuration;
 use crate::front::modules::overrides;
 use crate::front::modules::program::{EntityId, EntityKind, Program};
+use crate::front::modules::reach::OverrideTable;
 
 /// The replacement of each entity that the configuration overrides.
 #[derive(Default)]
 pub(super) struct Overrides {
-    /// The replacements for uses that name the entity itself.
-    direct: HashMap<EntityId, EntityId>,
-    /// The replacements that also apply to each import of the entity.
-    bodies: HashMap<EntityId, EntityId>,
+    table: OverrideTable<EntityId>,
     /// The definitions that stand for the constants in a proof.
     pub(super) symbolic: Vec<EntityId>,
 }
@@ -40,12 +32,9 @@ impl Overrides {
             {
                 continue;
             }
-            match (found.replaced, &found.replacement) {
-                (_, Err(problem)) => out.push((**problem).clone()),
-                (Some(old), Ok(new)) if found.entry.module.is_some() => {
-                    overrides.bodies.insert(program.source(old), *new);
-                }
-                (old, Ok(new)) => overrides.direct.extend(old.map(|old| (old, *new))),
+            match &found.replacement {
+                Ok(new) => overrides.table.insert(program, found, *new),
+                Err(problem) => out.push((**problem).clone()),
             }
         }
 
@@ -85,19 +74,14 @@ impl Overrides {
 
             let sample = self.replacement(program, constant);
             let definition = symbolic::define(program, constant, sample);
-            self.direct.insert(constant, definition);
+            self.table.replace(constant, definition);
             self.symbolic.push(definition);
         }
     }
 
     /// Returns the entity that a use of `entity` means instead, or `None` if it is not overridden.
     pub(super) fn replacement(&self, program: &Program<'_>, entity: EntityId) -> Option<EntityId> {
-        let mut path = std::iter::successors(Some(entity), |outer| {
-            program.imported(*outer).map(|(_, inner)| inner)
-        });
-        self.direct
-            .get(&entity)
-            .or_else(|| path.find_map(|step| self.bodies.get(&step)))
-            .copied()
+        // Under the strict rules, the module of the use makes no difference.
+        self.table.get(program, program.root, entity)
     }
 }

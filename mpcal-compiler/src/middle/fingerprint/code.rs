@@ -11,6 +11,7 @@ use std::collections::HashMap;
 
 use super::wire_types::WireTypes;
 use crate::base::operators::Operator;
+use crate::base::source::Span;
 use crate::base::stable_hash::{HashEncoder, Hasher};
 use crate::front::seam::id::quantifier_word;
 use crate::ir::normal::{Block, Body, End, Jump, Normal, Step};
@@ -187,11 +188,11 @@ impl ModelEncoder<'_> {
         }
     }
 
-    fn builtin(&mut self, operator: &Operator) -> &mut Self {
-        match self.model.replaced.get(operator.name) {
+    fn builtin(&mut self, operator: &Operator, span: Span) -> &mut Self {
+        match self.model.builtin_replacement(operator, span) {
             Some(replacement) => self
                 .word("operator")
-                .definition(DefinitionRef::Operator(*replacement)),
+                .definition(DefinitionRef::Operator(replacement)),
             None => self.word("builtin").word(operator.name),
         }
     }
@@ -337,13 +338,14 @@ impl ModelEncoder<'_> {
             ExprKind::CallConstant(constant, arguments) => {
                 self.word("apply").constant(*constant).exprs(arguments)
             }
-            ExprKind::Builtin(operator, arguments) => {
-                self.word("apply").builtin(operator).exprs(arguments)
-            }
+            ExprKind::Builtin(operator, arguments) => self
+                .word("apply")
+                .builtin(operator, e.span)
+                .exprs(arguments),
             ExprKind::OperatorRef(id) => self
                 .word("operator")
                 .definition(DefinitionRef::Operator(*id)),
-            ExprKind::BuiltinRef(operator) => self.builtin(operator),
+            ExprKind::BuiltinRef(operator) => self.builtin(operator, e.span),
             ExprKind::And(operands) => self.word("and").exprs(operands),
             ExprKind::Or(operands) => self.word("or").exprs(operands),
             ExprKind::Index(function, index) => self.word("index").expr(function).expr(index),

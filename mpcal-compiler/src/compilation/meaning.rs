@@ -1,0 +1,50 @@
+//! The queries of [`Compilation`] for the warnings that a verdict may not mean what the model's author expects.
+
+use super::Compilation;
+use crate::back::pluscal;
+use crate::base::diagnostic::{Diagnostic, Diagnostics};
+use crate::front::check::warn_renamed_in_model;
+use crate::ir::translated::TranslatedItem;
+
+impl Compilation {
+    /// Returns the warnings that every verdict needs, even one that is reached on the model's translation.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn verdict_warnings(&self) -> Vec<Diagnostic> {
+        let _ = self.checkable_model();
+
+        // An invariant that generated code cannot assert must not fail a check.
+        if self.options.invariants.is_empty() {
+            let _ = self.specialized();
+        }
+
+        let mut warnings = self.diagnostics();
+        warnings.retain(|warning| {
+            matches!(
+                warning.code,
+                "impossible-label" | "override-reach" | "renamed-name"
+            )
+        });
+        warnings
+    }
+
+    /// Warns of the formulas that use the written name of a renamed item. Returns all items of the translation.
+    pub(super) fn check_renamings(&self) -> &[TranslatedItem] {
+        let find = |out: &mut Diagnostics| {
+            let (file, modules) = self.files()?;
+            let items = pluscal::items(&self.sources, file, modules, self.normal()?)?;
+            warn_renamed_in_model(
+                &self.sources,
+                file,
+                modules,
+                self.configuration()?,
+                &items,
+                out,
+            );
+            Some(items)
+        };
+        self.memoize(&self.renamings, find)
+            .ok()
+            .map_or(&[], Vec::as_slice)
+    }
+}

@@ -1,0 +1,398 @@
+//! The lint `renamed-name`: a formula uses the written name of something that the translation renames.
+//!
+//! Two instances of an archetype have the same labels and variables, and only the last keeps their names. A formula with
+//! such a name is still valid, but says nothing about the other instance. The names cannot change, because they are
+//! those of `pcal.trans`. The lint reads core terms, and so serves both a model and a specification with its translation.
+
+mod flow;
+
+use std::collections::HashSet;
+
+use self::flow::Flow;
+use crate::base::diagnostic::{Diagnostic, Diagnostics};
+use crate::base::operators::Op;
+use crate::base::source::{Sources, Span};
+use crate::base::symbol::Symbol;
+use crate::front::configuration::Configuration;
+use crate::front::modules::program::{term, EntityId, EntityKind, Program};
+use crate::front::modules::{overrides, Input, Resolver, Site};
+use crate::ir::resolved::{Expr, ExprKind, OperatorId};
+use crate::ir::translated::{ItemKind, TranslatedItem};
+use crate::syntax::ast::{self, Initial, ProcessKind, StmtKind};
+use crate::syntax::File;
+
+/// Checks the definitions of a model's module, and the statements of its block.
+pub(crate) fn warn_renamed_in_model(
+    sources: &Sources,
+    File { module, block }: &File,
+    modules: &[ast::Module],
+    configuration: &Configuration,
+    items: &[TranslatedItem],
+    out: &mut Diagnostics,
+) {
+    if !items.iter().any(TranslatedItem::is_renamed) {
+        return;
+    }
+
+    let mut written = Vec::new();
+    block
+        .archetypes
+        .iter()
+        .for_each(|archetype| add_expressions(&archetype.body, &mut written));
+    block
+        .procedures
+        .iter()
+        .for_each(|procedure| add_expressions(&procedure.body, &mut written));
+    for process in &block.processes {
+        if let ProcessKind::Plain(_, body) = &process.kind {
+            add_expressions(body, &mut written);
+        }
+    }
+
+    // The translation renames the names in a statement consistently, so only its strings matter.
+    let ignored = &mut Diagnostics::default();
+    let mut resolver = Resolver::new(Input::of_model(sources, module, modules, block), ignored);
+    let root = resolver.program.root;
+    let mut block_names: Vec<_> = items.iter().map(|item| item.written).collect();
+    block_names.retain(|name| resolver.program.lookup(root, name).is_none());
+
+    let mut formulas = Vec::new();
+    for e in written {
+        let site = Site {
+            module: root,
+            block_names: block_names.clone(),
+            ..Site::default()
+        };
+        formulas.push(resolver.expression(e, site, ignored));
+    }
+
+    let mut program = resolver.program;
+    for (id, entity) in (0..).map(OperatorId).zip(&program.entities) {
+        if entity.module == root && entity.syntax.is_some() {
+            formulas.push(use_of(id, entity.span));
+        }
+    }
+
+    let is_free = |program: &Program<'_>, id| matches!(program.entity(id).kind, EntityKind::Free);
+    check(
+        &mut program,
+        sources,
+        configuration,
+        formulas,
+        items,
+        &is_free,
+        out,
+    );
+}
+
+/// Checks the configured formulas of a specification, in which the module `model` has a translation with `items`.
+#[cfg(feature = "interpret")]
+pub(in crate::front) fn warn_renamed_in_spec(
+    program: &mut Program<'_>,
+    sources: &Sources,
+    configuration: &Configuration,
+    model: Symbol,
+    items: &[TranslatedItem],
+    out: &mut Diagnostics,
+) {
+    if !items.iter().any(TranslatedItem::is_renamed) {
+        return;
+    }
+
+    let model = program.top_level(&model);
+    let mut names: HashSet<&str> = items.iter().map(|item| &*item.translated).collect();
+    names.extend(["pc", "stack", "vars", "Init", "Next", "Spec"]);
+
+    let is_translated = |program: &Program<'_>, id| {
+        let entity = program.entity(id);
+        Some(entity.module) == model && names.contains(&*entity.name)
+    };
+    check(
+        program,
+        sources,
+        configuration,
+        Vec::new(),
+        items,
+        &is_translated,
+        out,
+    );
+}
+
+/// Checks everything that `formulas` and the configuration reach.
+fn check(
+    program: &mut Program<'_>,
+    sources: &Sources,
+    configuration: &Configuration,
+    mut formulas: Vec<Expr>,
+    items: &[TranslatedItem],
+    is_translated: &dyn Fn(&Program<'_>, EntityId) -> bool,
+    out: &mut Diagnostics,
+) {
+    let replacements: Vec<_> = overrides::find(program, configuration, &|_| false)
+        .into_iter()
+        .filter_map(|found| {
+            Some((
+                found.replaced?,
+                use_of(found.replacement.ok()?, found.entry.span),
+            ))
+        })
+        .collect();
+    for entry in &configuration.named {
+        let entity = program.lookup(program.root, &entry.name);
+        formulas.extend(entity.map(|entity| use_of(entity, entry.span)));
+    }
+
+    // A root module that instantiates the model declares the model's variables again.
+    let program = &*program;
+    let declarations = &program.modules[program.root].declarations;
+    let is_translated =
+        |id| is_translated(program, id) || program.is_variable(id) && declarations.contains(&id);
+
+    let lint = Lint {
+        sources,
+        items,
+        flow: Flow::new(program, &formulas, &replacements, &is_translated),
+    };
+    for body in &lint.flow.bodies {
+        let mut uses = Uses::default();
+        lint.collect(body, false, &mut uses);
+        lint.check_names(&uses.names, out);
+        lint.check_strings(&uses.strings, out);
+    }
+}
+
+fn use_of(entity: EntityId, span: Span) -> Expr {
+    term(ExprKind::Call(entity, Vec::new()), span)
+}
+
+/// The uses of the translation's names in one definition.
+#[derive(Default)]
+struct Uses {
+    names: Vec<NameUse>,
+    strings: Vec<StringUse>,
+}
+
+/// A use of a variable or an action.
+struct NameUse {
+    name: Symbol,
+    span: Span,
+    /// `true` in `name[p]` and `name \in [S -> T]`, which fail unless the variable belongs to the stated processes.
+    states_domain: bool,
+}
+
+/// A string that is compared with a part of `pc` or `stack`.
+struct StringUse {
+    text: Symbol,
+    span: Span,
+    /// The ids of the processes whose part it is, or `None` if it may be any process's.
+    ids: Option<Vec<String>>,
+}
+
+struct Lint<'p> {
+    sources: &'p Sources,
+    items: &'p [TranslatedItem],
+    flow: Flow<'p>,
+}
+
+impl<'p> Lint<'p> {
+    fn collect(&self, e: &'p Expr, states_domain: bool, uses: &mut Uses) {
+        if let (ExprKind::Call(..), Some(name)) = (&e.kind, self.flow.translated_name(e)) {
+            uses.names.push(NameUse {
+                name,
+                span: e.span,
+                states_domain,
+            });
+        }
+
+        if let Some(sides) = self.flow.comparison(e) {
+            let [left, right] = sides.map(|side| self.flow.parts(side));
+            for (control, other) in [(&left, &right), (&right, &left)] {
+                for process in &control.control_reads {
+                    let ids = process.and_then(|process| self.process_ids(process));
+                    let compared = |&(text, span): &(Symbol, Span)| StringUse {
+                        text,
+                        span,
+                        ids: ids.clone(),
+                    };
+                    uses.strings.extend(other.strings.iter().map(compared));
+                }
+            }
+        }
+
+        let function = match (&e.kind, self.flow.operation(e)) {
+            (ExprKind::Index(function, _), _) => Some(&**function),
+            (_, Some((Op::In, [function, set])))
+                if matches!(set.kind, ExprKind::FunctionSet(..)) =>
+            {
+                Some(function)
+            }
+            (_, Some((Op::Prime, [function]))) if states_domain => Some(function),
+            (_, Some(_) | None) => None,
+        };
+        e.each_child(&mut |child| {
+            self.collect(
+                child,
+                function.is_some_and(|function| std::ptr::eq(function, child)),
+                uses,
+            );
+        });
+    }
+
+    /// Returns the declared ids and sets of ids from which `process` comes, or `None` if it may come from elsewhere.
+    fn process_ids(&self, process: &'p Expr) -> Option<Vec<String>> {
+        let mut ids = Vec::new();
+        let mut visited = HashSet::new();
+        let mut pending = vec![process];
+
+        while let Some(e) = pending.pop() {
+            if !visited.insert(std::ptr::from_ref(e)) {
+                continue;
+            }
+
+            let text: String = self.sources.slice(e.span).split_whitespace().collect();
+            if self.items.iter().any(|item| item.owner.ids.contains(&text)) {
+                ids.push(text);
+                continue;
+            }
+            match (&e.kind, self.flow.operation(e)) {
+                (ExprKind::Set(elements), _) => pending.extend(elements),
+                (ExprKind::Filter(binding, _), _) => pending.push(&binding.set),
+                (_, Some((Op::Union, sets))) => pending.extend(sets),
+                (_, Some((Op::Difference, [set, _]))) => pending.push(set),
+                (_, _) if self.flow.inputs_of(e).is_empty() => return None,
+                (_, _) => pending.extend(self.flow.inputs_of(e)),
+            }
+        }
+        Some(ids)
+    }
+
+    fn renamed(&self, written: Symbol) -> impl Iterator<Item = &'p TranslatedItem> {
+        self.items
+            .iter()
+            .filter(move |item| item.written == written && item.is_renamed())
+    }
+
+    fn check_names(&self, uses: &[NameUse], out: &mut Diagnostics) {
+        let mut reported = HashSet::new();
+        for used in uses {
+            // If no item keeps the name, it is unknown, which is an error.
+            let Some(keeper) = self.items.iter().find(|item| item.translated == used.name) else {
+                continue;
+            };
+
+            // A definition that also has the new name was written with the renaming in mind.
+            let is_missed = |item: &&TranslatedItem| {
+                item.kind == keeper.kind && uses.iter().all(|other| other.name != item.translated)
+            };
+            let is_unambiguous = used.states_domain && keeper.owner.is_set;
+            let missed: Vec<_> = self.renamed(used.name).filter(is_missed).collect();
+            if !is_unambiguous && reported.insert(used.name) {
+                warn(used.span, '`', &missed, out);
+            }
+        }
+    }
+
+    fn check_strings(&self, uses: &[StringUse], out: &mut Diagnostics) {
+        for used in uses {
+            let is_missed = |item: &&TranslatedItem| {
+                let is_covered = uses
+                    .iter()
+                    .any(|other| other.text == item.translated && other.may_concern(item));
+                matches!(item.kind, ItemKind::Label | ItemKind::Procedure)
+                    && used.may_concern(item)
+                    && !is_covered
+            };
+            let missed: Vec<_> = self.renamed(used.text).filter(is_missed).collect();
+            warn(used.span, '"', &missed, out);
+        }
+    }
+}
+
+impl StringUse {
+    /// Returns `true` unless the comparison is only about processes that cannot be at `item`.
+    fn may_concern(&self, item: &TranslatedItem) -> bool {
+        let owners = &item.owner.ids;
+        let has_owner = |ids: &Vec<String>| ids.iter().any(|id| owners.contains(id));
+        owners.is_empty() || self.ids.as_ref().is_none_or(has_owner)
+    }
+}
+
+/// Warns that the name at `span`, which is shown between two `quote`s, leaves out the `missed` items, if there are any.
+fn warn(span: Span, quote: char, missed: &[&TranslatedItem], out: &mut Diagnostics) {
+    let Some(first) = missed.first() else {
+        return;
+    };
+    let quoted = |name: Symbol| format!("{quote}{name}{quote}");
+    let owner = first.owner.name;
+    let (subject, remedy) = match (first.kind, first.owner.ids.is_empty()) {
+        (ItemKind::Label, false) => (format!("the label of `{owner}`"), DISTINCT_NAMES),
+        (ItemKind::Variable, false) => (format!("the variable of `{owner}`"), DISTINCT_NAMES),
+        (ItemKind::Label, true) => (format!("a label of `{owner}`"), ""),
+        (ItemKind::Variable, true) => (format!("a variable of `{owner}`"), ""),
+        (ItemKind::Procedure, _) => ("a copy of the procedure".to_owned(), ""),
+        (ItemKind::Process, _) => ("a process of that name".to_owned(), ""),
+    };
+
+    let message = format!("{} leaves out {subject}", quoted(first.written));
+    let names: Vec<_> = missed.iter().map(|item| quoted(item.translated)).collect();
+    out.push(
+        Diagnostic::warning("renamed-name", span, message)
+            .because(format!(
+                "the name is taken, so the translation calls it {}",
+                names[0]
+            ))
+            .help(format!(
+                "use {} in this formula{remedy}",
+                names.join(" and ")
+            )),
+    );
+}
+
+const DISTINCT_NAMES: &str =
+    ", choose distinct names, or declare the instances of an archetype as one set";
+
+/// Appends the expressions of `statements` that can influence the behaviour.
+fn add_expressions<'s>(
+    statements: impl IntoIterator<Item = &'s ast::Stmt>,
+    found: &mut Vec<&'s ast::Expr>,
+) {
+    let mut pending = Vec::from_iter(statements);
+    while let Some(statement) = pending.pop() {
+        match &statement.kind {
+            StmtKind::Await(e) | StmtKind::Assert(e) | StmtKind::Yield(e) => found.push(e),
+            StmtKind::Assign(assignments) => {
+                found.extend(assignments.iter().map(|(_, value)| value))
+            }
+            StmtKind::If(condition, then, otherwise) => {
+                found.push(condition);
+                pending.push(then);
+                pending.extend(otherwise.as_deref());
+            }
+            StmtKind::While(condition, body) => {
+                found.push(condition);
+                pending.push(body);
+            }
+            StmtKind::With(bindings, body) => {
+                for binding in bindings {
+                    if let Initial::Value(e) | Initial::Element(e) = &binding.initial {
+                        found.push(e);
+                    }
+                }
+                pending.push(body);
+            }
+            StmtKind::Call(_, arguments) => {
+                for argument in arguments {
+                    if let ast::Argument::Value(e) = argument {
+                        found.push(e);
+                    }
+                }
+            }
+            StmtKind::Either(list) | StmtKind::Block(list) => pending.extend(list),
+            StmtKind::Print(_)
+            | StmtKind::Skip
+            | StmtKind::Return
+            | StmtKind::Goto(_)
+            | StmtKind::Macro(..) => {}
+        }
+    }
+}
