@@ -4,6 +4,7 @@
 
 mod crashes;
 mod libraries;
+mod meaning;
 mod mistakes;
 mod project;
 #[cfg(feature = "prove")]

@@ -103,7 +103,8 @@ impl Prove {
 
         let mut options = self.options();
         let mut compilation = compile(config, &source, configuration.as_ref(), &options);
-        route::show_new(&compilation, &[], format)?;
+        let shown = route::show_verdict_warnings(&self.file, &compilation, config, format)?;
+        route::show_new(&compilation, &shown, format)?;
 
         if self.suggest && format == MessageFormat::Human {
             let seconds = self.suggest_time.as_secs_f64();

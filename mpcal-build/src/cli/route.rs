@@ -95,18 +95,19 @@ pub(super) fn route(
         let spec =
             std::cell::LazyCell::new(|| compile_checkable(&source, configuration.as_ref(), config));
         let mut refusal = None;
-        let mut shown = Vec::new();
+        let mut shown;
         let is_automatic = engine == Engine::Automatic;
         if engine != Engine::Plain
             && (!is_automatic || mentions_mpcal_block(&source) || spec.has_mpcal_block())
         {
             let compilation = config.compilation(file).map_err(unreadable)?;
             if let Engine::Archetypes(flag) = engine {
-                require_algorithm(&compilation, flag, format)?;
+                require_archetypes(&compilation, flag, format)?;
             }
+            let is_denied = compilation.verdict_warnings().iter().any(is_error);
             let is_checkable = compilation.checkable_model().is_some() && !compilation.has_errors();
             shown = compilation.diagnostics();
-            if !is_checkable && is_automatic {
+            if !is_checkable && is_automatic && !is_denied {
                 let limits = take_limits(&compilation, &spec, config, &mut shown);
                 refusal = limits.first().map(|limit| Refusal::of(limit, &compilation));
             }
@@ -114,13 +115,6 @@ pub(super) fn route(
             let has_errors = shown.iter().any(is_error);
 
             let has_crashes = compilation.crash_count().is_some_and(|count| count > 0);
-            if let (Engine::Archetypes(flag), true) = (engine, has_crashes) {
-                report::note(
-                    format,
-                    &format!("`{flag}` leaves out the crashes that `@crashes` asks for"),
-                );
-            }
-
             if is_checkable && is_automatic && has_crashes {
                 refusal = Some(Refusal("its nodes crash".to_owned()));
             } else if is_checkable && !config.scenario.capacities.is_empty() {
@@ -146,6 +140,8 @@ pub(super) fn route(
                     "checking the model's TLA+ translation instead of its archetypes ({reason})"
                 ),
             );
+        } else {
+            shown = show_verdict_warnings(file, &spec, config, format)?;
         }
         show_new(&spec, &shown, format)?;
         if config
@@ -164,6 +160,29 @@ pub(super) fn route(
         Ok(plain(&spec, refusal.as_ref()))
     };
     with_stack(run).unwrap_or_else(|exit| exit)
+}
+
+/// Prints and returns the warnings about the model behind `spec` that its translation does not reveal. Fails if one of
+/// them is denied.
+pub(super) fn show_verdict_warnings(
+    file: &Path,
+    spec: &SpecCompilation,
+    config: &Config,
+    format: MessageFormat,
+) -> Result<Vec<Diagnostic>, Exit> {
+    if !spec.has_mpcal_block() || spec.has_errors() {
+        return Ok(Vec::new());
+    }
+
+    let compilation = config
+        .compilation(file)
+        .map_err(|error| report::file_error(format, &error))?;
+    let warnings = compilation.verdict_warnings();
+    report::show(compilation.sources(), &warnings, format);
+    if warnings.iter().any(is_error) {
+        return Err(Exit::Failure);
+    }
+    Ok(warnings)
 }
 
 fn is_error(diagnostic: &Diagnostic) -> bool {
@@ -202,6 +221,27 @@ fn is_misleading(error: &Diagnostic, compilation: &Compilation, spec: &SpecCompi
         |other: &Diagnostic| is_error(other) && spec.sources().slice(other.primary.span) == name;
     matches!(error.code, "unknown-name" | "configuration")
         && !spec.diagnostics().iter().any(rejects_name)
+}
+
+/// Fails unless `compilation` has what `flag` needs: an MPCal block or a PlusCal algorithm, without crashes.
+pub(super) fn require_archetypes(
+    compilation: &Compilation,
+    flag: &str,
+    format: MessageFormat,
+) -> Result<(), Exit> {
+    let model = compilation.sources().model();
+    if compilation.crash_count().is_some_and(|count| count > 0) {
+        let message = format!("`{flag}` cannot check the crashes that `@crashes` asks for");
+        let help = format!("remove `{flag}`, or add `--crashes 0` to check without crashes");
+        return Err(report::error(
+            format,
+            Some(Path::new(&model.path)),
+            &message,
+            Some(&help),
+        ));
+    }
+
+    require_algorithm(compilation, flag, format)
 }
 
 /// Fails unless `compilation` has an MPCal block or a PlusCal algorithm, which `flag` needs.

@@ -304,7 +304,7 @@ impl Verify {
         let compilation = config
             .compilation(&self.file)
             .map_err(|error| report::file_error(format, &error))?;
-        route::require_algorithm(&compilation, "--compiled", format)?;
+        route::require_archetypes(&compilation, "--compiled", format)?;
         let Some(rust) = compilation
             .checkable_model()
             .and(compilation.rust())

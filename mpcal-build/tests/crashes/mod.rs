@@ -46,6 +46,16 @@ fn a_terminated_process_runs_again() {
 }
 
 #[test]
+fn a_flag_does_not_drop_the_annotated_crashes() {
+    let project = project(MEMORY, "\\* @crashes: 1;\nPROPERTY StaysDone");
+    for flag in ["--branches", "--test found.rs"] {
+        project.expect(&format!("verify {flag} m.tla"), 2, "add `--crashes 0`");
+        project.expect(&format!("verify {flag} --crashes 0 m.tla"), 0, PASSED);
+    }
+    project.expect("verify --compiled m.tla", 2, "add `--crashes 0`");
+}
+
+#[test]
 fn each_link_loses_what_its_mailboxes_lose() {
     broken_by("{2}", MESSAGES, "INVARIANT KeepsFirst");
     broken_by("{1}", MESSAGES, "INVARIANT KeepsLast");

@@ -1,0 +1,9 @@
+//! Tests that a verdict is about the model that its author wrote and that the program runs.
+
+mod dependencies;
+mod overrides;
+mod renamings;
+
+fn module(name: &str, text: &str) -> String {
+    format!("---- MODULE {name} ----\n{text}\n====\n")
+}

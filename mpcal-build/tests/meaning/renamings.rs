@@ -1,0 +1,128 @@
+//! Tests of the warning `renamed-name`.
+
+use super::module;
+use crate::project::Project;
+
+const WARNING: &str = "warning[renamed-name]";
+
+const MODEL: &str = r#"EXTENDS Naturals, Sequences
+CONSTANT Section
+(* --mpcal M {
+  procedure Set(ref cell) variables saved = 0; { store: cell := 1; return; }
+  archetype User(ref cell) variables spent = 0; { critical: spent := 1; call Set(ref cell); }
+  variables x = 0, y = 0, tag = "critical";
+  process (left = 1) == instance User(ref x);
+  process (right \in 2..2) == instance User(ref y);
+} *)
+\* BEGIN TRANSLATION
+\* END TRANSLATION
+At(p, place) == pc[p] = place
+Values(f) == {f[k] : k \in DOMAIN f}
+Locks == INSTANCE Locks"#;
+
+fn project(formula: &str) -> Project {
+    let model = format!("{MODEL}\nInv == TRUE \\/ {formula}");
+    Project::new(&[
+        ("M.tla", &module("M", &model)),
+        (
+            "M.cfg",
+            r#"SPECIFICATION Spec INVARIANT Inv CONSTANT Section = "critical""#,
+        ),
+        (
+            "Locks.tla",
+            &module("Locks", r#"VARIABLE pc Held == pc[1] = "critical""#),
+        ),
+    ])
+}
+
+#[test]
+fn a_written_name_that_leaves_out_a_copy_is_reported() {
+    for (formula, new_name) in [
+        (
+            r#"(pc[1] = "critical" /\ pc[2] = "critical")"#,
+            r#""critical_""#,
+        ),
+        (r#"\E q \in ProcSet : At(q, "critical")"#, r#""critical_""#),
+        (r#""critical" \in Values(pc)"#, r#""critical_""#),
+        (
+            r#"LET here == pc[1] IN here \in {"Done"} \cup {"critical"}"#,
+            r#""critical_""#,
+        ),
+        ("pc[1] = Section", r#""critical_""#),
+        ("Locks!Held", r#""critical_""#),
+        (r#"pc[1] = "store""#, r#""store_""#),
+        (r#"Head(stack[2]).procedure = "Set""#, r#""Set2""#),
+        ("Values(spent) = {0}", "`spent_`"),
+        ("saved[1] = 0", "`saved_`"),
+        ("ENABLED critical(1)", "`critical_`"),
+        ("ENABLED Set(2)", "`Set2`"),
+    ] {
+        let output = project(formula).expect("verify M.tla", 0, &format!("help: use {new_name}"));
+        assert_eq!(output.matches(WARNING).count(), 1, "{output}");
+    }
+}
+
+#[test]
+fn a_name_that_means_what_it_says_is_accepted() {
+    for formula in [
+        r#"(pc[1] = "critical_" /\ pc[2] = "critical")"#,
+        r#"\A q \in ProcSet : pc[q] \in {"critical", "critical_"}"#,
+        r#"\A q \in 2..2 : At(q, "critical")"#,
+        r#"("Done" \in Values(pc) /\ "critical" \in Values(<<tag>>))"#,
+        "spent[2] = 0",
+        r"spent \in [2..2 -> Nat]",
+        "Values(spent) = {spent_}",
+    ] {
+        let output = project(formula).expect("verify --as-tla M.tla", 0, "no error was found");
+        assert!(!output.contains(WARNING), "{output}");
+    }
+}
+
+#[test]
+fn each_route_reports_a_renamed_label_once() {
+    let project = project(r#"pc[1] = "critical""#);
+    for command in ["verify --as-tla", "verify --crashes 1", "check", "tla"] {
+        let output = project.expect(&format!("{command} M.tla"), 0, WARNING);
+        assert_eq!(output.matches(WARNING).count(), 1, "{output}");
+    }
+}
+
+#[test]
+fn a_wrapper_with_variables_is_checked_too() {
+    let project = project("TRUE");
+    let wrapper = r#"EXTENDS M VARIABLE h
+Start == Init /\ h = 0
+Step == Next /\ h' = 1
+Outside == pc[1] # "critical""#;
+    std::fs::write(project.path("MC.tla"), module("MC", wrapper)).unwrap();
+    std::fs::write(
+        project.path("MC.cfg"),
+        "INIT Start NEXT Step INVARIANT Outside CONSTANT Section = 0",
+    )
+    .unwrap();
+
+    project.expect("verify MC.tla", 0, WARNING);
+}
+
+#[test]
+fn strict_denies_a_renamed_label_only_in_edition_2() {
+    for (edition, code) in [(1, 0), (2, 1)] {
+        let project = project(&format!("pc[1] = \"critical\"\n\\* @edition: {edition};"));
+        for command in [
+            "verify --deny strict M.tla",
+            "verify --deny strict --as-tla M.tla",
+        ] {
+            project.expect(command, code, "[renamed-name]");
+        }
+    }
+}
+
+#[test]
+fn an_assertion_about_another_process_is_checked() {
+    let model = r#"EXTENDS TLC
+(* --mpcal M {
+  process (left = 1) { critical: skip; }
+  process (right = 2) { critical: assert pc[1] # "critical"; }
+} *)"#;
+    Project::new(&[("M.tla", &module("M", model))]).expect("verify M.tla", 0, WARNING);
+}
