@@ -95,7 +95,7 @@ fn a_build_script_imports_from_each_kind_of_dependency() {
         run("git", arguments, &repository);
     }
 
-    // Cargo's resolved graph lacks an optional dependency, so that one is found among the downloads.
+    // Cargo's resolved graph has an optional dependency only with `--all-features`.
     for is_optional in [false, true] {
         depend(&format!(
             "git = 'file://{}', optional = {is_optional}",

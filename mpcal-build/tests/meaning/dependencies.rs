@@ -9,6 +9,9 @@ use crate::project::Project;
 const REGISTRY: &str =
     "source.crates-io.replace-with = 'local'\nsource.local.directory = 'vendor'\n";
 
+/// A copy among Cargo's downloads, where a locked version is sought if the resolved graph lacks it.
+const DOWNLOAD: &str = "home/registry/src/index/quota-1.0.0";
+
 fn write(project: &Project, name: &str, text: &str) {
     let path = project.path(name);
     fs::create_dir_all(path.parent().unwrap()).unwrap();
@@ -59,6 +62,7 @@ fn project(tables: &str) -> Project {
     ]);
 
     for (directory, major) in [
+        (DOWNLOAD, 1),
         ("vendor/old", 1),
         ("vendor/new", 2),
         ("original", 1),
@@ -85,8 +89,32 @@ fn project(tables: &str) -> Project {
 }
 
 #[track_caller]
+fn assert_fails(project: &Project, part: &str) {
+    let output = Command::new(env!("CARGO_BIN_EXE_mpcal-build"))
+        .args(["verify", "M.tla"])
+        .current_dir(project.path(""))
+        .env("CARGO_HOME", project.path("home"))
+        .output()
+        .unwrap();
+
+    let report = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    assert!(
+        output.status.code() == Some(1) && report.contains(part),
+        "{report}"
+    );
+}
+
+#[track_caller]
 fn assert_reads(project: &Project, directory: &str) {
-    project.expect("verify M.tla", 1, &format!("x = \"{directory}\""));
+    assert_fails(project, &format!("x = \"{directory}\""));
+}
+
+#[test]
+fn a_library_for_another_platform_is_found_among_the_downloads() {
+    assert_reads(
+        &project("[target.'cfg(any())'.dependencies]\nquota = '1'"),
+        DOWNLOAD,
+    );
 }
 
 #[test]
@@ -119,11 +147,7 @@ fn an_outdated_lock_file_is_an_error() {
     ] {
         let project = project("quota = '1'");
         depend(&project, tables);
-        project.expect(
-            "verify M.tla",
-            1,
-            "run `cargo fetch` to update the lock file",
-        );
+        assert_fails(&project, "run `cargo fetch` to update the lock file");
 
         fetch(&project);
         assert_reads(&project, directory);
