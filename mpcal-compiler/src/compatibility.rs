@@ -23,6 +23,7 @@
 //! assert_eq!(comparison.findings[0].path, "log{_}.retries");
 //! ```
 
+mod edition;
 mod findings;
 mod interface;
 mod matching;
@@ -32,9 +33,10 @@ mod resolution;
 
 use self::interface::{declares_storage, items, Item};
 use crate::back::rust::Layouts;
-use crate::base::source::Span;
+use crate::base::source::{Sources, Span};
 use crate::base::stack::with_stack;
 use crate::compilation::Compilation;
+use crate::middle::infer::TypedModel;
 
 /// The facts about a program that its model does not state.
 #[derive(Clone, Debug, Default)]
@@ -54,6 +56,20 @@ pub struct Comparison {
     pub subjects: Vec<Subject>,
     /// `true` if both versions say which variables are durable. Otherwise, every plain variable counts as stored.
     pub knows_storage: bool,
+    /// The Rust types and variants that a later edition spells differently. They affect only the program's source.
+    pub renames: Vec<Rename>,
+}
+
+/// A Rust type or variant of the generated module that a later edition replaces.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub struct Rename {
+    /// The old spelling, such as `IntOrNil`.
+    pub old: String,
+    /// The new spelling, such as `Option<i64>`.
+    pub new: String,
+    /// The first variable, constant or operator that has the type.
+    pub subject: String,
 }
 
 /// A variable or archetype whose values at least one version sends or stores.
@@ -138,105 +154,114 @@ impl Comparison {
 pub fn compare(old: &Compilation, new: &Compilation, scope: &Scope) -> Option<Comparison> {
     let old_typed = old.typed()?;
     let new_typed = new.typed()?;
-    let old_sources = old.sources();
-    let new_sources = new.sources();
+    with_stack(|| {
+        let new = (new.sources(), new_typed);
+        if old_typed.model.edition < new_typed.model.edition {
+            return edition::compare_across(old, new, scope);
+        }
+        Some(compare_types((old.sources(), old_typed), new, scope))
+    })
+}
+
+fn compare_types(
+    (old_sources, old_typed): (&Sources, &TypedModel),
+    (new_sources, new_typed): (&Sources, &TypedModel),
+    scope: &Scope,
+) -> Comparison {
     let start = new_sources.model().text.find("--mpcal").unwrap_or_default();
     let name_span = new_sources.model().span(start..start);
-    Some(with_stack(|| {
-        let layouts = [
-            Layouts::new(old_sources, old_typed),
-            Layouts::new(new_sources, new_typed),
-        ];
-        let before = items(old_typed, &layouts[0], scope);
-        let after = items(new_typed, &layouts[1], scope);
-        let knows_storage =
-            declares_storage(&old_typed.model) && declares_storage(&new_typed.model);
-        let mut comparison = Comparison {
-            knows_storage,
-            ..Comparison::default()
+
+    let layouts = [
+        Layouts::new(old_sources, old_typed),
+        Layouts::new(new_sources, new_typed),
+    ];
+    let before = items(old_typed, &layouts[0], scope);
+    let after = items(new_typed, &layouts[1], scope);
+    let knows_storage = declares_storage(&old_typed.model) && declares_storage(&new_typed.model);
+    let mut comparison = Comparison {
+        knows_storage,
+        ..Comparison::default()
+    };
+    let pairs = pairs(&before, &after);
+    let added: Vec<_> = pairs
+        .iter()
+        .filter(|(old, _)| old.is_none())
+        .filter_map(|(_, new)| *new)
+        .collect();
+    for (old, new) in pairs {
+        let Some(Item {
+            area,
+            name,
+            is_declared,
+            ..
+        }) = new.or(old)
+        else {
+            continue;
         };
-        let pairs = pairs(&before, &after);
-        let added: Vec<_> = pairs
+        let has_dynamic_part = old
             .iter()
-            .filter(|(old, _)| old.is_none())
-            .filter_map(|(_, new)| *new)
-            .collect();
-        for (old, new) in pairs {
-            let Some(Item {
-                area,
-                name,
-                is_declared,
-                ..
-            }) = new.or(old)
-            else {
-                continue;
+            .chain(&new)
+            .flat_map(|item| item.values.iter().flatten())
+            .any(|own| own.has_dynamic_part);
+        let subject = Subject {
+            area: *area,
+            name: name.clone(),
+            is_declared: *is_declared,
+            has_dynamic_part,
+        };
+        if !comparison.subjects.contains(&subject) {
+            comparison.subjects.push(subject);
+        }
+        let found = match (old, new) {
+            (Some(old), Some(new)) => findings::of_pair(old, new),
+            (Some(old), None) => vec![findings::of_removed(old, &added, &new_typed.model)],
+            (None, new) => new.into_iter().map(findings::of_added).collect(),
+        };
+        for finding in found {
+            let is_same = |known: &Finding| {
+                (known.area, &known.path, &known.message)
+                    == (*area, &finding.path, &finding.message)
             };
-            let has_dynamic_part = old
-                .iter()
-                .chain(&new)
-                .flat_map(|item| item.values.iter().flatten())
-                .any(|own| own.has_dynamic_part);
-            let subject = Subject {
-                area: *area,
-                name: name.clone(),
-                is_declared: *is_declared,
-                has_dynamic_part,
-            };
-            if !comparison.subjects.contains(&subject) {
-                comparison.subjects.push(subject);
-            }
-            let found = match (old, new) {
-                (Some(old), Some(new)) => findings::of_pair(old, new),
-                (Some(old), None) => vec![findings::of_removed(old, &added, &new_typed.model)],
-                (None, new) => new.into_iter().map(findings::of_added).collect(),
-            };
-            for finding in found {
-                let is_same = |known: &Finding| {
-                    (known.area, &known.path, &known.message)
-                        == (*area, &finding.path, &finding.message)
-                };
-                if !comparison.findings.iter().any(is_same) {
-                    comparison.findings.push(finding);
-                }
+            if !comparison.findings.iter().any(is_same) {
+                comparison.findings.push(finding);
             }
         }
-        if comparison
-            .subjects
-            .iter()
-            .any(|subject| subject.area == Area::Wire)
-        {
-            let [old_constants, new_constants] =
-                [(&layouts[0], old_typed), (&layouts[1], new_typed)]
-                    .map(|(layouts, typed)| layouts.of_constants(declares_storage(&typed.model)));
+    }
+    if comparison
+        .subjects
+        .iter()
+        .any(|subject| subject.area == Area::Wire)
+    {
+        let [old_constants, new_constants] = [(&layouts[0], old_typed), (&layouts[1], new_typed)]
+            .map(|(layouts, typed)| layouts.of_constants(declares_storage(&typed.model)));
+        comparison
+            .findings
+            .extend(findings::of_constants(&old_constants, &new_constants));
+        if knows_storage {
             comparison
                 .findings
-                .extend(findings::of_constants(&old_constants, &new_constants));
-            if knows_storage {
-                comparison
-                    .findings
-                    .extend(findings::of_defaults(&old_constants, &new_constants));
-            }
-            comparison.findings.extend(findings::of_name(
-                &old_typed.model,
-                &new_typed.model,
-                name_span,
-            ));
+                .extend(findings::of_defaults(&old_constants, &new_constants));
         }
-        if knows_storage {
-            let found = processes::findings(
-                (&old_typed.model, old_sources),
-                (&new_typed.model, new_sources),
-            );
-            comparison.findings.extend(found);
-        }
-        comparison.findings.extend(opaque_sets::findings(
+        comparison.findings.extend(findings::of_name(
             &old_typed.model,
             &new_typed.model,
-            &comparison.subjects,
+            name_span,
         ));
-        comparison.findings.sort_by_key(|finding| finding.area);
-        comparison
-    }))
+    }
+    if knows_storage {
+        let found = processes::findings(
+            (&old_typed.model, old_sources),
+            (&new_typed.model, new_sources),
+        );
+        comparison.findings.extend(found);
+    }
+    comparison.findings.extend(opaque_sets::findings(
+        &old_typed.model,
+        &new_typed.model,
+        &comparison.subjects,
+    ));
+    comparison.findings.sort_by_key(|finding| finding.area);
+    comparison
 }
 
 /// Matches the items of two versions by their keys. An item without a counterpart is paired with `None`.

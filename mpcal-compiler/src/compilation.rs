@@ -379,7 +379,10 @@ impl Compilation {
     /// Returns the normal form after monomorphization and type inference, together with the inferred types.
     #[must_use]
     pub fn typed(&self) -> Option<&TypedModel> {
-        self.memoize(&self.typed, |out| self.infer(out)).ok()
+        self.memoize(&self.typed, |out| {
+            self.infer(self.specialized()?.clone(), out)
+        })
+        .ok()
     }
 
     /// Returns the inferred type of each declaration, keyed by the span of its name. The map is empty if type inference
@@ -608,7 +611,9 @@ impl Compilation {
                 .typed
                 .get()
                 .is_some_and(|a| a.diagnostics.iter().any(|d| d.code == "untyped"));
-            if self.options.deny.iter().any(|code| code == "untyped") && !is_reported {
+            let is_checked = (model.edition >= Edition::Second && !self.options.untyped)
+                || self.options.deny.iter().any(|code| code == "untyped");
+            if is_checked && !is_reported && !out.iter().any(|d| d.code == "untyped") {
                 let block = self.files()?.0.block.name.span;
                 crate::back::rust::find_dynamic_value(&rust.source, typed, block)
                     .into_iter()
@@ -714,11 +719,11 @@ impl Compilation {
     }
 
     /// Runs type inference and the checks that need types.
-    fn infer(&self, out: &mut Diagnostics) -> Option<TypedModel> {
+    fn infer(&self, specialized: Trees, out: &mut Diagnostics) -> Option<TypedModel> {
         let Trees {
             mut model,
             mut normal,
-        } = self.specialized()?.clone();
+        } = specialized;
         // Afterwards, the initializers of an archetype use only its parameters, not global variables.
         specialize::pass_initials(&mut model);
         // Afterwards, the model contains the configured constant values and the author's type annotations.
@@ -739,6 +744,7 @@ impl Compilation {
         // Afterwards, every expression has a type.
         let types = crate::middle::infer::infer(&mut model, &normal);
         crate::middle::infer::warn_untyped(&model, &normal, &types, out);
+        crate::middle::infer::warn_narrowed_requests(&model, &normal, &types, out);
         crate::middle::infer::warn_choose_order(&model, &normal, &types, out);
         crate::middle::infer::check_annotations(&model, &normal, &types, out);
         imports::restore_parameter_names(self.library_parameters(), &self.sources, out);

@@ -405,6 +405,7 @@ pub use serde;
 
 pub use self::names::variant;
 pub use crate::value::opaque::{Bytes, MessagePack, Opaque, OpaqueSet, Raw};
+pub use crate::value::option::Optional;
 pub use crate::value::schema::probe::{answer_probe, field_of, probe_schema};
 pub use crate::{
     __field as field, __kinds as kinds, __names as names, __optional as optional,
@@ -458,6 +459,15 @@ pub fn holds_no_value(name: &str) -> EvalError {
 #[must_use]
 pub fn of_another_kind(expected: &str, value: &impl Data) -> EvalError {
     EvalError(format!("expected {expected}, found {}", value.to_value()))
+}
+
+/// Evaluates `a = b` for two values of different kinds, such as an integer and a string.
+///
+/// # Errors
+/// Fails unless TLC can compare them, as it can a sequence and a record of different sizes.
+#[cold]
+pub fn equal_across_kinds(a: &impl Data, b: &impl Data) -> Eval<bool> {
+    a.to_value().equal(&b.to_value())
 }
 
 /// Returns the error for accessing the field `name` of a record that does not have it.

@@ -9,6 +9,7 @@ pub(crate) mod dynamic;
 mod field_index;
 pub(crate) mod function;
 pub mod opaque;
+pub(crate) mod option;
 pub(crate) mod print;
 pub(crate) mod schema;
 pub(crate) mod sequence;

@@ -4,7 +4,9 @@ use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
 use clap::ValueEnum;
-use mpcal_compiler::compatibility::{compare, Area, Comparison, Finding, Impact, Scope, Version};
+use mpcal_compiler::compatibility::{
+    compare, Area, Comparison, Finding, Impact, Rename, Scope, Version,
+};
 use mpcal_compiler::diagnostic::Severity;
 use mpcal_compiler::Compilation;
 use serde_json::json;
@@ -319,6 +321,17 @@ impl Verdict {
                     .unwrap_or_default()
             );
         }
+
+        for Rename {
+            old, new, subject, ..
+        } in &self.comparison.renames
+        {
+            let _ = writeln!(text, "renamed: `{old}` to `{new}`, as in `{subject}`");
+        }
+        if !self.comparison.renames.is_empty() {
+            text.push('\n');
+        }
+
         for area in &self.areas {
             let verdict = match (*area == Area::Wire, self.comparison.is_safe(*area)) {
                 (true, true) => "safe, old and new nodes can exchange messages",
@@ -379,9 +392,11 @@ impl Verdict {
             let verdict = json!({ "safe": self.comparison.is_safe(area), "declared": declared, "assumed": assumed });
             self.areas.contains(&area).then_some(verdict)
         };
+        let rename = |rename: &Rename| json!({ "old": rename.old, "new": rename.new, "subject": rename.subject });
         json!({
             "safe": self.is_safe(), "wire": area(Area::Wire), "storage": area(Area::Storage),
             "findings": self.comparison.findings.iter().map(finding).collect::<Vec<_>>(),
+            "renames": self.comparison.renames.iter().map(rename).collect::<Vec<_>>(),
             "assumptions": self.assumptions(), "caveat": CAVEAT,
         })
     }

@@ -57,11 +57,13 @@ mod names;
 mod opaque;
 mod open_sets;
 mod operator;
+mod options;
 mod outline;
 mod parameters;
 mod place;
 mod procedure;
 mod quotation;
+mod record_operators;
 mod records;
 mod recursion;
 mod signature;
@@ -71,10 +73,11 @@ mod strictness;
 mod temporaries;
 mod text;
 mod undeployed_process;
+mod unions;
 mod variants;
 
 use std::cell::{Cell, RefCell};
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::rc::Rc;
 
 use proc_macro2::TokenStream;
@@ -190,7 +193,10 @@ fn module_source(
         .iter()
         .map(|r| cx.record(r, &defaults.clause(r, types)))
         .collect();
-    let enums: Vec<_> = (0..types.enums.len()).map(|n| cx.tag_enum(n)).collect();
+    let enums: Vec<_> = (0..types.enums.len())
+        .filter(|n| !cx.options.contains(n))
+        .map(|n| cx.tag_enum(n))
+        .collect();
     let kinds: Vec<_> = (0..types.kinds.len()).map(|n| cx.kind_enum(n)).collect();
     let markers: Vec<_> = model
         .mapping_macros
@@ -212,10 +218,16 @@ fn module_source(
         docs::file_name(source.model())
     );
     let aliases = cx.names.aliases();
+    let optional = (!cx.options.is_empty()).then(|| {
+        quote!(
+            use rt::Optional as _;
+        )
+    });
     let tokens = quote! {
         #[doc = #doc]
         mod model {
             use ::mpcal_runtime::generated as rt;
+            #optional
 
             const _: () = rt::assert_version(#version);
 
@@ -234,6 +246,7 @@ fn module_source(
         #[allow(unused_imports)]
         pub use model::*;
     };
+    cx.warn_dynamic_expressions(&tokens, out);
     let mut arguments = Vec::new();
     let file = match syn::parse2::<syn::File>(text::extract_macro_arguments(tokens, &mut arguments))
     {
@@ -254,7 +267,7 @@ fn module_source(
     );
     let module = module.replacen(
         "\nmod model {",
-        &format!("\n{}mod model {{", lints::allowed()),
+        &format!("\n{}mod model {{", lints::allowed(model.edition)),
         1,
     );
     Some(format!("{NOTICE}\n\n{}", docs::escape_controls(&module)))
@@ -287,6 +300,11 @@ pub(crate) fn type_printer<'m>(
             .map(expand)
             .collect()
     }
+}
+
+/// Returns the Rust names of the variants of each record type.
+pub(crate) fn variant_names(model: &Model, types: &Types) -> Vec<Vec<String>> {
+    name_allocator::RustNames::new(model, types).record_variants
 }
 
 /// Removes the spaces that `TokenStream::to_string` puts around the punctuation of a type.
@@ -342,6 +360,10 @@ struct Emitter<'m> {
     unmapped_refs: HashSet<VariableId>,
     /// The Rust names of the model's types, variables and operators.
     names: name_allocator::RustNames,
+    /// The optional types that are spelled `Option`, as indices into `Types::enums`.
+    options: BTreeSet<usize>,
+    /// The expressions whose code mentions `Value`, each with `true` if an operand already has that type.
+    dynamic_exprs: RefCell<BTreeSet<(Span, bool)>>,
     /// The names of the temporaries that the generator introduces.
     temporaries: temporaries::TemporaryNames,
     /// The operators emitted so far. An operator is emitted on its first use.
@@ -379,6 +401,8 @@ impl<'m> Emitter<'m> {
             unoptimized: false,
             temporaries: temporaries::TemporaryNames::avoiding(model, &names),
             names,
+            options: options::find(model, normal, types),
+            dynamic_exprs: RefCell::default(),
             slots: slots::slots(model, normal, types),
             unmapped_refs: crate::middle::specialize::plain_parameters(model),
             operators: RefCell::default(),
@@ -453,6 +477,10 @@ impl Emitter<'_> {
             Type::Opaque(name) => {
                 let name = self.opaque_name(*name);
                 quote!(#name)
+            }
+            Type::Optional(id, payload) if self.options.contains(id) => {
+                let payload = self.rust_type(payload);
+                quote!(Option<#payload>)
             }
             Type::Enum(id) | Type::Optional(id, _) => {
                 let name = self.enum_name(*id);

@@ -12,6 +12,7 @@ use crate::front::resolve::warn_specialized_values;
 use crate::ir::resolved::{Argument, Process};
 use crate::ir::translated::RefArgument;
 use crate::ir::trees::Trees;
+use crate::middle::infer::TypedModel;
 use crate::middle::specialize::specialize;
 
 impl Compilation {
@@ -35,32 +36,40 @@ impl Compilation {
     /// captures as extra parameters.
     #[must_use]
     pub fn specialized(&self) -> Option<&Trees> {
-        let find = |out: &mut Diagnostics| {
-            let Trees {
-                mut model,
-                mut normal,
-            } = self.with_assertions(out)?;
-            model.is_closed = self.options.closed;
-            model.edition = Edition::of(&self.sources);
-            model.specializes_operators = self.specializes_operators
-                || model.edition >= Edition::Second
-                || self.sources.model().text.lines().any(has_annotation);
-
-            let written_count = model.operators.len();
-            specialize(&mut model, &mut normal);
-            warn_specialized_values(&model, written_count, self.configuration()?, out);
-
-            if model
-                .observed
-                .mirrors
-                .iter()
-                .any(|mirror| mirror.local.is_none())
-            {
-                model.observed.renamed_labels = self.renamed_labels(out)?;
-            }
-            Some(Trees { model, normal })
-        };
+        let find = |out: &mut Diagnostics| self.specialize_in(Edition::of(&self.sources), out);
         self.memoize(&self.specialized, find).ok()
+    }
+
+    /// Returns the types that the model would have in `edition`. The caller provides a large stack.
+    pub(crate) fn typed_in(&self, edition: Edition) -> Option<TypedModel> {
+        let ignored = &mut Diagnostics::default();
+        self.infer(self.specialize_in(edition, ignored)?, ignored)
+    }
+
+    fn specialize_in(&self, edition: Edition, out: &mut Diagnostics) -> Option<Trees> {
+        let Trees {
+            mut model,
+            mut normal,
+        } = self.with_assertions(out)?;
+        model.is_closed = self.options.closed;
+        model.edition = edition;
+        model.specializes_operators = self.specializes_operators
+            || model.edition >= Edition::Second
+            || self.sources.model().text.lines().any(has_annotation);
+
+        let written_count = model.operators.len();
+        specialize(&mut model, &mut normal);
+        warn_specialized_values(&model, written_count, self.configuration()?, out);
+
+        if model
+            .observed
+            .mirrors
+            .iter()
+            .any(|mirror| mirror.local.is_none())
+        {
+            model.observed.renamed_labels = self.renamed_labels(out)?;
+        }
+        Some(Trees { model, normal })
     }
 
     /// Returns, for each process declaration, the labels that the translations rename, with their new names.

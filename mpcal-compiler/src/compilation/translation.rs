@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use super::{on_stack, Compilation};
 use crate::back::pluscal::{self, Translation};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
+use crate::base::edition::Edition;
 use crate::base::source::{MappedText, Source};
 use crate::ir::origins::Origins;
 use crate::ir::trees::Trees;
@@ -262,7 +263,8 @@ impl Compilation {
             pluscal::translate(&self.sources, file, modules, trees, &HashSet::new(), out)?;
         if translation.compares_values {
             // Types are needed only if TLC has to compare values of variables. Type errors are irrelevant here.
-            if let Some(TypedModel { model, types, .. }) = self.infer(&mut Diagnostics::default()) {
+            if let Some(TypedModel { model, types, .. }) = self.typed_in(Edition::of(&self.sources))
+            {
                 let variables = model.variables.iter().zip(&types.variables);
                 let incomparable: HashSet<_> = variables
                     .filter(|(_, t)| !t.is_comparable(&types.records))

@@ -93,12 +93,15 @@ impl Type {
     #[must_use]
     pub fn is_comparable(&self, records: &[Record]) -> bool {
         !self.any(records, MAX_DEPTH, &|t| {
-            matches!(t, Type::Value | Type::Kinds(..))
+            // A model value can be compared with anything.
+            let is_mixed =
+                |kinds: &[Type]| kinds.iter().filter(|kind| **kind != Type::Atom).count() > 1;
+            *t == Type::Value || matches!(t, Type::Kinds(_, kinds) if is_mixed(kinds))
         })
     }
 
     /// Returns `true` if `f` holds for this type or any type inside it, descending into at most `depth` nested records.
-    fn any(&self, records: &[Record], depth: usize, f: &dyn Fn(&Type) -> bool) -> bool {
+    pub(crate) fn any(&self, records: &[Record], depth: usize, f: &dyn Fn(&Type) -> bool) -> bool {
         let within = |t: &Type| t.any(records, depth, f);
         f(self)
             || match self {
@@ -124,10 +127,12 @@ impl Type {
     #[must_use]
     pub fn find_same_kind<'t>(kinds: &'t [Type], other: &Type) -> Option<(usize, &'t Type)> {
         let rank = other.rank()?;
+
+        // A union's member for model values precedes that for strings, and holds nothing else.
         kinds
             .iter()
             .enumerate()
-            .find(|(_, t)| t.rank() == Some(rank))
+            .find(|(_, t)| t.rank() == Some(rank) && (**t != Type::Atom || *other == Type::Atom))
     }
 
     /// Returns `true` if all values of this type are in the same category, for example all integers or all sets.
@@ -155,7 +160,7 @@ impl Type {
 }
 
 /// The depth to which nested record types are inspected. The limit is needed because a record type can be recursive.
-const MAX_DEPTH: usize = 8;
+pub(crate) const MAX_DEPTH: usize = 8;
 
 /// A string literal or model value that appears in the model, such as `"ack"` or `Nil`. A tag can become a variant of a
 /// generated Rust enum. Tags sort in the same order as the TLA+ values that they stand for.
@@ -169,6 +174,11 @@ pub enum Tag {
 }
 
 impl Tag {
+    /// Returns the model value that is `None` in edition 2.
+    pub(crate) fn nil() -> Self {
+        Tag::Model("Nil".into())
+    }
+
     /// Returns the text of the string, or the name of the model value.
     #[must_use]
     pub fn text(&self) -> &Symbol {

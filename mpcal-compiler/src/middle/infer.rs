@@ -16,21 +16,27 @@
 //! Widening propagates forward to the locations that receive the widened value, so no conversion fails where TLC would
 //! continue. The value that flowed in keeps its type, and the Rust back end converts wherever two types differ.
 //!
-//! Inference therefore never fails. Separate checks read the final types and report problems: `always_fails`,
+//! Edition 2 has the solver `graph` instead, in which a collection has one type wherever it flows.
+//!
+//! Inference never fails. Separate checks read the final types and report problems: `always_fails`,
 //! `annotation_mismatch`, `choose_order` and `untyped`.
 
 mod always_fails;
 mod annotation_mismatch;
+mod boundary;
 mod choose_order;
+mod collections;
 mod constants;
 mod copy;
 mod expr;
 mod finalize;
 mod flow;
 mod generate;
+mod graph;
 mod kinds;
 mod naming;
 mod narrow;
+mod narrowed_request;
 mod notation;
 mod process_ids;
 mod recursive_types;
@@ -44,6 +50,7 @@ mod untyped;
 
 use std::collections::HashMap;
 
+use crate::base::edition::Edition;
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{Normal, Step};
 use crate::ir::opaque::OpaqueType;
@@ -57,6 +64,8 @@ pub(crate) use annotation_mismatch::check_annotations;
 #[cfg(feature = "interpret")]
 pub use annotation_mismatch::AnnotatedType;
 pub(crate) use choose_order::warn_choose_order;
+pub(crate) use collections::is_empty;
+pub(crate) use narrowed_request::warn_narrowed_requests;
 pub use recursive_types::TypedLocation;
 pub(crate) use show::{declared_types, show};
 pub(crate) use signature::check_annotation;
@@ -69,6 +78,10 @@ pub(crate) use untyped::warn_untyped;
 /// type would otherwise contain itself. The solver discovers them late, when their original types may already have
 /// spread to other declarations. Inference therefore runs again, with these declarations dynamic from the start.
 pub(crate) fn infer(model: &mut Model, normal: &Normal) -> Types {
+    if model.edition >= Edition::Second {
+        return infer_with(model, normal, &DynamicLocations::new()).0;
+    }
+
     let (first, recursive) = infer_with(&mut model.clone(), normal, &DynamicLocations::new());
     if first.untyped.is_empty() && recursive.is_empty() {
         return infer_with(model, normal, &DynamicLocations::new()).0;

@@ -9,11 +9,12 @@ mod per_use;
 
 use std::collections::HashMap;
 
+use crate::base::edition::Edition;
 use crate::ir::alpha_rename::AlphaRenamer;
 use crate::ir::normal::{Block, MappingBody, Normal, Step};
 use crate::ir::resolved::{Argument, Expr, ExprKind, Initial, Model, OperatorId};
 use crate::ir::types::Type;
-use crate::middle::infer::{infer, Types};
+use crate::middle::infer::{infer, is_empty, Types};
 
 /// The maximum number of rounds of monomorphization. Each round copies the polymorphic operators for each of their
 /// calls, and then infers types again.
@@ -32,6 +33,10 @@ const MAX_COPIES: usize = 2_000;
 /// Replaces each operator that is called with several different types by copies, one for each combination of parameter
 /// and result types. The calls in `model` and in its normal form, `normal`, are redirected to the copies.
 pub(crate) fn monomorphize(model: &mut Model, normal: &mut Normal) {
+    if model.edition >= Edition::Second {
+        simplify_empty_collections(model, normal);
+        return per_use::specialize(model, normal);
+    }
     if model.specializes_operators {
         per_use::specialize(model, normal);
     }
@@ -48,6 +53,17 @@ pub(crate) fn monomorphize(model: &mut Model, normal: &mut Normal) {
             return;
         }
     }
+}
+
+/// Replaces each constructor over an empty set by `<<>>` or `{}`. Its body is never evaluated, so it must not affect a type.
+fn simplify_empty_collections(model: &mut Model, normal: &mut Normal) {
+    each_expr(model, normal, &mut |model, _, e| {
+        if matches!(e.kind, ExprKind::Function(..)) && is_empty(model, e) {
+            e.kind = ExprKind::Tuple(Vec::new());
+        } else if matches!(e.kind, ExprKind::Map(..)) && is_empty(model, e) {
+            e.kind = ExprKind::Set(Vec::new());
+        }
+    });
 }
 
 /// Returns the operators that appear to be polymorphic. Such an operator has several call sites, and inference gave one

@@ -39,6 +39,9 @@ impl Emitter<'_> {
         let cb = self.code(b, None, s);
         let (ca, cb) = (self.code(a, Some(&cb.ty), s), self.code(b, Some(&ca.ty), s));
         let operator = if negated { "!=" } else { "==" };
+        if let Some(test) = self.union_equality(&ca, &cb) {
+            return test.negated_if(negated);
+        }
         if ca.slot.is_some() || cb.slot.is_some() {
             return self.slot_equality(ca, cb, negated);
         }

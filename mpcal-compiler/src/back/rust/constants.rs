@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 
-use super::code::Scope;
+use super::code::{Code, Scope};
 use super::expression::rust;
 use super::names::ident;
 use super::{production, EmittedOperator, Emitter};
@@ -339,6 +339,12 @@ impl<'m> Emitter<'m> {
             (true, own) => {
                 let own = self.rust_type(&own);
                 quote!(<#own as rt::Data>::to_value(&#tokens))
+            }
+            (false, literal_type) if !ty.is_of_one_kind() => {
+                let value = self
+                    .coerce(Code::owned(rust!(#tokens), literal_type), ty)
+                    .into_owned();
+                quote!(#value)
             }
             (false, _) => tokens,
         }

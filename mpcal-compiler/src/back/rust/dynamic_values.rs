@@ -1,16 +1,58 @@
-//! The check behind `--deny untyped`: the emitted module must not mention the dynamic type `Value`.
+//! The check that the emitted module does not mention the dynamic type `Value`. Edition 2 always runs it, and edition 1
+//! only for `--deny untyped`.
 //!
 //! Type inference alone is not enough for this check, because it reports a `Value` only where two uses have conflicting
 //! types. A `Value` also arises where nothing determines a type, and where the back end converts operands. The check
 //! therefore scans the generated source.
 
 use proc_macro2::{TokenStream, TokenTree};
+use quote::ToTokens;
 
-use crate::base::diagnostic::Diagnostic;
+use super::code::Code;
+use super::Emitter;
+use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
 use crate::ir::resolved::{Expr, Initial};
 use crate::ir::types::Type;
 use crate::middle::infer::TypedModel;
+
+impl Emitter<'_> {
+    /// Remembers `e` if its `code` mentions `Value`.
+    pub(super) fn note_dynamic_value(&self, e: &Expr, code: &Code) {
+        let mut operands = Vec::new();
+        e.each_child(&mut |operand| operands.push(operand));
+
+        if !operands.is_empty() && uses_value(code.rust.to_token_stream()) {
+            let is_inherited = operands
+                .into_iter()
+                .chain([e])
+                .any(|e| self.types.of(e.id).has_value(&self.types.records));
+            self.dynamic_exprs
+                .borrow_mut()
+                .insert((e.span, is_inherited));
+        }
+    }
+
+    /// Warns at the innermost expressions that convert typed operands to `Value`.
+    pub(super) fn warn_dynamic_expressions(&self, module: &TokenStream, out: &mut Diagnostics) {
+        // Code may be generated and then discarded, so the module has the last word.
+        let found = self.dynamic_exprs.borrow();
+        if found.is_empty() || !uses_value(module.clone()) {
+            return;
+        }
+
+        for (span, is_inherited) in found.iter() {
+            let has_inner = found
+                .iter()
+                .any(|(inner, _)| inner != span && span.to(*inner) == *span);
+            if !is_inherited && !has_inner {
+                out.push(Diagnostic::warning("untyped", *span, "this expression uses the dynamic type `Value` in Rust")
+.because("its operands are converted each time that it is evaluated")
+.help("let each operand hold one kind of value; `mpcal-build types` lists their types"));
+            }
+        }
+    }
+}
 
 /// Returns an `untyped` diagnostic if the generated module `rust` uses the dynamic type `Value`.
 ///
@@ -64,11 +106,10 @@ pub(crate) fn find_dynamic_value(
                 .help("annotate the type above the declaration, e.g. `\\* @type: Set(Int);`"),
         );
     }
-    if let Some(process) = model
-        .processes
-        .iter()
-        .find(|process| matches!(process.selves, Initial::None))
-    {
+    if let Some(process) = model.processes.iter().find(|process| {
+        matches!(process.selves, Initial::None)
+            && is_dynamic(&types.selves[process.archetype.index()])
+    }) {
         return Some(
             warning(process.span, "the process identifier")
                 .because("an algorithm without processes has no identifier to infer the type from")
@@ -101,7 +142,14 @@ pub(crate) fn find_dynamic_value(
 
 /// Returns `true` if `tokens` contain the path `rt::Value` or `Data::to_value` outside comments and strings.
 fn uses_value(tokens: TokenStream) -> bool {
-    let tokens: Vec<_> = tokens.into_iter().collect();
+    let mut tokens: Vec<_> = tokens.into_iter().collect();
+
+    // The default of a field is part of a schema, and no step uses it.
+    if matches!(&tokens[..], [.., TokenTree::Punct(end), TokenTree::Ident(word), TokenTree::Group(_)] if end.as_char() == ';' && word == "defaults")
+    {
+        tokens.pop();
+    }
+
     let is_path = |window: &[TokenTree]| match window {
         [TokenTree::Ident(module), TokenTree::Punct(_), TokenTree::Punct(_), TokenTree::Ident(item)] => {
             module == "rt" && item == "Value" || module == "Data" && item == "to_value"

@@ -26,6 +26,11 @@ impl Emitter<'_> {
     pub(super) fn tag(&self, tag: &Tag, own: &Type, want: Option<&Type>) -> Code {
         for ty in want.into_iter().chain([own]) {
             match ty {
+                Type::Optional(id, payload) if self.options.contains(id) && *tag == Tag::nil() => {
+                    // The context may not determine the payload's type.
+                    let payload = self.rust_type(payload);
+                    return Code::owned(rust!(None::<#payload>), ty.clone());
+                }
                 Type::Enum(id) | Type::Optional(id, _) => {
                     let e = &self.types.enums[*id];
                     if let Some(at) = e.tags.iter().position(|(t, _)| t == tag) {

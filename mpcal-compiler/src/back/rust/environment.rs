@@ -321,7 +321,12 @@ impl Emitter<'_> {
             }
             Initial::None => {
                 let start = self.start(n, p, named);
-                quote!({ let #id = rt::Value::DEFAULT_INIT; #start })
+                let unassigned = if self_type == Type::Atom {
+                    quote!(rt::Atom::literal("defaultInitValue"))
+                } else {
+                    quote!(rt::Value::DEFAULT_INIT)
+                };
+                quote!({ let #id = #unassigned; #start })
             }
         }
     }

@@ -10,6 +10,7 @@ use super::expression::{rust, Precedence, Rust};
 use super::place::Lvalue;
 use super::Emitter;
 use crate::base::diagnostic::Diagnostic;
+use crate::base::edition::Edition;
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind, Update, VariableId, VariableKind};
 use crate::ir::types::{Tag, Type};
@@ -52,11 +53,14 @@ impl Emitter<'_> {
         if let (Some(slot), Type::Value) = (&code.slot, want) {
             return Code::owned(rust!(rt::Data::to_value(&#slot)), Type::Value);
         }
+        if let Some(recast) = self.recast(&code, want) {
+            return recast;
+        }
         match (&code.ty, want) {
             (from, Type::Optional(id, to)) if *from == **to => {
-                let name = self.enum_name(*id);
+                let some = self.some(*id);
                 let value = code.into_owned();
-                return Code::owned(rust!(#name::Some(#value)), want.clone());
+                return Code::owned(rust!(#some(#value)), want.clone());
             }
             (Type::Optional(_, from), to) if **from == *to => return self.unwrap_optional(code),
             (Type::Kinds(_, kinds), to) if Type::find_same_kind(kinds, to).is_some() => {
@@ -174,7 +178,13 @@ impl Emitter<'_> {
     /// Generates the Rust code for the TLA+ expression `e`. `want` is the type that the caller prefers. Only literals
     /// and constructors take it into account, so the result may have another type.
     pub(super) fn code(&self, e: &Expr, want: Option<&Type>, s: &Scope) -> Code {
-        let code = self.general_form(e, want, s);
+        let is_second_edition = self.model.edition >= Edition::Second;
+        let typed = is_second_edition.then(|| self.typed_form(e, s)).flatten();
+        let code = typed.unwrap_or_else(|| self.general_form(e, want, s));
+        if is_second_edition {
+            self.note_dynamic_value(e, &code);
+        }
+
         Code {
             origin: Some(e.id),
             ..code

@@ -59,9 +59,11 @@ impl Emitter<'_> {
 
         // No step runs these methods, so they get no diagnostics.
         let problems = self.problems.take();
+        let dynamic_exprs = self.dynamic_exprs.take();
         for id in self.interface.operators.keys() {
             self.operator(*id);
         }
         self.problems.replace(problems);
+        self.dynamic_exprs.replace(dynamic_exprs);
     }
 }

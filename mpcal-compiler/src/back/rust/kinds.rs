@@ -23,7 +23,7 @@ impl Emitter<'_> {
         ident(&self.names.kinds[id])
     }
 
-    fn kind_variant(&self, id: usize, at: usize) -> Ident {
+    pub(super) fn kind_variant(&self, id: usize, at: usize) -> Ident {
         ident(&self.names.kind_variants[id][at])
     }
 

@@ -1,5 +1,7 @@
 //! The lints that the generated module allows. All others apply to it, so that it passes `clippy::all`.
 
+use crate::base::edition::Edition;
+
 /// The width of a line of the attributes.
 const WIDTH: usize = 110;
 
@@ -26,12 +28,16 @@ const GROUPS: [(&str, &str); 3] = [
     ),
 ];
 
+/// The group that edition 2 adds.
+const MATCH_GROUP: (&str, &str) = ("options, structs and enums are matched alike", "manual_unwrap_or manual_unwrap_or_default match_single_binding needless_match partialeq_to_none",);
+
 /// Returns the `allow` attributes of the module. They are text, because the pretty-printer gives each lint a line.
-pub(super) fn allowed() -> String {
+pub(super) fn allowed(edition: Edition) -> String {
     let mut text = "#[allow(unused, unused_qualifications, non_camel_case_types, missing_docs, unknown_lints)]\n\
                     #[allow(renamed_and_removed_lints, rustdoc::bare_urls, clippy::pedantic)]\n"
         .to_owned();
-    for (reason, lints) in GROUPS {
+    let added = (edition >= Edition::Second).then_some(MATCH_GROUP);
+    for (reason, lints) in GROUPS.into_iter().chain(added) {
         let items = lints
             .split_whitespace()
             .map(|lint| format!("clippy::{lint},"));

@@ -9,6 +9,7 @@ use quote::quote;
 
 use super::name_allocator::{NameSet, RustNames};
 use super::names::{ident, pascal};
+use crate::base::edition::Edition;
 use crate::ir::resolved::{Model, Variable, VariableId};
 use crate::ir::types::{Record, Type};
 use crate::middle::infer::Types;
@@ -75,6 +76,11 @@ impl RustNames {
                 }
             }
             self.renamed.push((old, new));
+        }
+
+        // No program has used the inferred names of edition 2.
+        if model.edition >= Edition::Second {
+            self.renamed.clear();
         }
     }
 

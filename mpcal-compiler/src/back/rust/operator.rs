@@ -216,11 +216,16 @@ impl Emitter<'_> {
             return Code::owned(rust!(rt::Value::DEFAULT_INIT), Type::Value);
         };
         let name = &code.rust;
-        let values: Vec<_> = args
-            .iter()
-            .map(|a| self.by_ref(a, &self.type_of(a), s))
-            .collect();
         let definition = self.let_operators.borrow().get(&id).cloned();
+        let argument = |(at, a): (usize, &Expr)| {
+            let parameter = definition.as_ref().and_then(|d| d.parameters.get(at));
+            self.by_ref(
+                a,
+                parameter.map_or(self.types.of(a.id), |p| &self.types.bounds[p.index()]),
+                s,
+            )
+        };
+        let values: Vec<_> = args.iter().enumerate().map(argument).collect();
         // Inline only one level deep, because operators that call each other would multiply the code size.
         let is_inside = self.is_in_let_operator.get();
         match definition
@@ -363,10 +368,14 @@ impl Emitter<'_> {
         args: &[Expr],
         s: &Scope,
     ) -> Option<Code> {
-        let (prefix, t) = match self.type_of(args.first().filter(|_| op.strings)?) {
-            Type::Str | Type::Enum(_) => ("string", Type::Str),
-            Type::Value => ("value", Type::Value),
-            _ => return None,
+        let kinds = super::unions::members(self.types.of(args.first().filter(|_| op.strings)?.id));
+        let has_strings = kinds.iter().any(|t| matches!(t, Type::Str | Type::Enum(_)));
+        let (prefix, t) = if has_strings && Self::indexable_kind(kinds, false).is_none() {
+            ("string", Type::Str)
+        } else if has_strings || kinds == [Type::Value] {
+            ("value", Type::Value)
+        } else {
+            return None;
         };
         let f = ident(&format!("{prefix}_{name}"));
         let (parameters, result) = instantiate(op.signature, &[]);

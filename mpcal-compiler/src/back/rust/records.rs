@@ -11,9 +11,10 @@ use super::docs::code_span;
 use super::expr::element_of;
 use super::expression::{rust, Precedence, Rust};
 use super::names::ident;
+use super::unions::members;
 use super::Emitter;
 use crate::base::symbol::Symbol;
-use crate::ir::resolved::Expr;
+use crate::ir::resolved::{Expr, ExprKind};
 use crate::ir::types::{Record, Shape, Tag, Type};
 
 /// Generates the `#[serde(deserialize_with = …)]` attribute for one field of the generated type `name`. Durable
@@ -232,7 +233,7 @@ impl Emitter<'_> {
                 .find(|(f, _)| f == field)
                 .and_then(|(_, e)| self.tag_of(e))
         };
-        self.record_of(&names, ty, e, &tag, |n, t| self.owned(&fields[n].1, t, s))
+        self.record_of(&names, ty, e, &tag, &|n, t| self.owned(&fields[n].1, t, s))
     }
 
     /// Generates the expression that constructs a record of type `ty` with the fields `names`.
@@ -240,13 +241,13 @@ impl Emitter<'_> {
     /// The callback `value` generates the value of the n-th field, at the type that it is passed. The callback `tag`
     /// returns a field's value if that is a string or model value known at compile time, which helps to select the enum
     /// variant.
-    fn record_of(
+    pub(super) fn record_of(
         &self,
         names: &[Symbol],
         ty: &Type,
         e: &Expr,
         tag: &dyn Fn(&Symbol) -> Option<Tag>,
-        value: impl Fn(usize, &Type) -> Rust,
+        value: &dyn Fn(usize, &Type) -> Rust,
     ) -> Code {
         let Type::Record(id) = ty else {
             let field = |(n, name): (usize, &Symbol)| {
@@ -268,6 +269,9 @@ impl Emitter<'_> {
             .position(|x| is(x, &tag))
             .or(record.shapes.iter().position(|x| is(x, &None)));
         let Some(at) = at else {
+            if let Some(code) = self.record_by_tag(names, *id, e, value) {
+                return code;
+            }
             return self.unsupported_expr(
                 e,
                 "this record",
@@ -303,6 +307,44 @@ impl Emitter<'_> {
         Code::owned(rust!(#name::#variant #fields), ty.clone())
     }
 
+    /// Generates a record whose variant depends on the value that its tag field has at run time. Returns `None` if the
+    /// record type `id` has no tagged variant with the fields `names`.
+    fn record_by_tag(
+        &self,
+        names: &[Symbol],
+        id: usize,
+        e: &Expr,
+        value: &dyn Fn(usize, &Type) -> Rust,
+    ) -> Option<Code> {
+        let record = &self.types.records[id];
+        let position = names.iter().position(|name| Some(*name) == record.tag)?;
+        let tag_type = &record.fields[&names[position]];
+        let ty = Type::Record(id);
+
+        let has_fields = |shape: &&Shape| {
+            shape.fields.len() == names.len()
+                && names.iter().all(|name| shape.fields.contains(name))
+        };
+        let arm = |shape: &Shape| {
+            let pattern = self.tag(shape.tag.as_ref()?, tag_type, None).rust;
+            let variant = self
+                .record_of(names, &ty, e, &|_| shape.tag.clone(), value)
+                .into_owned();
+            Some(rust!(#pattern => #variant))
+        };
+        let arms: Vec<_> = record
+            .shapes
+            .iter()
+            .filter(has_fields)
+            .filter_map(arm)
+            .collect();
+
+        let tag = value(position, tag_type).before_block();
+        let name = self.record_name(id).to_string();
+        let rust = rust!(match #tag { #(#arms,)* other => return Err(rt::of_another_kind(#name, &other).into()) });
+        (!arms.is_empty()).then(|| Code::owned(rust.at(Precedence::Block), ty))
+    }
+
     /// Generates nested loops that enumerate the record set `[a : S, b : T]`.
     pub(super) fn record_set(
         &self,
@@ -312,6 +354,10 @@ impl Emitter<'_> {
         s: &Scope,
     ) -> Code {
         let element = element_of(&ty);
+        let record_type = members(&element)
+            .iter()
+            .find(|t| matches!(t, Type::Record(_)))
+            .unwrap_or(&element);
         let names: Vec<_> = fields.iter().map(|(n, _)| *n).collect();
         let items: Vec<_> = (1..=fields.len())
             .map(|n| self.temporaries.item(n))
@@ -330,7 +376,14 @@ impl Emitter<'_> {
             lets.push(rust!(let #name = #set;));
             types.push(t);
         }
-        let record = self.record_of(&names, &element, e, &|_| None, |n, want| {
+        let tag = |field: &Symbol| {
+            let (_, set) = fields.iter().find(|(name, _)| name == field)?;
+            let ExprKind::Set(items) = &set.kind else {
+                return None;
+            };
+            self.tag_of(items.first().filter(|_| items.len() == 1)?)
+        };
+        let record = self.record_of(&names, record_type, e, &tag, &|n, want| {
             let item = &items[n];
             self.coerce(
                 Code::new(rust!(#item), ValueCategory::Ref, types[n].clone()),
@@ -338,7 +391,7 @@ impl Emitter<'_> {
             )
             .into_owned()
         });
-        let record = record.into_owned();
+        let record = self.coerce(record, &element).into_owned();
         let collected = &self.temporaries.all;
         let mut body = rust!(#collected.push(#record););
         for (item, set) in items.iter().zip(&sets).rev() {

@@ -5,10 +5,12 @@
 
 use std::collections::BTreeMap;
 
+use super::collections::{is_empty, unfold};
 use super::signature::parse_type;
 use super::solve::{Solver, Term, TypeId};
 use super::Types;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
+use crate::base::edition::Edition;
 use crate::base::operators::Op;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
@@ -317,8 +319,18 @@ impl AnnotationChecker<'_, '_> {
         let all = |items: &'e [Expr], t: &AnnotatedType| {
             items.iter().find_map(|e| self.find_mismatch(e, t))
         };
+        if self.always_fits(e, annotated) {
+            return None;
+        }
         match (&e.kind, annotated) {
             (_, AnnotatedType::Any) => None,
+            (ExprKind::Record(fields), AnnotatedType::Function(key, value))
+                if self.overlaps(&Type::Str, key) =>
+            {
+                fields
+                    .iter()
+                    .find_map(|(_, e)| self.find_mismatch(e, value))
+            }
             (ExprKind::If(_, a, b), _) => self
                 .find_mismatch(a, annotated)
                 .or_else(|| self.find_mismatch(b, annotated)),
@@ -367,6 +379,23 @@ impl AnnotationChecker<'_, '_> {
         }
     }
 
+    /// Returns `true` for an empty collection of the annotated kind, and in edition 2 for `Nil`.
+    fn always_fits(&self, e: &Expr, annotated: &AnnotatedType) -> bool {
+        let kind = &unfold(self.model, e).kind;
+        let is_nil = matches!(kind, ExprKind::Constant(id) if self.model.constant_tag(*id) == Some(Tag::nil()))
+            || matches!(kind, ExprKind::ModelValue(name) if Tag::Model(*name) == Tag::nil());
+        let is_same_kind = match matches!(kind, ExprKind::Tuple(_) | ExprKind::Function(..)) {
+            true => matches!(
+                annotated,
+                AnnotatedType::Function(..) | AnnotatedType::Seq(_)
+            ),
+            false => matches!(annotated, AnnotatedType::Set(_)),
+        };
+
+        (is_nil && self.model.edition >= Edition::Second)
+            || (is_same_kind && is_empty(self.model, e))
+    }
+
     /// Returns `true` if the inferred type `t` and the annotated type may have a value in common.
     fn overlaps(&self, t: &Type, annotated: &AnnotatedType) -> bool {
         match (t, annotated) {
@@ -394,6 +423,15 @@ impl AnnotationChecker<'_, '_> {
             (Type::Function(k, _), AnnotatedType::Record(_)) => {
                 self.overlaps(k, &AnnotatedType::Str)
             }
+            (Type::Record(id), AnnotatedType::Function(key, value)) => {
+                self.overlaps(&Type::Str, key)
+                    && self.types.records[*id]
+                        .fields
+                        .values()
+                        .any(|t| self.overlaps(t, value))
+            }
+            // This is the type of a name for `<<>>`, which is a function on any keys.
+            (Type::Seq(item), AnnotatedType::Function(..)) if **item == Type::Value => true,
             (Type::Seq(_), AnnotatedType::Function(k, _)) => {
                 matches!(**k, AnnotatedType::Int | AnnotatedType::Any)
             }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::collections::unfold;
 use super::generate::{Generator, RecordLiteral, VariantHint};
 use super::signature::instantiate;
 use super::solve::{Constraint, Term, TypeId};
@@ -44,9 +45,21 @@ impl Generator<'_> {
     /// Generates the type constraints of the expression `e`, and returns the type variable that stands for its type.
     /// The variable is also stored in `self.exprs`.
     pub(super) fn expr(&mut self, e: &Expr) -> TypeId {
-        let t = self.infer(e);
+        let mut t = self.infer(e);
+        if self.solver.uses_graph {
+            t = self.use_of(e, t);
+        }
         self.exprs.insert(e.id, t);
         t
+    }
+
+    /// Generates the type constraints of `e`, which must be a Boolean.
+    pub(super) fn condition(&mut self, e: &Expr) {
+        let t = self.expr(e);
+        if self.solver.uses_graph {
+            let expected = self.solver.term(Term::Bool);
+            self.solver.operand(expected, t);
+        }
     }
 
     fn infer(&mut self, e: &Expr) -> TypeId {
@@ -84,7 +97,12 @@ impl Generator<'_> {
                 self.results[id.index()]
             }
             ExprKind::CallBound(id, args) => {
-                let args = args.iter().map(|a| self.expr(a)).collect();
+                let argument = if self.solver.uses_graph {
+                    Self::expr_in_location
+                } else {
+                    Self::expr
+                };
+                let args = args.iter().map(|a| argument(self, a)).collect();
                 let out = self.solver.fresh();
                 let operator = self.solver.term(Term::Operator(args, out));
                 self.solver.flow(self.bounds[id.index()], operator);
@@ -147,7 +165,7 @@ impl Generator<'_> {
             }
             ExprKind::Filter(b, p) => {
                 self.bind(b);
-                self.expr(p);
+                self.condition(p);
                 self.exprs[&b.set.id]
             }
             ExprKind::Map(body, bindings) => {
@@ -165,8 +183,23 @@ impl Generator<'_> {
                     self.solver.flow(expected, set);
                     map.insert(*name, element);
                 }
+                let shape = map.keys().copied().collect();
                 let record = self.solver.record(map, true);
-                self.solver.mark_foreign(record);
+                if let (Term::Record(row), true) = (self.solver.get(record), self.solver.uses_graph)
+                {
+                    let tags = fields
+                        .iter()
+                        .filter_map(|(name, set)| Some((*name, self.possible_elements(set)?)))
+                        .collect();
+                    self.literals.push(RecordLiteral {
+                        row: *row,
+                        shape,
+                        tags,
+                        is_set: true,
+                    });
+                } else {
+                    self.solver.mark_foreign(record);
+                }
                 self.solver.term(Term::Set(record))
             }
             ExprKind::Function(bindings, body) => self.function(bindings, body),
@@ -197,12 +230,12 @@ impl Generator<'_> {
             }
             ExprKind::Quantified(_, bindings, p) => {
                 bindings.iter().for_each(|b| self.bind(b));
-                self.expr(p);
+                self.condition(p);
                 self.solver.term(Term::Bool)
             }
             ExprKind::Choose(b, p) => {
                 self.bind(b);
-                self.expr(p);
+                self.condition(p);
                 let names: Vec<_> = b.names.iter().map(|n| self.bounds[n.index()]).collect();
                 if b.tuple {
                     self.solver.term(Term::Tuple(names))
@@ -211,7 +244,7 @@ impl Generator<'_> {
                 }
             }
             ExprKind::If(c, a, b) => {
-                self.expr(c);
+                self.condition(c);
                 let out = self.solver.fresh();
                 for (branch, truth) in [(a, true), (b, false)] {
                     let facts = self.facts_of(c, truth);
@@ -223,7 +256,7 @@ impl Generator<'_> {
             ExprKind::Case(arms, other) => {
                 let out = self.solver.fresh();
                 for (guard, value) in arms {
-                    self.expr(guard);
+                    self.condition(guard);
                     let facts = self.facts_of(guard, true);
                     let t = self.with_facts(facts, |cx| cx.expr(value));
                     self.solver.flow(out, t);
@@ -304,6 +337,7 @@ impl Generator<'_> {
                 row: *row,
                 shape,
                 tags,
+                is_set: false,
             });
         }
         record
@@ -320,7 +354,7 @@ impl Generator<'_> {
     /// Lists the literals or named constants that `e` can evaluate to, such as `"a"` and `"b"` for
     /// `IF c THEN "a" ELSE "b"`. The list helps to tell the variants of a record type apart. Returns `None` if `e` may
     /// have any other value.
-    fn possible_values(&self, e: &Expr) -> Option<Vec<VariantHint>> {
+    pub(super) fn possible_values(&self, e: &Expr) -> Option<Vec<VariantHint>> {
         let all = |list: &mut dyn Iterator<Item = &Expr>| {
             let found: Option<Vec<_>> = list.map(|e| self.possible_values(e)).collect();
             found.map(|lists| lists.concat())
@@ -372,12 +406,27 @@ impl Generator<'_> {
     /// Returns the type of a function whose domain is the expression `set`, given the types of its keys and values. The
     /// form of `set` matters: a function over `1..n` may turn out to be a sequence.
     fn function_over(&mut self, set: &Expr, key: TypeId, value: TypeId) -> TypeId {
-        match &set.kind {
-            ExprKind::Builtin(op, args)
-                if op.id == Op::Range && matches!(args[0].kind, ExprKind::Int(1)) =>
-            {
-                self.solver.term(Term::Range(value))
+        let definition = if self.solver.uses_graph {
+            unfold(self.input.model, set)
+        } else {
+            set
+        };
+        if matches!(&definition.kind, ExprKind::Builtin(op, args) if op.id == Op::Range && matches!(args[0].kind, ExprKind::Int(1)))
+        {
+            let function = self.solver.term(Term::Range(value));
+            if self.solver.uses_graph {
+                // The bound name has the type of the keys, even if the function later gains others.
+                self.solver.require(Constraint::OverDomain {
+                    f: function,
+                    key,
+                    value,
+                    out: function,
+                });
             }
+            return function;
+        }
+
+        match &set.kind {
             ExprKind::Builtin(op, args) if op.id == Op::Domain => {
                 let f = self.exprs.get(&args[0].id).copied().unwrap_or(key);
                 let out = self.solver.fresh();
@@ -394,9 +443,10 @@ impl Generator<'_> {
     ///
     /// `e` is fixed if it is a string literal, or an operator defined as a string or model value. The empty string does
     /// not count, because models use it to mean "no value".
-    fn note_comparison(&mut self, e: &Expr, t: TypeId) {
+    pub(super) fn note_comparison(&mut self, e: &Expr, t: TypeId) {
         let named = match &e.kind {
             ExprKind::Str(text) => !text.is_empty(),
+            ExprKind::Constant(_) => self.solver.uses_graph,
             ExprKind::Call(id, _) => self
                 .input
                 .model
@@ -410,6 +460,15 @@ impl Generator<'_> {
     }
 
     fn builtin(&mut self, op: &'static Operator, args: &[Expr]) -> TypeId {
+        if let Some(t) = self
+            .solver
+            .uses_graph
+            .then(|| self.collection_operator(op.id, args))
+            .flatten()
+        {
+            return t;
+        }
+
         match op.id {
             Op::Equal | Op::NotEqual => {
                 let a = self.expr(&args[0]);
@@ -452,6 +511,7 @@ impl Generator<'_> {
                 let tuple = self.solver.term(Term::Tuple(parts));
                 self.solver.term(Term::Set(tuple))
             }
+            Op::EmptyBag if self.solver.uses_graph => instantiate("a -> Int", &mut self.solver).1,
             _ if op.signature.is_empty() => {
                 args.iter().for_each(|a| {
                     self.expr(a);

@@ -6,11 +6,13 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use super::generate::{Generator, RecordLiteral, RefTypeVars};
 use super::kinds::KindMap;
-use super::naming::{enum_in, kind_enum, optional_name, NameCandidates, MAX_NAMES};
+use super::naming::{enum_in, kind_enum, optional_name, payload_enum, NameCandidates, MAX_NAMES};
 use super::solve::{Term, TypeId};
 use super::{MappingUse, OperatorType, RefType, Types};
 use crate::base::symbol::Symbol;
-use crate::ir::resolved::{ConstantId, ExprId, OperatorId, VariableId, VariableKind};
+use crate::ir::resolved::{
+    ConstantId, ExprId, ExprKind, MappingMacroId, OperatorId, Standard, VariableId, VariableKind,
+};
 use crate::ir::types::{KindEnum, Record, Shape, Tag, TagEnum, Type, MAX_TUPLE};
 
 impl Generator<'_> {
@@ -201,7 +203,7 @@ impl<'c, 'm> Finalizer<'c, 'm> {
         let is_record = |t: &Type| matches!(t, Type::Record(_));
         let may_be_record = |t: &Type| matches!(t, Type::Function(k, _) if may_be_text(k));
         let has_models = |t: &Type| match t {
-            Type::Atom => true,
+            Type::Atom => !self.cx.solver.uses_graph,
             Type::Enum(id) => self.enums[*id]
                 .tags
                 .iter()
@@ -211,7 +213,10 @@ impl<'c, 'm> Finalizer<'c, 'm> {
         if !types.iter().all(Type::is_of_one_kind) || types.iter().any(has_models) {
             return Type::Value;
         }
-        if types.iter().any(is_record) && types.iter().any(may_be_record) {
+        if !self.cx.solver.uses_graph
+            && types.iter().any(is_record)
+            && types.iter().any(may_be_record)
+        {
             return Type::Value;
         }
         // Structurally equal unions share one enum.
@@ -298,12 +303,13 @@ impl<'c, 'm> Finalizer<'c, 'm> {
             .iter()
             .filter(|l| self.cx.solver.find_row(l.row) == row)
             .collect();
-        if source.foreign || source.shapes.len() < 2 {
+        if source.foreign || (source.shapes.len() < 2 && source.discriminant.is_none()) {
             return None;
         }
         fields
             .iter()
             .filter(|(f, t)| matches!(t, Type::Enum(_)) && !source.written.contains(*f))
+            .filter(|(f, _)| source.discriminant.is_none_or(|chosen| chosen == **f))
             .find_map(|(field, _)| {
                 let mut shapes = Vec::new();
                 for fields in &source.shapes {
@@ -312,14 +318,17 @@ impl<'c, 'm> Finalizer<'c, 'm> {
                         .filter(|l| l.shape == *fields)
                         .copied()
                         .collect();
-                    shapes.extend(tagged_shapes(*field, fields, &own)?);
+                    shapes.extend(tagged_shapes(
+                        *field,
+                        fields,
+                        &own,
+                        source.discriminant.is_some(),
+                    )?);
                 }
                 shapes.sort_by(|a, b| {
                     (a.fields.len(), &a.fields, &a.tag).cmp(&(b.fields.len(), &b.fields, &b.tag))
                 });
-                shapes
-                    .iter()
-                    .any(|s| s.tag.is_some())
+                (shapes.len() > 1 && shapes.iter().any(|s| s.tag.is_some()))
                     .then_some((*field, shapes))
             })
     }
@@ -415,6 +424,60 @@ impl<'c, 'm> Finalizer<'c, 'm> {
             .collect()
     }
 
+    /// Names the requests and replies after their role, and other records after the record set that defines them.
+    fn name_by_role(&mut self, names: &mut NameCandidates) {
+        let model = &self.cx.input.model;
+        for (standard, role) in [
+            (Standard::Requests, "request"),
+            (Standard::Replies, "reply"),
+        ] {
+            let has_role =
+                |id: MappingMacroId| model.mapping_macros[id.index()].standard == Some(standard);
+            let mut records = BTreeMap::new();
+            for usage in self
+                .cx
+                .uses
+                .iter()
+                .filter(|usage| usage.mapping.is_some_and(has_role))
+            {
+                let side = if standard == Standard::Requests {
+                    usage.types.read
+                } else {
+                    usage.types.write
+                };
+                if let Type::Record(id) = self.of(side, 0) {
+                    records
+                        .entry(id)
+                        .or_insert(model.variable(usage.variable).name);
+                }
+            }
+
+            for (id, variable) in &records {
+                let name = if records.len() == 1 {
+                    role.to_owned()
+                } else {
+                    format!("{variable}_{role}")
+                };
+                names.pinned.entry(*id).or_insert(name);
+            }
+        }
+
+        for (definition, result) in model.operators.iter().zip(&self.cx.results) {
+            let is_record_set = definition.parameters.is_empty()
+                && definition
+                    .body
+                    .any(&mut |e| matches!(e.kind, ExprKind::RecordSet(_)));
+            if let (true, Type::Set(element)) = (is_record_set, self.of(*result, 0)) {
+                if let Type::Record(id) = *element {
+                    names
+                        .pinned
+                        .entry(id)
+                        .or_insert_with(|| definition.name.to_string());
+                }
+            }
+        }
+    }
+
     /// Chooses a Rust name for each generated record type and enum. Returns the definitions of the records, of the
     /// enums of strings and model values, and of the enums that represent union types.
     fn into_definitions(mut self) -> (Vec<Record>, Vec<TagEnum>, Vec<KindEnum>) {
@@ -423,6 +486,9 @@ impl<'c, 'm> Finalizer<'c, 'm> {
         for (n, v) in model.variables.iter().enumerate() {
             let t = self.of(self.cx.variables[n], 0);
             names.add(&v.name, &t, v.kind == VariableKind::Local);
+            if let Some(id) = payload_enum(&t).filter(|_| self.cx.solver.uses_graph) {
+                names.add(&v.name, &Type::Enum(id), false);
+            }
         }
         for (n, o) in model.operators.iter().enumerate() {
             let t = self.of(self.cx.results[n], 0);
@@ -438,6 +504,9 @@ impl<'c, 'm> Finalizer<'c, 'm> {
                 names.add_written(&v.name, &t);
             }
         }
+        if self.cx.solver.uses_graph {
+            self.name_by_role(&mut names);
+        }
         for (row, id) in &self.rows {
             if let Some(name) = &self.cx.solver.rows[*row].name {
                 names.pinned.insert(*id, name.to_string());
@@ -449,7 +518,10 @@ impl<'c, 'm> Finalizer<'c, 'm> {
         let mut fields = BTreeMap::new();
         for record in &self.records {
             for (field, t) in &record.fields {
-                if let Some(id) = enum_in(t) {
+                for id in enum_in(t)
+                    .into_iter()
+                    .chain(payload_enum(t).filter(|_| self.cx.solver.uses_graph))
+                {
                     fields
                         .entry(id)
                         .or_insert_with(|| format!("{}_{field}", record.name));
@@ -472,6 +544,15 @@ impl<'c, 'm> Finalizer<'c, 'm> {
                 .payload
                 .as_ref()
                 .and_then(|t| optional_name(t, &e.tags, &self.records));
+            // The payload takes the name of the variable that holds both.
+            let wraps_enum = self.cx.solver.uses_graph && matches!(e.payload, Some(Type::Enum(_)));
+            let name = name.map(|name| {
+                if wraps_enum {
+                    format!("{name}_or_{}", e.tags[0].0.text())
+                } else {
+                    name
+                }
+            });
             e.name = either.or(name).unwrap_or_else(|| format!("tag{id}"));
             for (tag, variant) in &mut e.tags {
                 *variant = operator_names
@@ -491,11 +572,12 @@ impl<'c, 'm> Finalizer<'c, 'm> {
 ///
 /// `field` is the discriminant, such as `type` in `[type |-> "ack"]`. If every literal fixes its value, there is one
 /// variant per value. Otherwise there is a single variant, which stores the discriminant. Returns `None` if the records
-/// have no such field.
+/// have no such field. With `splits_sets`, a record set such as `[type : {"get", "put"}]` fixes each of its values.
 fn tagged_shapes(
     field: Symbol,
     fields: &[Symbol],
     literals: &[&RecordLiteral],
+    splits_sets: bool,
 ) -> Option<Vec<Shape>> {
     let named = |l: &RecordLiteral| {
         l.tags
@@ -509,13 +591,16 @@ fn tagged_shapes(
     if !fields.contains(&field) {
         return None;
     }
-    for possible in literals.iter().map(|l| named(l)) {
+    for literal in literals {
+        let possible = named(literal);
         let known: Option<Vec<_>> = possible.and_then(|p| {
             p.into_iter()
                 .map(|(name, tag)| Some((name, tag?)))
                 .collect()
         });
-        fixed &= known.as_ref().is_some_and(|k| k.len() == 1);
+        fixed &= known
+            .as_ref()
+            .is_some_and(|k| k.len() == 1 || (splits_sets && literal.is_set));
         all_known &= known.is_some();
         for (name, tag) in known.into_iter().flatten() {
             names.entry(tag).or_insert(name);

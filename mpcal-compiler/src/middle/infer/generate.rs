@@ -2,15 +2,17 @@
 //!
 //! The constraints of expressions are generated in `expr`.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use super::copy::StepCopier;
+use super::graph::Boundary;
 use super::narrow::Fact;
 use super::recursive_types::{DynamicLocations, TypedLocation};
 use super::signature::parse_type;
 use super::solve::{Constraint, Solver, Term, TypeId};
 use super::tags::Tag;
 use super::{InferenceInput, Types};
+use crate::base::edition::Edition;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{Block, MappingBody, Normal, Step};
@@ -46,10 +48,21 @@ pub(super) struct MappingVars {
 ///
 /// `row` is the index of its record type in the solver, and `shape` lists its field names. `tags` lists the fields
 /// whose values could name a Rust enum variant, such as `type` here.
+#[derive(PartialEq)]
 pub(super) struct RecordLiteral {
     pub(super) row: usize,
     pub(super) shape: Vec<Symbol>,
     pub(super) tags: Vec<(Symbol, Vec<VariantHint>)>,
+    /// `true` for a record set such as `[type : {"ack"}]`, which only edition 2 lists.
+    pub(super) is_set: bool,
+}
+
+impl RecordLiteral {
+    /// Returns the strings and model values that `field` can have, or `None` if it may have others.
+    pub(super) fn values_of(&self, field: Symbol) -> Option<BTreeSet<&Tag>> {
+        let (_, hints) = self.tags.iter().find(|(name, _)| *name == field)?;
+        hints.iter().map(|(_, tag)| tag.as_ref()).collect()
+    }
 }
 
 /// A candidate name for the Rust enum variant of a record, such as `ack` for `[type |-> "ack"]`. The name comes from a
@@ -62,6 +75,7 @@ pub(super) type VariantHint = (Symbol, Option<Tag>);
 pub(super) struct Generator<'m> {
     pub(super) input: InferenceInput<'m>,
     pub(super) solver: Solver,
+    pub(super) boundary: Boundary,
     pub(super) exprs: HashMap<ExprId, TypeId>,
     pub(super) variables: Vec<TypeId>,
     pub(super) bounds: Vec<TypeId>,
@@ -103,6 +117,7 @@ pub(super) fn infer_with(
     untyped: &DynamicLocations,
 ) -> (Types, DynamicLocations) {
     let mut solver = Solver::default();
+    solver.uses_graph = model.edition >= Edition::Second;
     solver.opaque.extend(
         model
             .annotations
@@ -128,6 +143,7 @@ pub(super) fn infer_with(
     let mut cx = Generator {
         input: InferenceInput { model, normal },
         solver,
+        boundary: Boundary::default(),
         exprs: HashMap::new(),
         variables,
         bounds,
@@ -145,6 +161,11 @@ pub(super) fn infer_with(
         reads: HashMap::new(),
     };
     cx.model(untyped);
+    if cx.solver.uses_graph {
+        cx.solve_graph();
+        return (cx.finalize(), DynamicLocations::new());
+    }
+
     cx.solver.solve();
     cx.widen_procedure_selves();
     // A parameter that is only read or only written gets the same type in both directions.
@@ -166,7 +187,7 @@ pub(super) fn infer_with(
 }
 
 /// Returns the parameters that are mapped via `Call`, whose argument and result are unrelated.
-fn call_parameters(model: &Model) -> Vec<VariableId> {
+pub(super) fn call_parameters(model: &Model) -> Vec<VariableId> {
     let is_call =
         |id: MappingMacroId| model.mapping_macros[id.index()].standard == Some(Standard::Call);
     let all = model.processes.iter().flat_map(|p| {
@@ -180,16 +201,36 @@ fn call_parameters(model: &Model) -> Vec<VariableId> {
         .collect()
 }
 
+/// Returns `true` if a process passes an expression for `parameter`.
+fn receives_value(model: &Model, parameter: VariableId) -> bool {
+    model.processes.iter().any(|process| {
+        let mut arguments = model.archetypes[process.archetype.index()]
+            .parameters
+            .iter()
+            .zip(&process.arguments);
+        arguments.any(|(id, argument)| *id == parameter && matches!(argument, Argument::Value(_)))
+    })
+}
+
 impl Generator<'_> {
     fn model(&mut self, untyped: &DynamicLocations) {
         let model = self.input.model.clone();
         self.declared_constraints(&model);
         for n in 0..model.operators.len() {
+            // First-order copies have replaced a higher-order operator, whose unknown types must not reach its callees.
+            let is_replaced = model.operators[n]
+                .parameters
+                .iter()
+                .any(|p| model.bound(*p).arity > 0);
+            if is_replaced && self.solver.uses_graph {
+                continue;
+            }
+
             let t = self.expr(&model.operators[n].body);
             self.solver.flow(self.results[n], t);
         }
         for e in &model.assumes {
-            self.expr(e);
+            self.condition(e);
         }
         for (n, v) in model.variables.iter().enumerate() {
             if let VariableKind::Ref(count) = v.kind {
@@ -207,7 +248,10 @@ impl Generator<'_> {
                     read: side(),
                     write: side(),
                 };
-                self.solver.require_same(self.variables[n], r.read);
+                // If an indexed parameter gets a value, its own type is that of the whole value.
+                if !(self.solver.uses_graph && count > 0 && receives_value(&model, id)) {
+                    self.solver.require_same(self.variables[n], r.read);
+                }
                 self.apply_ref_annotation(v.span, &r);
                 self.refs.insert(id, r);
             }
@@ -247,7 +291,11 @@ impl Generator<'_> {
                 let parameters = (0..c.arity).map(|_| self.solver.fresh()).collect();
                 let result = self.solver.fresh();
                 let operator = self.solver.term(Term::Operator(parameters, result));
-                self.solver.require_same(self.constants[n], operator);
+                if self.solver.uses_graph {
+                    self.constants[n] = operator;
+                } else {
+                    self.solver.require_same(self.constants[n], operator);
+                }
             }
             if let Some(t) = self.configured_type(model, ConstantId(n as u32)) {
                 self.solver.flow(self.constants[n], t);
@@ -327,9 +375,18 @@ impl Generator<'_> {
         let t = self.variables[variable.index()];
         match &model.variable(variable).initial {
             Initial::None => {}
+            Initial::Value(Expr {
+                kind: ExprKind::DefaultInit,
+                ..
+            }) if self.solver.uses_graph => {}
             Initial::Value(e) => {
                 let e = self.expr(e);
                 self.solver.flow(t, e);
+            }
+            Initial::Element(e) if self.solver.uses_graph => {
+                let set = self.expr(e);
+                let element = self.element_of(set);
+                self.solver.flow(t, element);
             }
             Initial::Element(e) => {
                 let e = self.expr(e);
@@ -361,6 +418,18 @@ impl Generator<'_> {
                 (Argument::Value(e), None) => {
                     let t = self.expr(e);
                     self.solver.flow(self.variables[parameter.index()], t);
+                }
+                (Argument::Value(e), Some(r)) if self.solver.uses_graph => {
+                    let shared = self
+                        .uses
+                        .iter()
+                        .find(|usage| (usage.variable, usage.mapping) == (*parameter, *mapping));
+                    let whole = match r.indices[..] {
+                        [] => shared.map_or_else(|| self.solver.fresh(), |usage| usage.stored),
+                        _ => self.variables[parameter.index()],
+                    };
+                    self.assign(whole, &[], e);
+                    self.mapping_use(*mapping, *parameter, whole, false, r);
                 }
                 (Argument::Value(e), Some(r)) => {
                     let t = self.expr(e);
@@ -412,7 +481,7 @@ impl Generator<'_> {
         }
         let own_type = self.self_type;
         // The processes that share a macro may have identifiers of different types.
-        match (self_type, is_expansion) {
+        match (self_type, is_expansion || self.solver.uses_graph) {
             (Some(shared), _) if self.share_self(mapping, shared) => return,
             (Some(shared), _) => {
                 let key = (mapping, variable, r.indices.len());
@@ -451,6 +520,9 @@ impl Generator<'_> {
                 self.mapping_steps(&read, r.read);
                 self.mapping_steps(&write, stored);
                 self.mapped = None;
+                if self.solver.uses_graph {
+                    self.note_samples(self.input.model.mapping_macros[id.index()].standard, &read);
+                }
             }
         }
         let self_type = std::mem::replace(&mut self.self_type, own_type);
@@ -471,6 +543,17 @@ impl Generator<'_> {
     fn stored(&mut self, variable: TypeId, r: &RefTypeVars) -> TypeId {
         let mut stored = variable;
         for i in &r.indices {
+            // A resource must accept every key, including those that this archetype never uses.
+            if self.solver.uses_graph {
+                let keys = self.solver.term(Term::Set(*i));
+                let text = self.solver.string();
+                self.solver.require(Constraint::Domain {
+                    f: stored,
+                    out: keys,
+                    text,
+                });
+            }
+
             let out = self.solver.fresh();
             let written = true;
             self.solver.require(Constraint::Index {
@@ -511,7 +594,7 @@ impl Generator<'_> {
                         .require_same(self.bounds[bound.index()], self.variables[global.index()]);
                 }
                 Step::If(c, a, b) => {
-                    self.expr(c);
+                    self.condition(c);
                     self.mapping_steps(a, yielded);
                     self.mapping_steps(b, yielded);
                 }
@@ -528,7 +611,7 @@ impl Generator<'_> {
         self.steps(&block.steps);
         match &block.end {
             crate::ir::normal::End::If(c, a, b) => {
-                self.expr(c);
+                self.condition(c);
                 for (block, facts) in [(a, self.facts_of(c, true)), (b, self.facts_of(c, false))] {
                     self.with_facts(facts, |cx| cx.block(block));
                 }
@@ -639,6 +722,9 @@ impl Generator<'_> {
                 self.note_read(*bound, *parameter);
                 if let Some(r) = self.refs.get(parameter) {
                     let read = r.read;
+                    if !self.input.model.hidden.contains_key(parameter) {
+                        self.boundary.inputs.push(read);
+                    }
                     self.solver.flow(self.bounds[bound.index()], read);
                 }
             }
@@ -665,7 +751,8 @@ impl Generator<'_> {
                     },
                 ..
             } if path.is_empty()
-                && self.input.model.imports.iter().any(|name| *name == RESTART) =>
+                && (self.input.model.imports.iter().any(|name| *name == RESTART)
+                    || self.solver.uses_graph) =>
             {
                 self.expr(value);
             }
@@ -679,11 +766,12 @@ impl Generator<'_> {
                 self.assign(place, path, value);
             }
             Step::AssignMapped { .. } | Step::Yield(_) => {}
-            Step::Await(e) | Step::Assert(e) | Step::Print(e) => {
+            Step::Await(e) | Step::Assert(e) => self.condition(e),
+            Step::Print(e) => {
                 self.expr(e);
             }
             Step::If(c, a, b) => {
-                self.expr(c);
+                self.condition(c);
                 for (branch, facts) in [(a, self.facts_of(c, true)), (b, self.facts_of(c, false))] {
                     self.with_facts(facts, |cx| cx.steps(branch));
                 }

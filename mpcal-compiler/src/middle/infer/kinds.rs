@@ -12,6 +12,8 @@ use super::solve::{Solver, Term, TypeId};
 /// type has at most one member type for each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) enum ValueKind {
+    /// Arbitrary model values, which only edition 2 keeps apart from strings.
+    Model,
     Bool,
     Int,
     /// The category of strings and model values, which inference calls *tags*.

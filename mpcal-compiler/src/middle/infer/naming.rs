@@ -47,8 +47,9 @@ fn variant_name(t: &Type, records: &[Record]) -> String {
     match t {
         Type::Bool => "Bool".to_owned(),
         Type::Int => "Int".to_owned(),
-        // These can only be strings, because model values are kept outside the union.
-        Type::Str | Type::Atom | Type::Enum(_) => "Str".to_owned(),
+        Type::Atom => "Atom".to_owned(),
+        // An enum here has only strings, because named model values are kept outside the union.
+        Type::Str | Type::Enum(_) => "Str".to_owned(),
         Type::Opaque(name) => capitalized(name),
         Type::Set(_) => "Set".to_owned(),
         Type::Seq(_) => "Seq".to_owned(),
@@ -213,6 +214,11 @@ fn element_type(t: &Type) -> &Type {
         },
         other => other,
     }
+}
+
+/// Returns the enum that the optional type `t`, or its elements, wrap.
+pub(super) fn payload_enum(t: &Type) -> Option<usize> {
+    enum_in(payload_of(element_type(t)))
 }
 
 /// Finds the first enum of strings and model values inside the type `t`, and returns its index in `enums`. The search

@@ -74,7 +74,7 @@ impl Generator<'_> {
     pub(super) fn short_circuit(&mut self, items: &[&Expr], truth: bool) {
         let before = self.facts.clone();
         for e in items {
-            self.expr(e);
+            self.condition(e);
             let more = self.facts_of(e, truth);
             self.facts.extend(more);
         }

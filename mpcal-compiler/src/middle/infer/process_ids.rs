@@ -11,6 +11,12 @@ impl Generator<'_> {
     /// Lets the current archetype share a typed copy of `mapping`, in which `self` has the type `shared`. Returns
     /// `false` if that copy cannot hold the archetype's ids.
     pub(super) fn share_self(&mut self, mapping: Option<MappingMacroId>, shared: TypeId) -> bool {
+        let uses_self =
+            mapping.is_some_and(|id| mentions_self(&self.input.normal.mapping_macros[id.index()]));
+        if self.solver.uses_graph && !uses_self {
+            return true;
+        }
+
         // A type that belongs to no archetype can be widened without affecting one.
         if !self.selves.contains(&shared) {
             self.solver.flow(shared, self.self_type);
@@ -19,9 +25,7 @@ impl Generator<'_> {
 
         let is_unifiable = self.solver.unifiable(shared, self.self_type, 0);
         self.solver.try_unify(shared, self.self_type);
-        is_unifiable
-            || mapping
-                .is_none_or(|id| !mentions_self(&self.input.normal.mapping_macros[id.index()]))
+        is_unifiable || !uses_self
     }
 
     /// Widens `self` in each procedure whose uses imply a type that the ids of a caller do not have, and solves again.
@@ -44,7 +48,9 @@ impl Generator<'_> {
 
             for callee in callees {
                 let own = self.procedure_selves[callee.index()];
-                if !self.solver.unifiable(own, caller, 0) {
+                if self.solver.uses_graph {
+                    self.solver.flow(own, caller);
+                } else if !self.solver.unifiable(own, caller, 0) {
                     self.solver.flow(own, caller);
                     is_widened = true;
                 }

@@ -88,7 +88,10 @@ impl Solver {
     /// Applies one constraint. Returns `false` if the constraint is blocked on a type that is still unknown.
     pub(super) fn apply(&mut self, c: &Constraint) -> bool {
         match c {
-            Constraint::Flow { place, from } => self.flow_into(*place, *from),
+            Constraint::Flow { place, from } | Constraint::Copied { place, from } => {
+                self.flow_into(*place, *from)
+            }
+            Constraint::Merged { out, .. } => self.widen(*out),
             Constraint::Operand {
                 parameter,
                 argument,
@@ -325,6 +328,8 @@ impl Solver {
                 self.flow_into(*out, function);
             }
             Constraint::Flow { .. }
+            | Constraint::Copied { .. }
+            | Constraint::Merged { .. }
             | Constraint::Operand { .. }
             | Constraint::Indexed { .. }
             | Constraint::Narrowed { .. }

@@ -69,6 +69,8 @@ pub(super) struct RecordRow {
     pub(super) foreign: bool,
     /// The name of the type alias that declares this record type, if any.
     pub(super) name: Option<Symbol>,
+    /// The field after which edition 2 names the variants.
+    pub(super) discriminant: Option<Symbol>,
     /// The union-find parent pointer. If this record type was merged into another, this is the other type's index in
     /// `Solver::rows`.
     pub(super) link: Option<usize>,
@@ -80,6 +82,14 @@ pub(super) enum Constraint {
     /// A subtyping constraint: the type `place` must be able to hold every value of the type `from`. For `x := e`,
     /// `place` is the type of `x`, and `from` is the type of `e`.
     Flow { place: TypeId, from: TypeId },
+    /// A flow that may convert the elements of a set. Only edition 2 tells it from [`Constraint::Flow`].
+    Copied { place: TypeId, from: TypeId },
+    /// `out = left @@ right` in edition 2, where the operands may be records.
+    Merged {
+        left: TypeId,
+        right: TypeId,
+        out: TypeId,
+    },
     /// An `argument` that is passed for a `parameter` of a built-in operator.
     ///
     /// If the argument has a union type, only the matching member constrains the parameter. For example, if "a set or
@@ -165,7 +175,9 @@ pub(super) struct Solver {
     pub(super) tags: Vec<TagRow>,
     /// The name of each opaque set, keyed by the name of its type in annotations.
     pub(super) opaque: BTreeMap<Symbol, Symbol>,
-    constraints: Vec<Constraint>,
+    pub(super) constraints: Vec<Constraint>,
+    /// `true` in edition 2, where constraints are only recorded here, and solved by `graph`.
+    pub(super) uses_graph: bool,
     /// The type variables whose types the user gave in a `@type` annotation. The solver never widens these types.
     pinned: HashSet<TypeId>,
     /// `true` if the current pass over the constraints has changed a type, so the solver has not reached a fixed point.
@@ -209,7 +221,7 @@ impl Solver {
         })
     }
 
-    fn tag_row(&mut self, row: TagRow) -> TypeId {
+    pub(super) fn tag_row(&mut self, row: TagRow) -> TypeId {
         self.tags.push(row);
         self.term(Term::Tags(self.tags.len() - 1))
     }
@@ -363,10 +375,11 @@ impl Solver {
     /// Returns a new type that can hold a value of any of the types `items`. If two of those types cannot be unified,
     /// the result is the dynamic type, which holds any TLA+ value. The types in `items` do not change.
     pub(super) fn common_supertype(&mut self, items: &[TypeId]) -> TypeId {
-        let agree = items
-            .iter()
-            .enumerate()
-            .all(|(n, a)| items[n + 1..].iter().all(|b| self.unifiable(*a, *b, 0)));
+        let agree = self.uses_graph
+            || items
+                .iter()
+                .enumerate()
+                .all(|(n, a)| items[n + 1..].iter().all(|b| self.unifiable(*a, *b, 0)));
         let common = self.term(if agree { Term::Free } else { Term::Dynamic });
         for item in items {
             self.flow(common, *item);
@@ -404,7 +417,9 @@ impl Solver {
     /// Adds `constraint` to the solver, and applies it once with the types that are known so far. Every pass of `solve`
     /// applies it again.
     pub(super) fn require(&mut self, constraint: Constraint) {
-        self.apply(&constraint);
+        if !self.uses_graph {
+            self.apply(&constraint);
+        }
         self.constraints.push(constraint);
     }
 

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{TypedLocation, Types};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
+use crate::base::edition::Edition;
 use crate::base::operators::Op;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
@@ -79,7 +80,8 @@ pub(crate) fn warn_untyped(model: &Model, normal: &Normal, types: &Types, out: &
             out.push(cx.conflict_warning(target, first, second));
         }
     }
-    if shown.is_empty() {
+    // Edition 2 checks the generated module, and finds a better cause there.
+    if shown.is_empty() && model.edition < Edition::Second {
         cx.report_unexplained(out);
     }
 }

@@ -49,6 +49,33 @@ impl<'t> Conflicts<'t> {
         self.within(a, b, MAX_DEPTH)
     }
 
+    /// Returns `true` if two types differ in more than the identity of their records. In edition 2, sharing
+    /// an operator would then widen the collections of its callers.
+    pub(super) fn differ(&self, a: &Type, b: &Type) -> bool {
+        self.differ_within(a, b, MAX_DEPTH)
+    }
+
+    fn differ_within(&self, a: &Type, b: &Type, depth: usize) -> bool {
+        if a == b || depth == 0 {
+            return a != b;
+        }
+
+        let differ = |a: &Type, b: &Type| self.differ_within(a, b, depth - 1);
+        match (a, b) {
+            (Type::Record(left), Type::Record(right)) => {
+                let [left, right] = [left, right].map(|id| &self.records[*id].fields);
+                left.iter()
+                    .any(|(name, a)| right.get(name).is_some_and(|b| differ(a, b)))
+            }
+            (Type::Function(k, v), Type::Function(l, w)) => differ(k, l) || differ(v, w),
+            (Type::Set(a), Type::Set(b)) | (Type::Seq(a), Type::Seq(b)) => differ(a, b),
+            (Type::Tuple(left), Type::Tuple(right)) if left.len() == right.len() => {
+                left.iter().zip(right).any(|(a, b)| differ(a, b))
+            }
+            (_, _) => true,
+        }
+    }
+
     fn within(&self, a: &Type, b: &Type, depth: usize) -> bool {
         if a == b || depth == 0 {
             return false;

@@ -9,12 +9,13 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::conflict::Conflicts;
 use super::{copy, each_expr, retire, visit};
+use crate::base::edition::Edition;
 use crate::base::fresh_name::fresh_name;
 use crate::ir::normal::Normal;
 use crate::ir::resolved::dependencies::referenced_operators;
 use crate::ir::resolved::{Definition, Expr, ExprKind, Model, OperatorId};
 use crate::ir::types::Type;
-use crate::middle::infer::{infer, Types};
+use crate::middle::infer::{infer, is_empty, Types};
 
 /// The maximum number of copies of one operator below one outermost use. Without a limit, a chain of operators that
 /// each call the next one twice would need exponentially many.
@@ -79,6 +80,17 @@ pub(super) fn specialize(model: &mut Model, normal: &mut Normal) {
 
 /// Returns `true` if the uses of an operator can pass record or enum types to each other.
 fn may_merge_types(model: &Model, definition: &Definition, types: &Types) -> bool {
+    if definition.parameters.is_empty() && model.edition >= Edition::Second {
+        // A use may convert a scalar or the elements of a set, but it shares any other structure with the definition.
+        let is_shared = |t: &Type| {
+            matches!(
+                t,
+                Type::Seq(_) | Type::Tuple(_) | Type::Function(..) | Type::Record(_)
+            ) || matches!(t, Type::Set(element) if matches!(**element, Type::Set(_)))
+        };
+        return is_empty(model, &definition.body)
+            || types.of(definition.body.id).any(&[], 0, &is_shared);
+    }
     if definition.parameters.is_empty() {
         return matches!(&definition.body.kind, ExprKind::Set(items) | ExprKind::Tuple(items) if items.is_empty());
     }
@@ -177,10 +189,10 @@ fn representatives(
         let mut groups: Vec<(OperatorId, Vec<Vec<&Type>>)> = Vec::new();
         for (id, signature) in copies {
             let fits = |other: &Vec<&Type>| {
-                !other
-                    .iter()
-                    .zip(&signature)
-                    .any(|(a, b)| conflicts.between(a, b))
+                !other.iter().zip(&signature).any(|(a, b)| {
+                    conflicts.between(a, b)
+                        || (model.edition >= Edition::Second && conflicts.differ(a, b))
+                })
             };
             let position = groups
                 .iter()

@@ -19,6 +19,7 @@ use serde::de::{
 };
 use serde::{forward_to_deserialize_any, Deserialize, Deserializer};
 
+use crate::value::option::option_schema;
 use crate::{Data, Schema};
 
 /// Dummy input for skipping tuple items while discovering a type's schema. serde reaches an item only after it has
@@ -35,6 +36,7 @@ enum Report {
     Schema(Schema),
     Tuple { length: usize },
     Enum { variant_count: usize },
+    Optional,
 }
 
 thread_local! {
@@ -60,6 +62,7 @@ fn schema_at<T: DeserializeOwned>(path: Vec<usize>) -> Option<Schema> {
     T::deserialize(Probe(path.clone())).err()?;
     match REPORT.take()? {
         Report::Schema(schema) => Some(schema),
+        Report::Optional => schema_at::<T>([&path[..], &[0]].concat()).map(option_schema),
         Report::Tuple { length } => {
             let item = |index| schema_at::<T>([&path[..], &[index]].concat());
             (0..length)
@@ -138,6 +141,13 @@ impl<'de> Deserializer<'de> for Probe {
         Err(report(Some(Report::Tuple { length: 0 })))
     }
 
+    fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        match self.0.split_first() {
+            Some((_, path)) => visitor.visit_some(Probe(path.to_vec())),
+            None => Err(report(Some(Report::Optional))),
+        }
+    }
+
     fn deserialize_tuple<V: Visitor<'de>>(
         self,
         length: usize,
@@ -180,7 +190,7 @@ impl<'de> Deserializer<'de> for Probe {
     }
 
     forward_to_deserialize_any! {
-        i8 i16 i32 i128 u8 u16 u32 u64 u128 f32 f64 char str string bytes byte_buf option unit_struct newtype_struct seq
+        i8 i16 i32 i128 u8 u16 u32 u64 u128 f32 f64 char str string bytes byte_buf unit_struct newtype_struct seq
         tuple_struct map identifier ignored_any
     }
 }
