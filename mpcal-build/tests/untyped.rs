@@ -2,6 +2,9 @@
 
 #![cfg(feature = "cli")]
 
+mod editions;
+mod project;
+
 use mpcal_build::Config;
 
 /// Compiles a model with `deny("untyped")` and returns the error, if any. Asserts that there is an error if and only if

@@ -8,6 +8,7 @@ mod comments;
 mod community;
 pub mod compile;
 mod configurations;
+mod corpus_types;
 mod diagnostics;
 mod expressions;
 mod format;

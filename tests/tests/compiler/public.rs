@@ -44,7 +44,7 @@ pub(crate) fn modules(directory: &Path, found: &mut Vec<PathBuf>) {
 
 /// Finds the configurations next to `path` that check its module, or a module that extends or instantiates it. Returns
 /// the root module and the file name of each.
-fn configurations(path: &Path) -> Vec<(String, String)> {
+pub(crate) fn configurations(path: &Path) -> Vec<(String, String)> {
     let Some(directory) = path.parent() else {
         return Vec::new();
     };

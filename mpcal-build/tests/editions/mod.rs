@@ -1,0 +1,197 @@
+//! The types, warnings and renames of edition 2.
+
+use crate::project::Project;
+
+const SAMPLES: &str = r#"[key : {"a", "b"}, n : 1..2]"#;
+
+/// Returns a project with one service in `e1.tla` and `e2.tla`, which runs `step` for each request `r` of `choices`.
+fn service(variables: &str, step: &str, choices: &str) -> Project {
+    let [first, second] = [1, 2].map(|edition| {
+        format!(
+            r"---- MODULE e{edition} ----
+\* @edition: {edition};
+EXTENDS Integers, Sequences, TLC, SequencesExt
+CONSTANTS Nil, Workers, Unset
+Empty == [k \in {{}} |-> {{}}]
+Keep(q, item) == Append(q, item)
+(* --mpcal M {{
+  import Requests;
+  archetype A(ref requests) variables
+    {variables};
+  {{ serve: while (TRUE) {{ with (r = requests) {{
+    {step};
+  }} }} }}
+  variables requests = 2;
+  process (a = 1) == instance A(ref requests) mapping requests via Requests({choices});
+}} *)
+===="
+        )
+    });
+    let constants = "CONSTANTS Nil = Nil Workers = {w1, w2}";
+    Project::new(&[
+        ("e1.tla", &first),
+        ("e1.cfg", constants),
+        ("e2.tla", &second),
+        ("e2.cfg", constants),
+    ])
+}
+
+/// Asserts that the module of edition 2 has no `Value`, and that its code has each of `parts`.
+#[track_caller]
+fn assert_generates(project: &Project, parts: &[&str]) {
+    let rust = project
+        .expect("rust --deny untyped e2.tla", 0, "")
+        .replace("rt::", "");
+    let code = rust
+        .lines()
+        .map(str::trim)
+        .filter(|line| !line.starts_with(['/', '#']));
+    let code = code.collect::<Vec<_>>().join(" ");
+    for part in parts {
+        assert!(code.contains(part), "no `{part}` in:\n{rust}");
+    }
+}
+
+#[track_caller]
+fn assert_types(variables: &str, step: &str, parts: &[&str]) {
+    assert_generates(&service(variables, step, SAMPLES), parts);
+}
+
+#[test]
+fn an_empty_collection_constrains_no_type() {
+    let step = r"if (r.key \in DOMAIN x) { x[r.key] := 0 } else { x := (r.key :> r.n) @@ x }";
+    for empty in ["<<>>", "Empty", r"[k \in 1..0 |-> FALSE]"] {
+        assert_types(&format!("x = {empty}"), step, &["x: Function<Str, i64>"]);
+    }
+}
+
+#[test]
+fn definitions_are_typed_for_each_use() {
+    assert_types(
+        "x = Empty, y = Empty",
+        "x := (r.key :> 1) @@ x; y := (r.n :> TRUE) @@ y",
+        &["x: Function<Str, i64>", "y: Function<i64, bool>"],
+    );
+    assert_types(
+        r#"x = <<"a">>, y = <<1>>"#,
+        "x := FoldLeft(Keep, <<>>, x); y := FoldLeft(Keep, <<>>, y)",
+        &["x: Seq<Str>", "y: Seq<i64>"],
+    );
+}
+
+#[test]
+fn a_copy_of_a_collection_has_its_type_unless_that_is_constant() {
+    assert_types("x = {1}, y = {Nil}", "y := x", &["x: Set<Option<i64>>"]);
+    assert_types(
+        "x = {0}",
+        "x := Workers",
+        &["x: Set<AtomOrInt>", "workers: Set<Atom>"],
+    );
+}
+
+#[test]
+fn a_value_or_nil_is_an_option_unless_choose_sees_its_order() {
+    assert_types("x = Nil", "x := r.key", &["x: Option<Str>", "key: Str"]);
+    assert_types(
+        "x = Nil",
+        r"x := CHOOSE w \in Workers : TRUE",
+        &["x: Option<Atom>"],
+    );
+    assert_types(
+        "x = Nil",
+        r"x := CHOOSE w \in Workers \cup {Nil} : TRUE",
+        &["x: AtomOrNil"],
+    );
+}
+
+#[test]
+fn records_keep_their_fields() {
+    assert_types(
+        "x = Nil",
+        r#"await "n" \in DOMAIN r; x := [seen |-> TRUE] @@ r"#,
+        &["pub key: Str, pub n: i64, pub seen: bool"],
+    );
+    assert_types(
+        "x = [a |-> 1, b |-> 2], y = 0",
+        "y := x[r.key]",
+        &["pub a: i64", "y: i64"],
+    );
+    assert_types(
+        "x = [a |-> 1, b |-> 2]",
+        "x[r.key] := x.a",
+        &["x: Function<Str, i64>"],
+    );
+}
+
+#[test]
+fn record_sets_name_their_variants_and_diff_lists_the_renames() {
+    let choices = r#"[type : {"add"}, amount : 1..2] \cup [type : {"read"}]"#;
+    let project = service(
+        "x = Nil",
+        r#"if (r.type = "add") { x := r.amount }"#,
+        choices,
+    );
+    assert_generates(&project, &["pub enum Request { Read, Add {"]);
+
+    project.expect("diff e1.tla e2.tla", 0, "`IntOrNil` to `Option<i64>`");
+    project.expect(
+        "diff e1.tla e2.tla",
+        0,
+        "`Message::Amount { amount, type }` to `Request::Add { amount }`",
+    );
+}
+
+#[test]
+fn diff_accepts_the_switch_but_not_an_edit_that_comes_with_it() {
+    let step = r"await r.key \notin DOMAIN x; x := (r.key :> 1) @@ x";
+    let project = service("x = <<>>", step, SAMPLES);
+    project.expect("diff --durable A e1.tla e2.tla", 0, "`IntOrStr` to `Str`");
+
+    let edited = service("x = <<>>", &step.replace('1', "TRUE"), SAMPLES);
+    std::fs::copy(edited.path("e2.tla"), project.path("e2.tla")).unwrap();
+    project.expect("diff --durable A e1.tla e2.tla", 1, "breaking[storage]");
+}
+
+#[test]
+fn samples_narrow_a_request_only_in_edition_1_and_with_a_warning() {
+    for step in ["x := r.key", r#"if (r.key = "a") { x := 1 }"#] {
+        let project = service("x = Nil", step, SAMPLES);
+        assert_generates(&project, &["key: Str"]);
+        project.expect("check --deny strict e1.tla", 0, "warning[narrowed-request]");
+    }
+
+    let tests_all = service("x = 0", r#"await r.key \in {"a", "b"}"#, SAMPLES);
+    assert_generates(&tests_all, &["key: RequestKey"]);
+    tests_all.expect("check --deny narrowed-request e1.tla", 0, "");
+}
+
+#[test]
+fn a_dynamic_value_gets_a_warning_at_its_cause() {
+    for (step, cause) in [
+        ("x := Unset", "`Unset`"),
+        ("x := {x}", "`x`"),
+        ("print r.n[1]", "print r.n[1]"),
+    ] {
+        let report = service("x = {}", step, SAMPLES).expect("check e2.tla", 0, "[untyped]");
+        assert!(
+            report.split_once("[untyped]").unwrap().1.contains(cause),
+            "{report}"
+        );
+    }
+}
+
+#[test]
+fn a_correct_annotation_is_accepted_in_either_edition() {
+    for initial in ["<<>>", "Empty", "[a |-> 1]", r"[k \in {} |-> {}]"] {
+        let variables = format!("\\* @type: Str -> Int;\nx = {initial}");
+        let project = service(&variables, "x := (r.key :> r.n) @@ x", SAMPLES);
+        for file in ["e1.tla", "e2.tla"] {
+            project.expect(&format!("rust {file}"), 0, "x: rt::Function<rt::Str, i64>");
+        }
+    }
+    service("\\* @type: Str -> Int;\nx = {}", "skip", SAMPLES).expect(
+        "check e2.tla",
+        1,
+        "annotation-mismatch",
+    );
+}
