@@ -11,7 +11,7 @@ fn service(variables: &str, step: &str, choices: &str) -> Project {
             r"---- MODULE e{edition} ----
 \* @edition: {edition};
 EXTENDS Integers, Sequences, TLC, SequencesExt
-CONSTANTS Nil, Workers, Unset
+CONSTANTS Nil, Workers, Supplied(_)
 Empty == [k \in {{}} |-> {{}}]
 Keep(q, item) == Append(q, item)
 (* --mpcal M {{
@@ -168,7 +168,7 @@ fn samples_narrow_a_request_only_in_edition_1_and_with_a_warning() {
 #[test]
 fn a_dynamic_value_gets_a_warning_at_its_cause() {
     for (step, cause) in [
-        ("x := Unset", "`Unset`"),
+        ("x := Supplied(1)", "`x`"),
         ("x := {x}", "`x`"),
         ("print r.n[1]", "print r.n[1]"),
     ] {

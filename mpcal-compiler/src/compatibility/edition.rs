@@ -23,11 +23,17 @@ pub(super) fn compare_across(
     let after = old.typed_in(new.1.model.edition)?;
     let mut comparison = compare_types((sources, &after), new, scope);
 
+    // The program may have put any value into a dynamic constant, so then every difference counts.
+    let mut constants = before.model.constants.iter().zip(&before.types.constants);
+    let has_foreign_values = constants.any(|(constant, t)| {
+        constant.arity == 0 && constant.given.is_none() && t.has_value(&before.types.records)
+    });
+
     // The log converts values, but a handshake compares types and constants, and so can refuse even the same model.
     let of_switch = compare_types((sources, before), (sources, &after), scope).findings;
-    let refusals = of_switch
-        .into_iter()
-        .filter(|finding| (finding.area, finding.impact) == (Area::Wire, Impact::Breaking));
+    let refusals = of_switch.into_iter().filter(|finding| {
+        has_foreign_values || (finding.area, finding.impact) == (Area::Wire, Impact::Breaking)
+    });
     comparison.findings.splice(
         0..0,
         refusals.map(|finding| Finding {

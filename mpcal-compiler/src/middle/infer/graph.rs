@@ -49,6 +49,8 @@ pub(super) fn solve(solver: &mut Solver, literals: &mut Vec<RecordLiteral>, boun
     graph.pair_directions(&boundary.parameters);
     graph.infer(&constraints);
     graph.complete_records();
+    graph.default_constants(&boundary.constants);
+    graph.infer(&constraints);
     graph.default_ids(&boundary.selves);
     graph.infer(&constraints);
 

@@ -97,6 +97,30 @@ impl Graph {
         }
     }
 
+    /// Makes the constants that the model only stores and compares model values, as a configuration would.
+    pub(super) fn default_constants(&mut self, constants: &[TypeId]) {
+        // The program's own operators may look into such values, and then need their contents.
+        let operators: Vec<_> = constants
+            .iter()
+            .copied()
+            .filter(|id| self.has(*id, Kind::Operator))
+            .collect();
+        if self
+            .reachable(&operators)
+            .into_iter()
+            .any(|id| self.is_unknown(id))
+        {
+            return;
+        }
+
+        for id in self.reachable(constants) {
+            if self.is_unknown(id) {
+                let models = self.ensure(id, Kind::Model);
+                self.members[models].is_open = true;
+            }
+        }
+    }
+
     /// Gives integer ids to the archetypes that have no instance.
     pub(super) fn default_ids(&mut self, selves: &[TypeId]) {
         for id in selves {
