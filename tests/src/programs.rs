@@ -33,7 +33,8 @@ pub fn names() -> Vec<String> {
 }
 
 /// Returns a command for the cargo executable that runs the tests.
-fn cargo() -> Command {
+#[must_use]
+pub fn cargo() -> Command {
     let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     // Remove the variables that cargo set for this test crate. They would make cargo rebuild some crates here, and
     // rebuild them again on the next build outside the tests.

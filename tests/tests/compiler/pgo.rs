@@ -288,3 +288,19 @@ fn systems_compile_to_rust() {
     assert!(!paths.is_empty(), "{} has no systems", checkout.display());
     assert!(problems.is_empty(), "{problems}");
 }
+
+/// The program compiles raftkvs in its build script, runs it, and fails if the ratio exceeds 2.
+#[test]
+#[ignore = "needs PGO_CHECKOUT: cargo xtask corpus"]
+fn a_put_in_raftkvs_costs_at_most_twice_as_much_with_100_times_the_keys() {
+    let checkout = required_path("PGO_CHECKOUT").canonicalize().unwrap();
+    let output = mpcal_tests::programs::cargo()
+        .args(["run", "--quiet", "--locked", "--release"])
+        .args(["--package=mpcal-scale", "--features=pgo", "--bin=raftkvs"])
+        .env("PGO_CHECKOUT", checkout)
+        .output()
+        .expect("cargo runs");
+
+    println!("{}", text(&output));
+    assert!(output.status.success());
+}
