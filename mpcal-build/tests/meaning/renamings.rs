@@ -118,11 +118,22 @@ fn strict_denies_a_renamed_label_only_in_edition_2() {
 }
 
 #[test]
-fn an_assertion_about_another_process_is_checked() {
+fn a_step_may_use_neither_name_of_a_renamed_label() {
     let model = r#"EXTENDS TLC
 (* --mpcal M {
   process (left = 1) { critical: skip; }
-  process (right = 2) { critical: assert pc[1] # "critical"; }
+  process (right = 2) { critical: assert pc[1] # "LABEL"; }
 } *)"#;
-    Project::new(&[("M.tla", &module("M", model))]).expect("verify M.tla", 0, WARNING);
+
+    for label in ["critical", "critical_"] {
+        let project = Project::new(&[("M.tla", &module("M", &model.replace("LABEL", label)))]);
+        for command in ["verify M.tla", "verify --as-tla M.tla"] {
+            let (_, output) = project.run(command);
+            assert!(
+                output.contains("a label of `left` that has two names"),
+                "{output}"
+            );
+            assert_eq!(output.matches(WARNING).count(), 1, "{output}");
+        }
+    }
 }

@@ -66,14 +66,18 @@ pub(crate) fn warn_renamed_in_model(
         formulas.push(resolver.expression(e, site, ignored));
     }
 
+    // With procedures, only the translation can run a step that reads `pc`.
     let mut program = resolver.program;
+    if block.procedures.is_empty() {
+        check_steps(&program, sources, &formulas, items, out);
+    }
+
     for (id, entity) in (0..).map(OperatorId).zip(&program.entities) {
         if entity.module == root && entity.syntax.is_some() {
             formulas.push(use_of(id, entity.span));
         }
     }
 
-    let is_free = |program: &Program<'_>, id| matches!(program.entity(id).kind, EntityKind::Free);
     check(
         &mut program,
         sources,
@@ -83,6 +87,55 @@ pub(crate) fn warn_renamed_in_model(
         &is_free,
         out,
     );
+}
+
+fn is_free(program: &Program<'_>, entity: EntityId) -> bool {
+    matches!(program.entity(entity).kind, EntityKind::Free)
+}
+
+/// Checks the labels with which `steps` compare `pc`. A step sees the written labels in generated code and in the
+/// interpreter, but the new ones in the translation, so neither name of a renamed label is right.
+fn check_steps(
+    program: &Program<'_>,
+    sources: &Sources,
+    steps: &[Expr],
+    items: &[TranslatedItem],
+    out: &mut Diagnostics,
+) {
+    let is_translated = |entity| is_free(program, entity);
+    let lint = Lint {
+        sources,
+        items,
+        flow: Flow::new(program, steps, &[], &is_translated),
+    };
+    let mut uses = Uses::default();
+    for body in &lint.flow.bodies {
+        lint.collect(body, false, &mut uses);
+    }
+
+    for item in items
+        .iter()
+        .filter(|item| item.kind == ItemKind::Label && item.is_renamed())
+    {
+        let is_about_item = |used: &&StringUse| {
+            [item.written, item.translated].contains(&used.text) && used.may_concern(item)
+        };
+        for used in uses.strings.iter().filter(is_about_item) {
+            let message = format!(
+                "a step tests a label of `{}` that has two names",
+                item.owner.name
+            );
+            let names = format!(
+                "it is \"{}\" in generated code, and \"{}\" in the translation",
+                item.written, item.translated
+            );
+            out.push(
+                Diagnostic::warning("renamed-name", used.span, message)
+                    .because(names)
+                    .help("give the label a name that nothing else has"),
+            );
+        }
+    }
 }
 
 /// Checks the configured formulas of a specification, in which the module `model` has a translation with `items`.
@@ -294,6 +347,13 @@ impl<'p> Lint<'p> {
 
     fn check_strings(&self, uses: &[StringUse], out: &mut Diagnostics) {
         for used in uses {
+            if out
+                .iter()
+                .any(|known| known.code == "renamed-name" && known.primary.span == used.span)
+            {
+                continue;
+            }
+
             let is_missed = |item: &&TranslatedItem| {
                 let is_covered = uses
                     .iter()
