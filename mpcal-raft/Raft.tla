@@ -1178,4 +1178,7 @@ RedirectFor(request, leader) ==
   }
 }
 *)
+
+\* These variables have an entry for each member.
+\* @small: configuration, next;
 =============================================================================

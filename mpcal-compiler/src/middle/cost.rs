@@ -52,6 +52,7 @@ pub(crate) fn analyze(
         plan,
         converted,
         unmapped: super::specialize::plain_parameters(&plan.model),
+        small: small_variables(sources),
         names: HashMap::new(),
         local_operators: HashMap::new(),
         calls: calls::Calls::default(),
@@ -86,10 +87,24 @@ pub(crate) fn analyze(
         out.push(
             Diagnostic::warning("costly-step", span, message)
                 .because(format!("each evaluation costs {cost}"))
-                .help(remedy),
+                .help(format!(
+                    "{remedy}; if a variable stays small, write `\\* @small: NAME;`"
+                )),
         );
     }
     costs
+}
+
+/// Returns the names that annotations such as `@small: votes, members;` list.
+fn small_variables(sources: &Sources) -> HashSet<&str> {
+    let annotations = sources
+        .files()
+        .flat_map(|file| file.text.split("@small:").skip(1));
+    let lists = annotations.filter_map(|rest| rest.split([';', '\n', '*']).next());
+    lists
+        .flat_map(|list| list.split(','))
+        .map(str::trim)
+        .collect()
 }
 
 struct Analysis<'p> {
@@ -98,6 +113,8 @@ struct Analysis<'p> {
     converted: &'p HashSet<ExprId>,
     /// The `ref` parameters that are plain variables.
     unmapped: HashSet<VariableId>,
+    /// The variables that the author declares to stay small.
+    small: HashSet<&'p str>,
     names: HashMap<BoundId, Size>,
     local_operators: HashMap<BoundId, &'p LetDefinition>,
     calls: calls::Calls,
@@ -244,7 +261,11 @@ impl<'p> Analysis<'p> {
 
         let is_finite = matches!(ty, Some(Type::Set(key) | Type::Function(key, _)) if matches!(**key, Type::Bool | Type::Enum(_)));
         let extends_itself = value.is_extended && value.count.mentions(&|name| name == path);
-        if !is_finite && (extends_itself || self.grows(&value.count)) {
+        let is_small = path
+            .split(['.', '['])
+            .next()
+            .is_some_and(|variable| self.small.contains(variable));
+        if !is_finite && !is_small && (extends_itself || self.grows(&value.count)) {
             self.growing.insert(path);
         }
     }

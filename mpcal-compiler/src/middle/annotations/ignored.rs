@@ -20,6 +20,7 @@ enum Keyword {
     Resource,
     Open,
     Rust,
+    Small,
     Specialize,
     Type,
     TypeAlias,
@@ -34,7 +35,7 @@ struct Form {
     place: &'static str,
 }
 
-static FORMS: [Form; 10] = [
+static FORMS: [Form; 11] = [
     Form {
         keyword: Keyword::Crashes,
         name: "crashes",
@@ -76,6 +77,12 @@ static FORMS: [Form; 10] = [
         name: "rust",
         value: ": Bytes;",
         place: "directly above a constant",
+    },
+    Form {
+        keyword: Keyword::Small,
+        name: "small",
+        value: ": votes;",
+        place: "in the model",
     },
     Form {
         keyword: Keyword::Specialize,
@@ -452,7 +459,7 @@ impl Context<'_> {
                         .any(|variable| variable.span == name)
                     || starts_with_declaration(&file.text[file.range(name).start..], true)
             }),
-            Keyword::TypeAlias => after.starts_with(':'),
+            Keyword::Small | Keyword::TypeAlias => after.starts_with(':'),
         }
     }
 }

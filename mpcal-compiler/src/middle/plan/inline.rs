@@ -262,7 +262,10 @@ impl Planner<'_> {
         let reaches_cache = self.is_in_process.get()
             && !self.is_constant_collection(call)
             && self.summary(call)?.builds_constant;
-        if reaches_cache || arguments.iter().zip(&callee.parameters).any(gains) {
+
+        // The cost of `kSubset` is a polynomial only if the analysis sees the size.
+        let has_exponent = matches!(Intrinsic::of(&callee.body), Some((Intrinsic::KSubset, _)));
+        if reaches_cache || has_exponent || arguments.iter().zip(&callee.parameters).any(gains) {
             return self.inline(call, Demand::Value);
         }
         None

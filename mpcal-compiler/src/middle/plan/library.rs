@@ -4,12 +4,14 @@
 //! `front/community` remain the oracle. The other operators there need no entry: the general rules plan them.
 
 use super::build::{function_of, set_of};
+use super::terms::as_simple_loop;
 use super::{Intrinsic, Planner};
 use crate::base::operators::Op;
 use crate::base::source::Span;
 use crate::front::community::built_in_name;
 use crate::ir::resolved::{Definition, Expr, ExprKind};
 use crate::ir::types::Type;
+use crate::syntax::ast::Quantifier;
 
 impl Planner<'_> {
     pub(super) fn is_built_in(&self, span: Span) -> bool {
@@ -18,6 +20,12 @@ impl Planner<'_> {
 
     /// Returns the native body of `definition`, if it has one for its types.
     pub(super) fn native(&self, definition: &Definition) -> Option<Expr> {
+        if self.is_built_in(definition.body.span)
+            && self.sources.slice(definition.span) == "IsSorted"
+        {
+            return self.sortedness(&definition.body);
+        }
+
         // A configuration can replace the body of a built-in operator, or an operator that it uses.
         let model = &self.written.model;
         let is_foreign = |e: &Expr| !self.is_built_in(e.span);
@@ -48,6 +56,9 @@ impl Planner<'_> {
                 if matches!(**sequence, Type::Seq(_)) =>
             {
                 call(Intrinsic::LongestCommonPrefix, (**sequence).clone())
+            }
+            ("CommonPrefixes", [Type::Set(sequence)]) if matches!(**sequence, Type::Seq(_)) => {
+                Some(self.common_prefixes(&arguments[0], sequence))
             }
             ("FlattenSeq", [Type::Seq(part)]) => {
                 let flat @ Type::Seq(_) = self.ty(&definition.body) else {
@@ -88,6 +99,50 @@ impl Planner<'_> {
             }
             _ => None,
         }
+    }
+
+    /// Plans `CommonPrefixes(sequences)` as the prefixes of the longest one.
+    fn common_prefixes(&self, sequences: &Expr, ty: &Type) -> Expr {
+        let mut definitions = Vec::new();
+        let longest = self.intrinsic(
+            Intrinsic::LongestCommonPrefix,
+            vec![sequences.clone()],
+            ty.clone(),
+        );
+        let longest = self.define("longest", longest, &mut definitions);
+
+        let length = self.declare("length", Type::Int);
+        let limits = vec![
+            self.integer(0),
+            self.apply(Op::Len, vec![longest.clone()], Type::Int),
+        ];
+        let prefix = self.apply(
+            Op::SubSeq,
+            vec![longest, self.integer(1), self.name(length)],
+            ty.clone(),
+        );
+        let prefixes = self.image(
+            length,
+            self.apply(Op::Range, limits, set_of(Type::Int)),
+            prefix,
+        );
+        self.branch(
+            self.is_inhabited(sequences.clone()),
+            self.let_in(definitions, prefixes),
+            sequences.clone(),
+        )
+    }
+
+    /// Plans `IsSorted(q, Before)` as a comparison of neighbours, if `Before` is an order and therefore transitive.
+    fn sortedness(&self, written: &Expr) -> Option<Expr> {
+        let (later, positions, all_earlier) = as_simple_loop(written)?;
+        let (earlier, _, relation) = as_simple_loop(all_earlier)?;
+        let order = self.order(relation, earlier, later, &[])?;
+
+        let previous = self.infix(self.name(later), Op::Minus, self.integer(1));
+        let test = self.substituted(relation, earlier, &previous);
+        (order.is_strict && self.is_pure(relation))
+            .then(|| self.quantified(Quantifier::ForAll, later, positions.clone(), test))
     }
 
     /// Returns the set of `element(key, function[key])` for all `keys`.
