@@ -10,5 +10,6 @@ mod node;
 pub(crate) mod sharing;
 pub(crate) mod sorted;
 mod tree;
+pub(crate) mod visits;
 
 pub use self::chunk::Item;

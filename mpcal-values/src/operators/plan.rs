@@ -7,6 +7,7 @@ mod library;
 mod recursion;
 mod scan;
 
+pub use crate::persistent::visits::visit_count;
 pub use keyed::*;
 pub use library::*;
 pub use recursion::*;

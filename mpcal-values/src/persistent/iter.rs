@@ -31,6 +31,7 @@ impl<'c, T: Item> Iter<'c, T> {
         let (leaf, offset) = self.root.leaf_at(self.middle.start);
         let count = self.middle.len().min(leaf.len() - offset);
 
+        super::visits::record(count);
         self.middle.start += count;
         self.front = leaf.items()[offset..offset + count].iter();
         self.front.next()
@@ -40,6 +41,7 @@ impl<'c, T: Item> Iter<'c, T> {
         let (leaf, offset) = self.root.leaf_at(self.middle.end - 1);
         let count = self.middle.len().min(offset + 1);
 
+        super::visits::record(count);
         self.middle.end -= count;
         self.back = leaf.items()[offset + 1 - count..=offset].iter();
         self.back.next_back()

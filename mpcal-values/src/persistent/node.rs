@@ -209,6 +209,7 @@ impl Node {
     /// Returns the leaf that holds the position `at`, and the position within that leaf.
     #[inline]
     pub(super) fn leaf_at(&self, mut at: usize) -> (&Self, usize) {
+        super::visits::record(1);
         let mut node = self;
         while let Self::Branch { branch, .. } = node {
             let (index, offset) = locate(&branch.children, at);

@@ -39,6 +39,7 @@ impl<K: Item + Ord> Sorted<K> {
     /// Returns `Ok` with the position of a key for which `compare` returns `Equal`, or else `Err` with the number of
     /// keys for which it returns `Less`.
     pub(crate) fn search_by(&self, compare: impl Fn(&K) -> Ordering) -> Result<usize, usize> {
+        super::visits::record(1);
         let mut node = self.0.root();
         let mut position = 0;
         while let Node::Branch { branch, .. } = node {
