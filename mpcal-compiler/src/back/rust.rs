@@ -143,6 +143,7 @@ pub(crate) fn emit(
     }
     let literal = Emitter {
         unoptimized: flags.unoptimized,
+        is_for_signatures: !flags.unoptimized,
         ..Emitter::new(source, model, normal, types)
     };
     literal.reject_enumerated_opaque_sets();
@@ -344,6 +345,8 @@ struct Emitter<'m> {
     types: &'m Types,
     /// The model before planning, from which the module's interface and its deployment follow.
     written: (&'m Model, &'m Normal),
+    /// `true` for the translation that only determines the [signatures](interface), and whose code is discarded.
+    is_for_signatures: bool,
     interface: interface::Interface,
     /// The definitions that the plan evaluates even if they are not used.
     eager: HashSet<BoundId>,
@@ -395,6 +398,7 @@ impl<'m> Emitter<'m> {
             normal,
             types,
             written: (model, normal),
+            is_for_signatures: false,
             interface: interface::Interface::default(),
             eager: HashSet::new(),
             conversions: RefCell::default(),

@@ -37,7 +37,10 @@ impl Emitter<'_> {
         }
         let ca = self.code(a, None, s);
         let cb = self.code(b, None, s);
-        let (ca, cb) = (self.code(a, Some(&cb.ty), s), self.code(b, Some(&ca.ty), s));
+        let (ca, cb) = (
+            self.adapted(a, &ca, &cb.ty, s),
+            self.adapted(b, &cb, &ca.ty, s),
+        );
         let operator = if negated { "!=" } else { "==" };
         if let Some(test) = self.union_equality(&ca, &cb) {
             return test.negated_if(negated);
@@ -66,6 +69,20 @@ impl Emitter<'_> {
         let a = self.coerce(ca, &Type::Value).into_ref();
         let b = self.coerce(cb, &Type::Value).into_ref();
         rust!(rt::equal(#a, #b)).tried().negated_if(negated)
+    }
+
+    /// Generates the operand `e` of a comparison in the type of the other operand, if that type holds its value.
+    /// Otherwise returns `natural`, its code in its own type: `(IF c THEN 1 ELSE Nil) = 1` must not convert `Nil`.
+    fn adapted(&self, e: &Expr, natural: &Code, other: &Type, s: &Scope) -> Code {
+        let adapted = self.code(e, Some(other), s);
+        let is_wrapped = matches!(other, Type::Optional(_, payload) if **payload == natural.ty);
+        let may_narrow =
+            adapted.rust.fails() && !is_wrapped && conversion_may_fail(&natural.ty, &adapted.ty);
+        if may_narrow && !self.is_for_signatures {
+            natural.clone()
+        } else {
+            adapted
+        }
     }
 
     /// Generates an equality test in which an operand may be an unassigned variable. An unassigned variable equals only
@@ -205,7 +222,10 @@ impl Emitter<'_> {
             }
             _ => {}
         }
-        if is_lazy(set) {
+        let is_product = matches!(builtin(set), Some((Op::Product, _)))
+            && !self.is_for_signatures
+            && !self.unoptimized;
+        if is_lazy(set) || is_product {
             let x = self.by_ref(x, &Type::Value, s);
             let tested = &self.temporaries.tested;
             let test = self.value_in(rust!(#tested), set, s);

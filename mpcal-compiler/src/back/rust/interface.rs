@@ -2,7 +2,8 @@
 //!
 //! Programs call these methods. The translation of the *written* model therefore decides which operators have one,
 //! whether it returns `Eval`, and which parameters it takes by value. A better plan only changes the bodies. For the
-//! same reason, a new special case in the back end must be fallible exactly if the general case is.
+//! same reason, a new special case in the back end must be fallible exactly if the general case is, or must not apply
+//! while `is_for_signatures` is set.
 
 use std::collections::{BTreeMap, HashMap};
 

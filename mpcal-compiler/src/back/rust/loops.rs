@@ -130,10 +130,25 @@ impl Emitter<'_> {
                 }
                 rust!(rt::scan_within(#collection, |#name| #key, #limits))
             }
-            _ => {
+            _ => self.common_scan(set, element, scope).unwrap_or_else(|| {
                 let collection = self.scanned(set, element, is_exhaustive, scope);
                 rust!(rt::scan(#collection))
+            }),
+        }
+    }
+
+    /// Generates an intersection as a lazy scan, so that a search stops at its first match.
+    fn common_scan(&self, set: &Expr, element: &Type, scope: &Scope) -> Option<Rust> {
+        match Intrinsic::of(set)? {
+            (Intrinsic::Try, [plan, _]) => self
+                .common_scan(plan, element, scope)
+                .filter(|scan| !scan.fails()),
+            (Intrinsic::Common, [first, second]) => {
+                let first = self.scanned(first, element, false, scope);
+                let second = self.keyed(second, scope).collection.into_ref();
+                Some(rust!(rt::scan_common(#first, #second)))
             }
+            _ => None,
         }
     }
 
@@ -152,7 +167,10 @@ impl Emitter<'_> {
                 && matches!(builtin(&binding.set), Some((Op::Domain | Op::Range, _)));
             let is_part = matches!(
                 Intrinsic::of(&binding.set),
-                Some((Intrinsic::Within | Intrinsic::Reversed, _))
+                Some((
+                    Intrinsic::Within | Intrinsic::Reversed | Intrinsic::Common | Intrinsic::Try,
+                    _
+                ))
             );
             (binding.tuple || binding.names.len() == 1)
                 && (is_view || is_part || SCANS_ONLY.contains(&name))

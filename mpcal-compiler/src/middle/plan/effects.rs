@@ -45,10 +45,10 @@ pub(super) fn reaches(model: &Model, e: &Expr, test: &dyn Fn(&Expr) -> bool) -> 
     is_found
 }
 
-/// Returns `true` if the node prints or calls the program's code.
+/// Returns `true` if the node prints, asserts or calls the program's code.
 fn has_effect(e: &Expr) -> bool {
     matches!(e.kind, ExprKind::CallConstant(..))
-        || matches!(builtin(e), Some((Op::Print | Op::PrintT, _)))
+        || matches!(builtin(e), Some((Op::Print | Op::PrintT | Op::Assert, _)))
 }
 
 /// Returns `true` if every element of `set` is in the domain of `function`.
@@ -192,9 +192,22 @@ impl Planner<'_> {
             Some((Op::Union | Op::Intersection | Op::Difference | Op::SubsetEq, sets)) => {
                 !sets.iter().any(is_literal)
             }
+            Some((Op::Merge | Op::BagPlus | Op::BagMinus, functions)) => {
+                !functions.iter().any(|function| {
+                    matches!(function.kind, ExprKind::Function(..) | ExprKind::Record(_))
+                        || matches!(builtin(function), Some((Op::Single | Op::SetToBag, _)))
+                })
+            }
+            Some((Op::SetToBag | Op::ToString, [value])) => {
+                !is_literal(value) && !self.ty(value).is_copy()
+            }
             Some((op, _)) => matches!(
                 op,
-                Op::BigUnion
+                Op::IsABag
+                    | Op::BagSubsetEq
+                    | Op::SubBag
+                    | Op::Permutations
+                    | Op::BigUnion
                     | Op::SelectSeq
                     | Op::SortSeq
                     | Op::BagCardinality

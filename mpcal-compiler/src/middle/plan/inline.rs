@@ -188,7 +188,10 @@ impl Planner<'_> {
 
     /// Returns the symbolic set that `set` is, or that it returns through at most `depth` calls.
     pub(super) fn symbolic_form(&self, set: &Expr, depth: usize) -> Option<Expr> {
-        self.element_type(set)?;
+        // A value that may be `Nil` can be compared with `{}`, but not scanned.
+        if !matches!(self.ty(set), Type::Set(_)) {
+            return None;
+        }
         match &set.kind {
             ExprKind::Let(_, body) => self.symbolic_form(body, depth),
             ExprKind::If(_, then, otherwise) => {

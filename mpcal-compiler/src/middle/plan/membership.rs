@@ -47,6 +47,11 @@ impl Planner<'_> {
             && !is_composite(&set)
             && !self.is_opaque(&set)
             && as_filter(&set).is_none();
+        let may_mismatch = is_composite(&set) || (is_primitive(&set) && !is_typed);
+        if may_mismatch && mismatch == Mismatch::IsAbsent {
+            // The operands are pinned, so only the kind of the element can make the test fail.
+            return self.or_else(self.test(element, Op::In, set), self.boolean(false));
+        }
         if is_typed || !is_built || (self.may_be_unassigned)(&element) {
             return self.test(element, Op::In, set);
         }

@@ -254,7 +254,9 @@ impl Planner<'_> {
         guards.push(self.revealed(name, &base, predicate));
         let predicate = self.and(guards);
 
-        let is_unguarded = conjuncts(&predicate).len() == usize::from(is_ranked);
+        let is_unguarded = Ranking::of(&predicate)
+            .map_or_else(|| conjuncts(&predicate), |ranking| ranking.guards)
+            .is_empty();
         let by_operands = is_unguarded
             .then(|| self.choose_by_operands(name, &base, &predicate, &mut definitions));
         let body = by_operands
@@ -384,10 +386,20 @@ impl Planner<'_> {
         ty: Type,
     ) -> Expr {
         let mut definitions = Vec::new();
-        if !self.is_constant_collection(&left) || op == Op::Intersection {
-            self.expose(&mut left, &mut definitions);
+        for set in [&mut left, &mut right] {
+            match self.symbolic_form(set, MAX_CALL_DEPTH) {
+                Some(form) if self.is_unbounded(&form) && op == Op::Intersection => {
+                    self.expose(set, &mut definitions)
+                }
+                _ => self.expose_for_loop(set, &mut definitions),
+            }
         }
-        self.expose(&mut right, &mut definitions);
+        if self
+            .symbolic_form(&right, MAX_CALL_DEPTH)
+            .is_some_and(|form| self.is_unbounded(&form))
+        {
+            self.expose(&mut right, &mut definitions);
+        }
         if op == Op::Intersection && self.is_unbounded(&left) {
             std::mem::swap(&mut left, &mut right);
         }

@@ -95,7 +95,8 @@ impl Planner<'_> {
 
     /// Returns the candidates for a test such as `x = a \/ x = b` or `x \in T`.
     fn listed_candidates(&self, name: BoundId, set: &Expr, tests: &[&Expr]) -> Option<Expr> {
-        let listed = tests.iter().find_map(|test| self.listed(name, test))?;
+        let lists = tests.iter().filter_map(|test| self.listed(name, test));
+        let listed = lists.min_by_key(|list| !matches!(list.kind, ExprKind::Set(_)))?;
         let ty = set_of(self.bound_type(name));
 
         // The list is evaluated even if the written loop would never reach it, and any lazy name in it can fail. The

@@ -3,6 +3,7 @@
 use super::terms::{as_filter, as_loop_mut, builtin, children, is_path};
 use super::{Intrinsic, Planner};
 use crate::base::operators::Op;
+use crate::ir::production::constants_of;
 use crate::ir::resolved::{Expr, ExprKind, LetDefinition};
 use crate::ir::types::Type;
 
@@ -58,15 +59,14 @@ impl Planner<'_> {
 
     /// Returns `true` if `set` stands for all values of a Rust type, although its constant has only samples.
     pub(super) fn is_opaque(&self, set: &Expr) -> bool {
-        match &set.kind {
-            ExprKind::Constant(id) => self.written.model.opaque_type(*id).is_some(),
-            ExprKind::Call(_, arguments) if arguments.is_empty() => {
-                self.callee(set).is_some_and(|callee| {
-                    !callee.is_recursive && callee.body.any(&mut |e| self.is_opaque(e))
-                })
-            }
-            _ => false,
-        }
+        let model = &self.written.model;
+        let is_named =
+            matches!(set.kind, ExprKind::Constant(_)) || self.is_constant_collection(set);
+        is_named
+            && !model.annotations.opaque.is_empty()
+            && constants_of(model, vec![set])
+                .into_iter()
+                .any(|id| model.opaque_type(id).is_some())
     }
 
     /// Returns `true` if a membership test in `set` needs no loop over a stored collection.

@@ -12,7 +12,7 @@ use std::collections::HashMap;
 
 use super::build::{function_of, set_of};
 use super::terms::{
-    as_filter, as_simple_loop, builtin, children, is_name, is_path, is_same, mentions,
+    as_filter, as_simple_loop, builtin, children, is_name, is_path, is_same, mentions, node_count,
 };
 use super::{Intrinsic, Planner};
 use crate::base::operators::Op;
@@ -110,6 +110,11 @@ impl Planner<'_> {
                     .entry_types(function)
                     .is_some_and(|(ty, _)| ty == self.bound_type(key))
         });
+
+        // An update repeats the body's conditions, and its fallback the whole body.
+        if !originals.is_empty() && !self.spend(2 * node_count(body)) {
+            originals.clear();
+        }
 
         let has_fixed_domain = |function: &&&Expr| matches!(function.kind, ExprKind::Variable(id) if self.fixed_domains.get(&id).is_some_and(|domain| is_same(domain, &set)));
         let fixed = originals

@@ -194,21 +194,22 @@ pub fn find_key<C: Keyed, A: Data>(collection: &C, value: &A) -> Eval<bool> {
 
 /// Returns the keys that both collections have. Visits only the smaller collection.
 pub fn common_keys<A: Keyed, B: Keyed>(first: &A, second: &B) -> Set<A::Key> {
-    let mut common = Set::new();
+    iter_common(first, second).collect()
+}
+
+/// Iterates over the keys that both collections have. All types sort alike, so either operand gives the same order.
+pub(super) fn iter_common<'c, A: Keyed, B: Keyed>(
+    first: &'c A,
+    second: &'c B,
+) -> Box<dyn DoubleEndedIterator<Item = A::Key> + 'c> {
     if first.key_count() <= second.key_count() {
-        for key in first.all_keys() {
-            if has_key::<B, A::Key>(second, key.borrow()) {
-                common.insert(key.borrow().clone());
-            }
-        }
-    } else {
-        for key in second.all_keys() {
-            if let Some(key) = as_key::<B::Key, A::Key>(key.borrow()).filter(|key| first.has(key)) {
-                common.insert(key.into_owned());
-            }
-        }
+        let keys = first.all_keys().map(|key| key.borrow().clone());
+        return Box::new(keys.filter(|key: &A::Key| has_key(second, key)));
     }
-    common
+    let keys = second
+        .all_keys()
+        .filter_map(|key| as_key::<B::Key, A::Key>(key.borrow()).map(Cow::into_owned));
+    Box::new(keys.filter(|key| first.has(key)))
 }
 
 #[cfg(test)]

@@ -40,6 +40,14 @@ pub fn scan_within<C: Keyed, P: Ord + 'static>(
     Scan(keys, PhantomData)
 }
 
+/// Returns a loop over the keys that both collections have.
+pub fn scan_common<'c, A: Keyed, B: Keyed>(
+    first: &'c A,
+    second: &'c B,
+) -> Scan<A::Key, impl DoubleEndedIterator<Item = A::Key> + 'c> {
+    Scan(super::keyed::iter_common(first, second), PhantomData)
+}
+
 /// Returns a loop over the entries of `function`.
 pub fn scan_entries<K: Data, V: Data>(
     function: &Function<K, V>,
