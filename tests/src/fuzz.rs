@@ -6,6 +6,7 @@
 mod compiled;
 mod generated;
 mod judge;
+pub mod rewrites;
 
 use std::fmt;
 use std::ops::Range;
@@ -28,6 +29,8 @@ pub enum InputKind {
     Models,
     /// The same models compiled to Rust. The generated code's state space is compared with the interpreter's.
     Generated,
+    /// Steps that the compiler rewrites for their cost. The generated code's results are compared with the interpreter's.
+    Rewrites,
     /// Plain PlusCal algorithms. The states of this compiler's translation are compared with those of `pcal.trans`
     /// alone.
     Algorithms,
@@ -35,11 +38,12 @@ pub enum InputKind {
 
 impl InputKind {
     /// All input kinds.
-    pub const ALL: [Self; 5] = [
+    pub const ALL: [Self; 6] = [
         Self::Expressions,
         Self::Compiled,
         Self::Models,
         Self::Generated,
+        Self::Rewrites,
         Self::Algorithms,
     ];
 
@@ -51,6 +55,7 @@ impl InputKind {
             Self::Compiled => 100,
             Self::Models | Self::Algorithms => 50,
             Self::Generated => 25,
+            Self::Rewrites => 240,
         }
     }
 
@@ -59,6 +64,7 @@ impl InputKind {
         let (text, numbers) = match self {
             Self::Expressions | Self::Compiled => expression_of(numbers),
             Self::Models | Self::Generated => generate::model_of("model", seed, numbers),
+            Self::Rewrites => (rewrites::Case::new(seed).text, numbers),
             Self::Algorithms => {
                 let (plain, numbers) = Plain::of("plain", numbers, false);
                 (plain.as_block("plain"), numbers)
@@ -79,6 +85,7 @@ impl fmt::Display for InputKind {
             Self::Compiled => "compiled",
             Self::Models => "models",
             Self::Generated => "generated",
+            Self::Rewrites => "rewrites",
             Self::Algorithms => "algorithms",
         })
     }
@@ -185,6 +192,10 @@ fn compare_batch(tools: &Tools, kind: InputKind, inputs: &[Input]) -> Vec<FuzzOu
         InputKind::Compiled => judge::compiled(tools, NAMES, &texts),
         InputKind::Models => judge::models(tools, &texts, false),
         InputKind::Generated => generated::models(&texts),
+        InputKind::Rewrites => {
+            let cases = inputs.iter().map(|input| rewrites::Case::new(input.seed));
+            rewrites::compare(&Vec::from_iter(cases))
+        }
         InputKind::Algorithms => judge::models(tools, &texts, true),
     }
 }
@@ -198,7 +209,10 @@ const ROUNDS: usize = 60;
 #[must_use]
 pub fn shrink(tools: &Tools, kind: InputKind, mut difference: Difference) -> Difference {
     // Do not shrink compiled inputs: every round would have to run rustc.
-    if matches!(kind, InputKind::Compiled | InputKind::Generated) {
+    if matches!(
+        kind,
+        InputKind::Compiled | InputKind::Generated | InputKind::Rewrites
+    ) {
         return difference;
     }
     let mut from = 0;

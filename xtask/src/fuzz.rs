@@ -27,6 +27,8 @@ pub(crate) enum Kind {
     Models,
     /// The same models compiled to Rust; compares their states with the interpreter's
     Generated,
+    /// Steps that the compiler rewrites for their cost; compares their results on many inputs with the interpreter's
+    Rewrites,
     /// Plain PlusCal algorithms; compares their states with and without this compiler
     Algorithms,
     /// Models over the standard macros; compares the simulated runs of their nodes with the checked model

@@ -19,6 +19,7 @@ mod pgo;
 mod plain;
 mod public;
 mod random;
+mod rewrites;
 mod run;
 mod rust_names;
 mod syntax;

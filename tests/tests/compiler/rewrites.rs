@@ -1,0 +1,30 @@
+//! A fixed sample of `cargo xtask fuzz rewrites`, which compares generated Rust with the interpreter.
+
+use mpcal_tests::fuzz::rewrites::{compare, Case};
+use mpcal_tests::fuzz::FuzzOutcome;
+use mpcal_tests::tier::scale;
+
+#[test]
+fn rewritten_steps_have_the_interpreters_results() {
+    // These seeds start with each production in each edition.
+    let seeds = (0..2 * Case::round_length()).step_by(scale(9, 1));
+    let cases: Vec<_> = seeds.map(Case::new).collect();
+
+    let mut equal_count = 0;
+    let mut differences = Vec::new();
+    for (case, outcome) in cases.iter().zip(compare(&cases)) {
+        match outcome {
+            FuzzOutcome::Equal => equal_count += 1,
+            FuzzOutcome::Errors | FuzzOutcome::Skipped => {}
+            FuzzOutcome::Different(how) => {
+                differences.push(format!("edition {}: {}\n{how}", case.edition, case.text))
+            }
+        }
+    }
+
+    assert!(differences.is_empty(), "{}", differences.join("\n\n"));
+    assert!(
+        10 * equal_count > 9 * cases.len(),
+        "only {equal_count} cases have a value"
+    );
+}
