@@ -171,6 +171,7 @@ fn judge(batch: &Batch, cases: &[Case], output: &str) -> Vec<FuzzOutcome> {
     let starts: Vec<_> = choices.map(|choice| choice.process).collect();
 
     let outcome = |(position, index): (usize, &usize)| {
+        let case = &cases[*index];
         let label = format!("case{position}");
         let inputs: Vec<_> = starts
             .iter()
@@ -182,9 +183,9 @@ fn judge(batch: &Batch, cases: &[Case], output: &str) -> Vec<FuzzOutcome> {
         let differences = inputs.iter().zip(results).filter_map(|(process, result)| {
             let successors = program.run(&state.globals, process);
             let expected = summary(&successors);
-            let is_excused = cases[*index].may_stop && *result == ERROR;
+            let is_excused = (case.may_stop && *result == ERROR) || (case.may_skip && expected == ERROR);
 (expected != *result && !is_excused).then(|| {
-                let values = operands(&program, process, &cases[*index]);
+                let values = operands(&program, process, case);
                 let cause = successors.fault.map(|fault| format!(": {}", fault.message)).unwrap_or_default();
                 format!("with {values}\nthe generated code: {result}\nthe interpreter: {expected}{cause}")
             })

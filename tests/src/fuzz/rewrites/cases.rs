@@ -11,6 +11,7 @@
 //! | `$Key:x` | an expression in which `#it` stands for `#x` |
 //! | `a;b` in backticks | one of the alternatives |
 //! | `?` | the case [may stop](Case::may_stop) a node |
+//! | `'` | the case [may skip](Case::may_skip) a failure |
 
 use std::collections::HashMap;
 use std::sync::LazyLock;
@@ -55,6 +56,8 @@ pub struct Case {
     /// `true` if `docs/differences.md` lets generated code fail where the interpreter does not: in an update outside a
     /// domain, or in an unused argument of a recursive or community operator.
     pub may_stop: bool,
+    /// `true` if that page lets generated code succeed where the interpreter fails, because a lookup skips an operand.
+    pub may_skip: bool,
 }
 
 /// Returns the productions with which a case can start.
@@ -97,8 +100,9 @@ impl Case {
             None => format!("out := ToString({{({expression})}})"),
         };
         Self {
-            text: text.replace('?', ""),
+            text: text.replace(['?', '\''], ""),
             may_stop: text.contains('?'),
+            may_skip: text.contains('\''),
             edition: 1 + round % 2,
         }
     }
