@@ -611,7 +611,7 @@ impl Compilation {
                 .typed
                 .get()
                 .is_some_and(|a| a.diagnostics.iter().any(|d| d.code == "untyped"));
-            let is_checked = (typed.model.edition >= Edition::Second && !self.options.untyped)
+            let is_checked = typed.model.edition >= Edition::Second
                 || self.options.deny.iter().any(|code| code == "untyped");
             if is_checked && !is_reported && !out.iter().any(|d| d.code == "untyped") {
                 let block = self.files()?.0.block.name.span;

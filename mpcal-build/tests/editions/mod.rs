@@ -168,7 +168,7 @@ fn samples_narrow_a_request_only_in_edition_1_and_with_a_warning() {
 #[test]
 fn a_dynamic_value_gets_a_warning_at_its_cause() {
     for (step, cause) in [
-        ("x := Supplied(1)", "`x`"),
+        ("x := {Supplied(1)}", "`Supplied`"),
         ("x := {x}", "`x`"),
         ("print r.n[1]", "print r.n[1]"),
     ] {

@@ -247,7 +247,7 @@ fn module_source(
         #[allow(unused_imports)]
         pub use model::*;
     };
-    cx.warn_dynamic_expressions(&tokens, out);
+    cx.warn_dynamic_values(&tokens, out);
     let mut arguments = Vec::new();
     let file = match syn::parse2::<syn::File>(text::extract_macro_arguments(tokens, &mut arguments))
     {

@@ -42,8 +42,10 @@ use std::cell::{Cell, RefCell};
 use std::collections::{HashMap, HashSet};
 use std::rc::Rc;
 
+use crate::base::edition::Edition;
 use crate::base::source::{Sources, Span};
-use crate::ir::resolved::{BoundId, Expr, Model, OperatorId, VariableId};
+use crate::ir::production::constants_of;
+use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, OperatorId, VariableId};
 use crate::middle::infer::{TypedModel, Types};
 
 pub(crate) use intrinsic::Intrinsic;
@@ -91,6 +93,14 @@ pub(crate) fn plan(
         let definition = &mut planner.model.borrow_mut().operators[index];
         definition.body = body;
         definition.recursive = callee.is_recursive;
+    }
+
+    if written.model.edition >= Edition::Second {
+        let mut assumes = written.model.assumes.clone();
+        assumes
+            .iter_mut()
+            .for_each(|assumption| planner.assumption(assumption));
+        planner.model.borrow_mut().assumes = assumes;
     }
 
     let mut mappings = written.types.mappings.clone();
@@ -188,6 +198,25 @@ impl Planner<'_> {
         });
         self.operators.borrow_mut().insert(id, Some(callee.clone()));
         Some(callee)
+    }
+
+    /// Plans each conjunct of an `ASSUME`, so that a test such as `N \in Nat \ {0}` is typed.
+    fn assumption(&self, assumption: &mut Expr) {
+        if let ExprKind::And(conjuncts) = &mut assumption.kind {
+            return conjuncts
+                .iter_mut()
+                .for_each(|conjunct| self.assumption(conjunct));
+        }
+
+        // The back end recognizes assumptions about these sets by their written form.
+        let model = &self.written.model;
+        let is_unbounded = |id| model.open_sets.contains(&id) || model.opaque_type(id).is_some();
+        if !constants_of(model, vec![&*assumption])
+            .into_iter()
+            .any(is_unbounded)
+        {
+            self.root(assumption);
+        }
     }
 
     /// Runs the phases after the first on an outermost expression.

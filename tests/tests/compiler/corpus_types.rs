@@ -93,7 +93,7 @@ fn step_code(rust: &str) -> String {
         .replace(' ', "")
 }
 
-/// Returns the conversions of collections in `code`, except for those of constants and literals.
+/// Returns the conversions of collections in `code`, except for those of constants and of those built in place.
 fn conversions(code: &str) -> Vec<String> {
     let is_collection = |text: &str| {
         ["rt::Set<", "rt::Seq<", "rt::Function<"]
@@ -107,6 +107,7 @@ fn conversions(code: &str) -> Vec<String> {
             "rt::Set::",
             "rt::Seq::",
             "rt::range(",
+            "rt::function_set(",
         ];
         starts.iter().any(|start| operand.starts_with(start)) && !operand.starts_with("self.state.")
     };

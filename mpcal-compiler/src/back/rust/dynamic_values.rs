@@ -5,14 +5,17 @@
 //! types. A `Value` also arises where nothing determines a type, and where the back end converts operands. The check
 //! therefore scans the generated source.
 
+use std::collections::BTreeMap;
+
 use proc_macro2::{TokenStream, TokenTree};
 use quote::ToTokens;
 
 use super::code::Code;
 use super::Emitter;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
+use crate::base::edition::Edition;
 use crate::base::source::Span;
-use crate::ir::resolved::{Expr, Initial};
+use crate::ir::resolved::{ConstantId, Expr, Initial};
 use crate::ir::types::Type;
 use crate::middle::infer::TypedModel;
 
@@ -33,13 +36,48 @@ impl Emitter<'_> {
         }
     }
 
-    /// Warns at the innermost expressions that convert typed operands to `Value`.
-    pub(super) fn warn_dynamic_expressions(&self, module: &TokenStream, out: &mut Diagnostics) {
+    fn warn_dynamic_declarations(&self, out: &mut Diagnostics) {
+        let Emitter { model, types, .. } = *self;
+        let is_dynamic = |t: &Type| t.has_value(&types.records);
+
+        let mut found = BTreeMap::new();
+        for (id, constant) in (0..).map(ConstantId).zip(&model.constants) {
+            let has_value = match types.constant_operators.get(&id) {
+                Some(operator) => operator
+                    .parameters
+                    .iter()
+                    .chain([&operator.result])
+                    .any(is_dynamic),
+                None => is_dynamic(&types.constants[id.index()]),
+            };
+            found.extend(has_value.then_some((constant.span, constant.name)));
+        }
+
+        // A dynamic constant spreads to the variables, which are then not the cause.
+        if found.is_empty() {
+            let variables = model
+                .variables
+                .iter()
+                .zip(&types.variables)
+                .filter(|(_, t)| is_dynamic(t));
+            found.extend(variables.map(|(variable, _)| (variable.span, variable.name)));
+        }
+
+        for (span, name) in found {
+            out.push(Diagnostic::warning("untyped", span, format!("`{name}` uses the dynamic type `Value` in Rust"))
+.because("its uses determine no type, or one that contains itself")
+.help("annotate the type above the declaration, e.g. `\\* @type: Set(Int);`,\nor use one variable for each kind of value"));
+        }
+    }
+
+    /// Warns at each declaration that has a `Value`, and at the innermost expressions that convert to one.
+    pub(super) fn warn_dynamic_values(&self, module: &TokenStream, out: &mut Diagnostics) {
         // Code may be generated and then discarded, so the module has the last word.
         let found = self.dynamic_exprs.borrow();
-        if found.is_empty() || !uses_value(module.clone()) {
+        if self.model.edition < Edition::Second || !uses_value(module.clone()) {
             return;
         }
+        self.warn_dynamic_declarations(out);
 
         for (span, is_inherited) in found.iter() {
             let has_inner = found
@@ -79,9 +117,7 @@ pub(crate) fn find_dynamic_value(
         .filter(|(n, (constant, t))| {
             constant.arity == 0
                 && is_dynamic(t)
-                && model
-                    .constant_tag(crate::ir::resolved::ConstantId(*n as u32))
-                    .is_none()
+                && model.constant_tag(ConstantId(*n as u32)).is_none()
         });
     let constants = constants.map(|(_, (constant, _))| (constant.span, constant.name));
     let variables = model

@@ -372,6 +372,8 @@ impl Emitter<'_> {
         let has_strings = kinds.iter().any(|t| matches!(t, Type::Str | Type::Enum(_)));
         let (prefix, t) = if has_strings && Self::indexable_kind(kinds, false).is_none() {
             ("string", Type::Str)
+        } else if has_strings && op.id == Op::Len {
+            return self.union_length(&args[0], s);
         } else if has_strings || kinds == [Type::Value] {
             ("value", Type::Value)
         } else {

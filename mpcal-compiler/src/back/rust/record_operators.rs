@@ -32,6 +32,14 @@ impl Emitter<'_> {
                     .map(|(name, value)| (self.field_key(*name), value));
                 Some(self.function_literal(entries, key, value, s))
             }
+            (ExprKind::Builtin(op, entry), Type::Function(key, value)) if op.id == Op::Single => {
+                let argument = self.by_ref(&entry[0], key, s);
+                let result = self.by_ref(&entry[1], value, s);
+                Some(Code::owned(
+                    rust!(rt::single(#argument, #result)),
+                    self.type_of(e),
+                ))
+            }
             (ExprKind::Field(base, name), _) => {
                 let function = self
                     .indexable(base)

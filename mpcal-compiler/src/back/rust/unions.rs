@@ -120,6 +120,27 @@ impl Emitter<'_> {
         Code::owned(match_on(code.clone(), &arms), want.clone())
     }
 
+    /// Generates `Len(x)` for a union of strings and sequences.
+    pub(super) fn union_length(&self, x: &Expr, s: &Scope) -> Option<Code> {
+        let union = self.unwrap_optional(self.code(x, None, s));
+        let mut arms = Vec::new();
+        for (pattern, alternative) in self.alternatives(&union.ty, "payload") {
+            let Alternative::Payload(payload) = alternative else {
+                return None;
+            };
+            if matches!(payload.ty, Type::Str | Type::Enum(_)) {
+                let text = self.coerce(payload, &Type::Str).into_ref();
+                arms.push(rust!(#pattern => rt::string_len(#text)));
+            } else if matches!(payload.ty, Type::Seq(_)) {
+                arms.push(rust!(#pattern => rt::len(payload)));
+            }
+        }
+
+        let has_both = arms.len() == 2;
+        arms.push(rust!(other => Err::<i64, _>(rt::of_another_kind("a sequence", other))?));
+        has_both.then(|| Code::owned(match_on(union, &arms), Type::Int))
+    }
+
     /// Generates `x = constant`, if `constant` is `Nil`, `<<>>` or `defaultInitValue` and `x` has a test for that.
     pub(super) fn constant_test(&self, x: &Expr, constant: &Expr, s: &Scope) -> Option<Rust> {
         let is_nil = self.tag_of(constant) == Some(Tag::nil());

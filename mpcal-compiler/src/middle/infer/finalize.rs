@@ -6,7 +6,9 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use super::generate::{Generator, RecordLiteral, RefTypeVars};
 use super::kinds::KindMap;
-use super::naming::{enum_in, kind_enum, optional_name, payload_enum, NameCandidates, MAX_NAMES};
+use super::naming::{
+    enum_in, kind_enum, optional_name, payload_enum, singular, NameCandidates, MAX_NAMES,
+};
 use super::solve::{Term, TypeId};
 use super::{MappingUse, OperatorType, RefType, Types};
 use crate::base::symbol::Symbol;
@@ -472,7 +474,7 @@ impl<'c, 'm> Finalizer<'c, 'm> {
                     names
                         .pinned
                         .entry(id)
-                        .or_insert_with(|| definition.name.to_string());
+                        .or_insert_with(|| singular(&definition.name));
                 }
             }
         }

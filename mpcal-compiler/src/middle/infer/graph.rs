@@ -179,6 +179,8 @@ struct Graph {
     members: Vec<Member>,
     /// Each collection that a constraint spells out, such as `Set(x)` for `x \in S`, with its components.
     patterns: Vec<(TypeId, Vec<TypeId>)>,
+    /// A union-find forest over the unknown nodes between which values flow, so that they will get one type.
+    peers: BTreeMap<TypeId, TypeId>,
     phase: rules::Phase,
     has_changed: bool,
 }

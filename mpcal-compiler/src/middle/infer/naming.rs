@@ -91,6 +91,18 @@ fn short_name(t: &Type, records: &[Record]) -> Option<String> {
     }
 }
 
+/// Returns the name of an element of the set `name`, such as `Entry` for `Entries`.
+pub(super) fn singular(name: &str) -> String {
+    if let Some(stem) = name.strip_suffix("ies") {
+        return format!("{stem}y");
+    }
+    let is_word = |stem: &&str| stem.len() > 1 && !stem.ends_with(['s', 'u']);
+    name.strip_suffix('s')
+        .filter(is_word)
+        .unwrap_or(name)
+        .to_owned()
+}
+
 fn capitalized(name: &str) -> String {
     let mut chars = name.chars();
     chars

@@ -48,6 +48,11 @@ enum ValuePart {
 /// Warns about variables and other locations for which inference found no static type, so that they fall back to the
 /// dynamic `Value` type. Where possible, a warning points to two uses whose types conflict.
 pub(crate) fn warn_untyped(model: &Model, normal: &Normal, types: &Types, out: &mut Diagnostics) {
+    // In edition 2, uses that disagree give a union. The back end reports the remaining causes.
+    if model.edition >= Edition::Second {
+        return;
+    }
+
     let mut cx = ConflictCollector {
         model,
         types,
@@ -80,8 +85,7 @@ pub(crate) fn warn_untyped(model: &Model, normal: &Normal, types: &Types, out: &
             out.push(cx.conflict_warning(target, first, second));
         }
     }
-    // Edition 2 checks the generated module, and finds a better cause there.
-    if shown.is_empty() && model.edition < Edition::Second {
+    if shown.is_empty() {
         cx.report_unexplained(out);
     }
 }

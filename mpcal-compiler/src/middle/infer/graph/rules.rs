@@ -260,6 +260,13 @@ impl Graph {
             excluded.push(Kind::Model);
         }
         self.flow_except(out, of, &excluded);
+
+        // If only a placeholder reaches the guard, the code behind it never runs, but it still needs types.
+        if self.phase == Phase::Neighbours && self.holds_only_placeholders(of) {
+            for (kind, member) in self.node(out).members.clone() {
+                self.add(of, kind, member);
+            }
+        }
     }
 
     /// Relates `out`, the type of an access, to the accessed `part` of `member`.

@@ -40,18 +40,38 @@ impl Graph {
 
     /// Gives an unknown node the members of `neighbour`, except for its placeholders.
     pub(super) fn adopt(&mut self, id: TypeId, neighbour: TypeId) {
+        if self.phase == Phase::Signatures && self.is_unknown(id) && self.is_unknown(neighbour) {
+            let [a, b] = [id, neighbour].map(|id| self.first_peer(id));
+            self.peers.extend((a != b).then_some((a.max(b), a.min(b))));
+        }
         if self.phase != Phase::Neighbours || !self.is_unknown(id) {
             return;
         }
 
         let is_enum = self.holds_only_placeholders(neighbour);
         for (kind, member) in self.node(neighbour).members.clone() {
-            if !self.is_placeholder(kind, member)
-                || (is_enum && self.member(member).names.len() > 1)
-            {
+            let is_ordinary = !self.is_placeholder(kind, member)
+                || (is_enum && self.member(member).names.len() > 1);
+            if is_ordinary && !self.would_contain_itself(id, member) {
                 self.add(id, kind, member);
             }
         }
+    }
+
+    fn first_peer(&self, id: TypeId) -> TypeId {
+        let mut id = self.find(id);
+        while let Some(earlier) = self.peers.get(&id) {
+            id = *earlier;
+        }
+        id
+    }
+
+    /// Performs the occurs check. After `temp := self` and `temp := {self}`, `self` must not be taken for a set.
+    fn would_contain_itself(&self, id: TypeId, member: MemberId) -> bool {
+        let parts: Vec<_> = self.member(member).parts.values().copied().collect();
+        self.reachable(&parts)
+            .into_iter()
+            .any(|inner| self.first_peer(inner) == self.first_peer(id))
     }
 
     /// Gives a parameter one type for reads and writes if it can read all that it writes, as most resources require.
