@@ -2,12 +2,14 @@
 //!
 //! This module is not public API: its names are stable only within one version.
 
+mod indices;
 mod keyed;
 mod library;
 mod recursion;
 mod scan;
 
 pub use crate::persistent::visits::visit_count;
+pub use indices::*;
 pub use keyed::*;
 pub use library::*;
 pub use recursion::*;

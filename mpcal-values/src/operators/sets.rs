@@ -18,11 +18,7 @@ pub fn union<T: Data>(s: &Set<T>, t: &Set<T>) -> Set<T> {
 /// Evaluates `s \cap t`: the intersection of two sets.
 #[must_use]
 pub fn intersection<T: Data>(s: &Set<T>, t: &Set<T>) -> Set<T> {
-    if s.len() <= t.len() {
-        s.intersection(t)
-    } else {
-        t.intersection(s)
-    }
+    s.intersection(t)
 }
 
 /// Evaluates `s \ t`: the elements of `s` that are not in `t`.
@@ -34,7 +30,7 @@ pub fn difference<T: Data>(s: &Set<T>, t: &Set<T>) -> Set<T> {
 /// Evaluates `s \subseteq t`.
 #[must_use]
 pub fn subset_eq<T: Data>(s: &Set<T>, t: &Set<T>) -> bool {
-    s.iter().all(|x| t.contains(x))
+    s.len() <= t.len() && s.iter().all(|x| t.contains(x))
 }
 
 /// Evaluates `Cardinality(s)`.

@@ -65,7 +65,7 @@ impl<K: Data, V: Data> Function<K, V> {
         Self::from_columns(Set::new(), List::new())
     }
 
-    fn from_columns(keys: Set<K>, values: List<V>) -> Self {
+    pub(crate) fn from_columns(keys: Set<K>, values: List<V>) -> Self {
         debug_assert_eq!(keys.len(), values.len());
         Self {
             dense_from: dense_from(&keys),

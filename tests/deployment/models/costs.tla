@@ -7,6 +7,7 @@ CONSTANTS Size, Nil
 
 Keys == {2 * i : i \in 1..Size}
 Items == SubSeq([i \in 1..Size |-> i], 1, Size)
+Slots == 1..Size
 Plus(x, y) == x + y
 Has(set, x) == x \in set
 Free(table, used) == DOMAIN table \ used
@@ -23,7 +24,7 @@ Length(list) == IF list = <<>> THEN 0 ELSE 1 + Length(Tail(list))
     k = Size \div 2; b = FALSE; n = 0;
     s = Keys; t = {3 * i : i \in 1..Size};
     f = [x \in Keys |-> x + 1]; g = [x \in Keys |-> x];
-    p = Items; q = Items;
+    p = Items; q = Items; slots = Append([i \in Slots |-> i], 0);
     pairs = {<<x, x + 1>> : x \in Keys};
     rows = {[id |-> x, owner |-> x + 1] : x \in Keys};
     owners = [x \in Keys |-> Nil];
@@ -32,6 +33,7 @@ Length(list) == IF list = <<>> THEN 0 ELSE 1 + Length(Tail(list))
     nested = [i \in {1, 2} |-> [items |-> Items, table |-> [x \in Keys |-> x]]];
   {
     scan_fill: if ("1" \notin DOMAIN names) { names := [x \in {ToString(i) : i \in Keys} |-> 0] @@ names; };
+    scan_retype: slots := [i \in Slots |-> 0]; slots := Append(slots, 0);
 
     \* Lookups.
     point_member: b := k \in s /\ k \notin DOMAIN f /\ k \in DOMAIN q /\ k \in 1..Len(q);
@@ -52,6 +54,7 @@ Length(list) == IF list = <<>> THEN 0 ELSE 1 + Length(Tail(list))
     point_range: n := SumSet({x \in s : k <= x /\ x < k + 6});
     point_leading_item: b := \E <<from, to>> \in pairs : from = k /\ to > 0;
     point_leading_field: n := (CHOOSE row \in rows : row.id = k).owner;
+    point_path: b := \E x, y \in pairs : x[1] = k /\ y[1] = x[2];
     point_universal: b := \A row \in rows : row.id = k => row.owner > 0;
     point_least_pair: n := (CHOOSE x \in pairs : \A y \in pairs : x[1] <= y[1])[2];
     point_greatest_id: n := Max({row.id : row \in rows});
@@ -63,6 +66,9 @@ Length(list) == IF list = <<>> THEN 0 ELSE 1 + Length(Tail(list))
     point_insert: s := s \cup {k + 1};
     point_remove: s := (s \ {k + 1}) \ {k + 3};
     point_remove_by_filter: rows := {row \in rows : row.id # k};
+    point_replace: rows := {IF row.id = 2 THEN [row EXCEPT !.owner = 1] ELSE row : row \in rows};
+    point_truncate: p := [i \in 1..Len(p) - 1 |-> p[i]];
+    point_function_as_sequence: slots := Append(slots, Len(slots));
     point_remove_prefix: t := {x \in t : x > 6};
     point_except: f := [f EXCEPT ![k] = @ + 2 * Size];
     point_put_optional: owners := (k :> 5) @@ owners;

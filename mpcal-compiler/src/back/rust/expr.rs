@@ -70,6 +70,18 @@ impl Emitter<'_> {
             (from, Type::Kinds(id, kinds)) if Type::find_same_kind(kinds, from).is_some() => {
                 return self.upcast(code, *id, kinds);
             }
+            (Type::Function(key, value), Type::Seq(item))
+                if **key == Type::Int && value == item =>
+            {
+                let function = code.into_ref();
+                return Code::owned(rust!(rt::as_sequence(#function)).tried(), want.clone());
+            }
+            (Type::Seq(item), Type::Function(key, value))
+                if **key == Type::Int && value == item && !self.is_for_signatures =>
+            {
+                let sequence = code.into_ref();
+                return Code::owned(rust!(rt::as_function(#sequence)), want.clone());
+            }
             _ => {}
         }
         self.converted(code, want)

@@ -487,7 +487,7 @@ impl Emitter<'_> {
     /// comparison of `SortSeq`.
     pub(super) fn seq_with(&self, f: &Ident, arity: usize, args: &[Expr], s: &Scope) -> Code {
         let seq = self.code(&args[0], None, s);
-        let element = if let Type::Seq(t) = &seq.ty {
+        let element = if let Type::Seq(t) | Type::Function(_, t) = &seq.ty {
             t.clone()
         } else {
             Box::new(Type::Value)

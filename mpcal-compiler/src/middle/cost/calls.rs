@@ -52,6 +52,21 @@ fn fan_out(e: &Expr, id: OperatorId) -> usize {
     }
 }
 
+/// Returns `true` if `argument` is one step from the parameter `name`, like `i + 1` or `Tail(q)`. The size of any other
+/// argument, such as the next frontier of a search, does not bound the depth.
+fn is_derived(argument: &Expr, name: BoundId) -> bool {
+    is_name(argument, name)
+        || (matches!(
+            argument.kind,
+            ExprKind::Builtin(..) | ExprKind::Call(..) | ExprKind::Filter(..)
+        ) && !matches!(
+            builtin(argument),
+            Some((Op::Union | Op::Concat | Op::Append, _))
+        ) && children(argument)
+            .first()
+            .is_some_and(|first| is_name(first, name)))
+}
+
 impl<'p> Analysis<'p> {
     /// Applies `operator`, which is a call, a reference to an operator or a `LAMBDA`, to `arguments`.
     pub(super) fn apply(
@@ -168,17 +183,18 @@ impl<'p> Analysis<'p> {
         let definition = &self.plan.model.operators[id.index()];
         let mut nodes = vec![&definition.body];
         let mut changed = Vec::new();
+        let mut replaced = Vec::new();
         let mut conditions = Vec::new();
         while let Some(e) = nodes.pop() {
             nodes.extend(children(e));
             match &e.kind {
                 ExprKind::Call(callee, arguments) if *callee == id => {
-                    let pairs = definition.parameters.iter().zip(arguments);
-                    changed.extend(
-                        pairs
-                            .filter(|(name, e)| !is_name(e, **name))
-                            .map(|(name, _)| *name),
-                    );
+                    for (name, argument) in definition.parameters.iter().zip(arguments) {
+                        if !is_name(argument, *name) {
+                            changed.push(*name);
+                            replaced.extend((!is_derived(argument, *name)).then_some(*name));
+                        }
+                    }
                 }
                 ExprKind::If(condition, ..) => conditions.push(&**condition),
                 ExprKind::Case(arms, _) => conditions.extend(arms.iter().map(|(guard, _)| guard)),
@@ -191,7 +207,9 @@ impl<'p> Analysis<'p> {
                 Some((Op::Len | Op::Cardinality | Op::Domain, [whole])) => whole,
                 _ => e,
             };
-            changed.iter().any(|name| is_name(whole, *name))
+            changed
+                .iter()
+                .any(|name| is_name(whole, *name) && !replaced.contains(name))
         };
         let mut depth = None;
         while let Some(condition) = conditions.pop() {

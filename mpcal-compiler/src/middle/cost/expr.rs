@@ -91,7 +91,20 @@ impl<'p> Analysis<'p> {
             }
             (Some((Op::Range, [low, high])), _) => {
                 self.expr(low, cost);
-                let magnitude = self.expr(high, cost).count;
+                let limit = self.expr(high, cost);
+                let mut magnitude = limit.count;
+
+                // The largest of n distinct numbers is at least about n.
+                let owners = limit
+                    .paths
+                    .iter()
+                    .filter_map(|path| path.strip_suffix(ITEM).or(path.strip_suffix(KEY)));
+                for owner in owners.filter(|_| {
+                    matches!(without_offset(high).kind, ExprKind::Bound(_)) && self.loop_depth > 0
+                }) {
+                    magnitude.add(&Cost::size(owner.to_owned()));
+                }
+
                 let is_short = is_same(without_offset(low), without_offset(high));
                 let count = match high.kind {
                     ExprKind::Int(limit @ 1_000..) => Cost::count(limit.to_string()),
@@ -328,7 +341,11 @@ impl<'p> Analysis<'p> {
             Op::Product => return self.product(e, cost),
             Op::In | Op::NotIn => {
                 let element = self.expr(&operands[0], cost);
-                if self.tested(&operands[1], cost) {
+                let is_collection = matches!(
+                    self.type_of(&operands[0]),
+                    Type::Set(_) | Type::Seq(_) | Type::Function(..)
+                );
+                if self.tested(&operands[1], cost) || is_collection {
                     cost.add(&self.total(&operands[0], &element));
                 }
                 return Size::default();

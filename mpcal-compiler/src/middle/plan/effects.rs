@@ -223,6 +223,26 @@ impl Planner<'_> {
         self.is_total_in(e, &[])
     }
 
+    /// Returns `true` if no expression uses an operator's parameter, whose lazy argument could fail if it were evaluated
+    /// earlier than written.
+    pub(super) fn has_no_parameter(&self, exprs: &[&Expr]) -> bool {
+        let is_parameter = |name| {
+            self.written
+                .model
+                .operators
+                .iter()
+                .any(|operator| operator.parameters.contains(&name))
+                || self
+                    .local_operators
+                    .borrow()
+                    .values()
+                    .any(|operator| operator.parameters.contains(&name))
+        };
+        !exprs
+            .iter()
+            .any(|e| e.any(&mut |e| matches!(e.kind, ExprKind::Bound(name) if is_parameter(name))))
+    }
+
     /// Decides [`is_total`](Self::is_total) inside `loops`, each of which is a name with its set.
     pub(super) fn is_total_in(&self, e: &Expr, loops: &[(BoundId, &Expr)]) -> bool {
         if !self.is_total_node(e, loops) {

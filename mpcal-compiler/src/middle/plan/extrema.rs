@@ -54,12 +54,7 @@ impl Planner<'_> {
     }
 
     /// Returns the guards and the order of a predicate that compares `x` with every element of `set`.
-    pub(super) fn minimality(
-        &self,
-        x: BoundId,
-        set: &Expr,
-        predicate: &Expr,
-    ) -> Option<(Vec<Expr>, Order)> {
+    fn minimality(&self, x: BoundId, set: &Expr, predicate: &Expr) -> Option<(Vec<Expr>, Order)> {
         let mut guards: Vec<_> = conjuncts(predicate).into_iter().cloned().collect();
         let mut last = guards.pop()?;
         if let Some(expanded) = self.expanded(&last) {

@@ -316,6 +316,9 @@ impl Planner<'_> {
     ) -> Expr {
         let mut position = 0;
         while let Some((definition, later)) = definitions[position..].split_first_mut() {
+            if !definition.parameters.is_empty() {
+                self.enter_definition(definition);
+            }
             self.simplify(&mut definition.body);
             self.enter_definition(definition);
 

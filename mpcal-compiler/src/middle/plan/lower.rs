@@ -12,7 +12,7 @@ use crate::syntax::ast::Quantifier;
 impl Planner<'_> {
     pub(super) fn lower(&self, e: &mut Expr) {
         let outer_span = self.span.replace(e.span);
-        while let Some(search) = self.search(e) {
+        while let Some(search) = self.search(e).or_else(|| self.replacement(e)) {
             *e = search;
         }
 

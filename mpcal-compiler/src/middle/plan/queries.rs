@@ -152,6 +152,22 @@ impl Planner<'_> {
             Quantifier::ForAll => self.or(vec![self.not(&guard), predicate]),
         };
 
+        // Leading tests that do not depend on the element move out, where they may narrow an enclosing loop.
+        let tests = conjuncts(&predicate);
+        let is_outer =
+            |test: &&&Expr| !mentions(test, name) && self.is_total(test) && self.is_cheap(test);
+        let outer_count = tests.iter().take_while(is_outer).count();
+        if quantifier == Quantifier::Exists
+            && outer_count > 0
+            && self.is_total(&base)
+            && self.has_no_parameter(&tests[..outer_count])
+        {
+            let mut outer: Vec<_> = tests.into_iter().cloned().collect();
+            let inner = self.and(outer.split_off(outer_count));
+            outer.push(self.plan_quantifier(quantifier, name, base, &inner));
+            return self.let_in(definitions, self.and(outer));
+        }
+
         let body = self
             .quantify_operands(quantifier, name, &base, &predicate, &mut definitions)
             .unwrap_or_else(|| self.quantified(quantifier, name, base, predicate));

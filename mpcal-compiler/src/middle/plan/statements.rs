@@ -98,7 +98,6 @@ impl Planner<'_> {
                 continue;
             }
 
-            self.choose_among_minima(step, rest);
             self.step(step);
             for branch in step.inner_mut() {
                 self.steps(branch, None, has_aliases);
@@ -114,7 +113,8 @@ impl Planner<'_> {
                 self.fallible.borrow_mut().insert(*bound);
             }
             Step::Pick { set, .. } => {
-                // The back end chooses from a view in place.
+                // The back end chooses from a view in place. The set is never narrowed, because the paths of a
+                // `Stepper` number its elements.
                 self.budget.set(INLINING_BUDGET);
                 let mut exposed = self.with_exposed(set.clone(), &|set| set);
                 if matches!(builtin(&exposed), Some((Op::Domain | Op::Range, _))) {
@@ -127,25 +127,6 @@ impl Planner<'_> {
             _ => {}
         }
         step.each_expr_mut(&mut |e| self.root(e));
-    }
-
-    /// Limits `with (x \in S) { await \A y \in S : … }` to the minimal elements, which would each be tried in turn.
-    fn choose_among_minima(&self, step: &mut Step, rest: &mut [Step]) {
-        let (Step::Pick { bound, set }, [Step::Await(guard), ..]) = (step, rest) else {
-            return;
-        };
-        self.span.set(set.span);
-        if self.minimality(*bound, set, guard).is_none()
-            || !self.is_total_in(guard, &[(*bound, set)])
-        {
-            return;
-        }
-
-        let mut minima = self.copy(&self.filter(*bound, set.clone(), guard.clone()));
-        self.model.borrow_mut().regions.inherit(minima.id, set.id);
-        self.recognize_orders(&mut minima);
-        *set = minima;
-        guard.kind = self.boolean(true).kind;
     }
 
     /// Substitutes the set that `step` names for its uses, and returns `true`, if those gain from it.

@@ -12,7 +12,8 @@ use std::collections::HashMap;
 
 use super::build::{function_of, set_of};
 use super::terms::{
-    as_filter, as_simple_loop, builtin, children, is_name, is_path, is_same, mentions, node_count,
+    as_filter, as_image, as_simple_loop, builtin, children, is_name, is_path, is_same, mentions,
+    node_count,
 };
 use super::{Intrinsic, Planner};
 use crate::base::operators::Op;
@@ -139,7 +140,9 @@ impl Planner<'_> {
                 let update = originals
                     .iter()
                     .find_map(|function| self.update(key, &set, body, function));
-                update.unwrap_or_else(|| literal(set))
+                update
+                    .or_else(|| self.subsequence(key, &set, body, ty))
+                    .unwrap_or_else(|| literal(set))
             })
         })
     }
@@ -184,6 +187,64 @@ impl Planner<'_> {
             false => self.apply(Op::Merge, vec![entries, rest], ty),
         };
         Some(self.let_in(definitions, updated))
+    }
+
+    /// Returns `[i \in 1..n |-> q[i]]` or `[i \in 1..n |-> q[i + 1]]` as a `SubSeq`.
+    fn subsequence(&self, key: BoundId, set: &Expr, body: &Expr, ty: &Type) -> Option<Expr> {
+        let ((Op::Range, [first, last]), ExprKind::Index(sequence, position)) =
+            (builtin(set)?, &body.kind)
+        else {
+            return None;
+        };
+        let is_shifted = matches!(builtin(position), Some((Op::Plus, [base, offset])) if is_name(base, key) && !mentions(offset, key) && is_path(offset));
+        let is_copy = matches!((&first.kind, ty), (ExprKind::Int(1), Type::Seq(_)))
+            && self.ty(sequence) == *ty
+            && !mentions(sequence, key)
+            && (is_name(position, key) || is_shifted);
+        if !is_copy {
+            return None;
+        }
+
+        // An empty range evaluates neither the sequence nor the offset.
+        let mut definitions = Vec::new();
+        let mut last = last.clone();
+        self.pin_value(&mut last, "length", &mut definitions);
+        let [from, to] = [first, &last].map(|limit| self.substituted(position, key, limit));
+        let part = self.apply(Op::SubSeq, vec![(**sequence).clone(), from, to], ty.clone());
+        let empty = self.node(ExprKind::Tuple(Vec::new()), ty.clone());
+        Some(self.let_in(
+            definitions,
+            self.branch(self.test(last, Op::Less, first.clone()), empty, part),
+        ))
+    }
+
+    /// Rewrites `{IF p THEN e ELSE x : x \in S}` as the replacement of the elements that satisfy `p`.
+    pub(super) fn replacement(&self, e: &Expr) -> Option<Expr> {
+        let (name, set, body) =
+            as_image(e).filter(|(_, set, _)| is_path(set) && self.ty(set) == self.ty(e))?;
+        let (condition, value) = match &body.kind {
+            ExprKind::If(condition, then, otherwise) if is_name(otherwise, name) => {
+                ((**condition).clone(), then)
+            }
+            ExprKind::If(condition, then, otherwise) if is_name(then, name) => {
+                (self.not(condition), otherwise)
+            }
+            _ => return None,
+        };
+
+        let mut definitions = Vec::new();
+        let replaced = self.define(
+            "replaced",
+            self.copy(&self.filter(name, set.clone(), condition)),
+            &mut definitions,
+        );
+        let added = self.cast(
+            self.image(name, replaced.clone(), (**value).clone()),
+            &self.ty(e),
+        );
+        let kept = self.infix(set.clone(), Op::Difference, replaced);
+        self.is_pure(e)
+            .then(|| self.let_in(definitions, self.infix(kept, Op::Union, added)))
     }
 
     /// Returns `function` restricted to `set`, if `set` is its domain without some keys.
