@@ -107,8 +107,8 @@ impl Emitter<'_> {
         strict
     }
 
-    /// Returns `true` if the operator with this `body` evaluates `parameter` on every path. The sets that the operator
-    /// iterates over are assumed to be non-empty.
+    /// Returns `true` if the operator with this `body` evaluates `parameter` on every path. The released signatures
+    /// rest on the assumption that no loop is empty, but code must not.
     ///
     /// If the result is `true`, the caller may evaluate the argument before the call. An error in the argument would
     /// occur inside the operator anyway.
@@ -116,7 +116,7 @@ impl Emitter<'_> {
         if let Some(cached) = self.strict_parameters.borrow().get(&parameter) {
             return *cached;
         }
-        let is_strict = self.uses(body, parameter, true);
+        let is_strict = self.uses(body, parameter, self.is_for_signatures);
         self.strict_parameters
             .borrow_mut()
             .insert(parameter, is_strict);
