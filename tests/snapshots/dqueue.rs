@@ -24,7 +24,7 @@
 mod model {
     use ::mpcal_runtime::generated as rt;
 
-    const _: () = rt::assert_version("0.1.3");
+    const _: () = rt::assert_version("0.1.4");
 
     /// The hash that identifies this model. A node rejects peers whose hash differs.
     pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0x72d9_9fcb_5f11_13a4);
