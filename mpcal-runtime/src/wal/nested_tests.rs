@@ -263,6 +263,15 @@ fn a_small_edit_has_a_small_delta_at_any_depth() {
     history.assert_replays(&all(1));
 }
 
+#[test]
+fn a_delta_reaches_into_an_option() {
+    let mut history = History::<Option<Seq<i64>>>::new(None);
+    history.log(|value| *value = Some((0..500).collect()));
+
+    assert!(history.log(|value| value.as_mut().unwrap().push(1)) < 16);
+    history.assert_replays(&None);
+}
+
 thread_local! {
     static VISITS: Cell<usize> = const { Cell::new(0) };
 }

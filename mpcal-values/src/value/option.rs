@@ -24,6 +24,8 @@ impl<T: Data> Data for Option<T> {
     fn schema() -> Option<Schema> {
         T::schema().map(option_schema)
     }
+
+    crate::__deltas!(wrappers 1 { Some });
 }
 
 /// The accessors that `Option` shares with generated enums such as `IntOrNull`.

@@ -33,7 +33,7 @@ struct Field<S, T: Data> {
 
 impl<S, T: Data> Local<S> for Field<S, T> {
     fn load(&mut self, state: &mut S, section: &mut Section) -> StepResult<()> {
-        // The stored copy tracks its changes, which makes the next delta cheap.
+        // Sharing memory with the stored copy makes the next delta cheap.
         *(self.of)(state) = self.stored.read(section, &())?;
         Ok(())
     }
