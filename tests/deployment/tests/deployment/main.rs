@@ -19,6 +19,7 @@ mod opaque_compiler;
 mod opaque_renaming;
 mod opaque_values;
 mod open_sets;
+mod payloads;
 mod progress;
 mod ready_sets;
 mod replication;
