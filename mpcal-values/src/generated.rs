@@ -461,6 +461,18 @@ pub fn of_another_kind(expected: &str, value: &impl Data) -> EvalError {
     EvalError(format!("expected {expected}, found {}", value.to_value()))
 }
 
+/// Evaluates `Len(function)` without converting the function to a sequence.
+///
+/// # Errors
+/// Fails unless the domain is `1..n`.
+pub fn function_len<T: Data>(function: &crate::Function<i64, T>) -> Eval<i64> {
+    let length = function.len() as i64;
+    if function.count_in(&1, Some(&(length + 1))) < function.len() {
+        return Err(of_another_kind("a sequence", function));
+    }
+    Ok(length)
+}
+
 /// Evaluates `a = b` for two values of different kinds, such as an integer and a string.
 ///
 /// # Errors

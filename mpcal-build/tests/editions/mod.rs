@@ -11,7 +11,8 @@ fn service(variables: &str, step: &str, choices: &str) -> Project {
             r"---- MODULE e{edition} ----
 \* @edition: {edition};
 EXTENDS Integers, Sequences, TLC, SequencesExt
-CONSTANTS Nil, Workers, Supplied(_)
+CONSTANTS Nil, Workers, Unset, Supplied(_)
+ASSUME 1 \in Nat \ {{0}}
 Empty == [k \in {{}} |-> {{}}]
 Keep(q, item) == Append(q, item)
 (* --mpcal M {{
@@ -101,6 +102,15 @@ fn a_value_or_nil_is_an_option_unless_choose_sees_its_order() {
         "x = Nil",
         r"x := CHOOSE w \in Workers \cup {Nil} : TRUE",
         &["x: AtomOrNil"],
+    );
+}
+
+#[test]
+fn an_unconfigured_constant_is_not_taken_for_a_set_of_itself() {
+    assert_types(
+        "x = {}",
+        "x := Unset; x := {Unset}",
+        &["unset: Atom", "x: AtomOrSet"],
     );
 }
 

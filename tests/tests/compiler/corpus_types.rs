@@ -83,11 +83,13 @@ fn compile(model: &Path, edition: u8) -> Option<String> {
 
 /// Returns the code of the steps and operators, without comments and spaces.
 fn step_code(rust: &str) -> String {
-    let steps = rust
-        .lines()
-        .map(str::trim)
-        .take_while(|line| !line.starts_with("pub mod in_memory"));
-    steps
+    let steps = rust.split("pub mod in_memory").next().unwrap_or_default();
+    // An `ASSUME` is evaluated once, when a node starts.
+    let items = steps
+        .split("\n        }\n")
+        .filter(|item| !item.contains("rt::assume("));
+    let lines = items.flat_map(str::lines).map(str::trim);
+    lines
         .filter(|line| !line.starts_with("//"))
         .collect::<String>()
         .replace(' ', "")
@@ -108,6 +110,7 @@ fn conversions(code: &str) -> Vec<String> {
             "rt::Seq::",
             "rt::range(",
             "rt::function_set(",
+            "rt::common_keys(",
         ];
         starts.iter().any(|start| operand.starts_with(start)) && !operand.starts_with("self.state.")
     };

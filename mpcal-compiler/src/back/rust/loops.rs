@@ -430,7 +430,7 @@ impl Emitter<'_> {
         }
     }
 
-    fn element_type(&self, binding: &Binding) -> Type {
+    pub(super) fn element_type(&self, binding: &Binding) -> Type {
         let type_of = |name: &BoundId| self.types.bounds[name.index()].clone();
         if binding.tuple {
             Type::Tuple(binding.names.iter().map(type_of).collect())

@@ -321,7 +321,10 @@ impl Emitter<'_> {
             Runtime::None(why) => self.unsupported_expr(e, &format!("`{}`", op.name), why),
             Runtime::Function(function) => {
                 let name = function.name;
-                if let Some(code) = self.on_strings(op, name, args, s) {
+                if let Some(code) = self
+                    .on_strings(op, name, args, s)
+                    .or_else(|| self.function_length(op.id, args, s))
+                {
                     return code;
                 }
                 if let Some(size) = (op.id == Op::Cardinality)
@@ -448,8 +451,8 @@ impl Emitter<'_> {
             }
             Op::Product => {
                 let items = match self.type_of(e) {
-                    Type::Set(t) => match *t {
-                        Type::Tuple(items) if items.len() == args.len() => items,
+                    Type::Set(t) => match super::unions::members(&t) {
+                        [Type::Tuple(items)] if items.len() == args.len() => items.clone(),
                         _ => vec![Type::Value; args.len()],
                     },
                     _ => vec![Type::Value; args.len()],

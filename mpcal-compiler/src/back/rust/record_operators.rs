@@ -13,7 +13,7 @@ use super::unions::{match_on, members};
 use super::Emitter;
 use crate::base::operators::Op;
 use crate::base::symbol::Symbol;
-use crate::ir::resolved::{Expr, ExprKind};
+use crate::ir::resolved::{Binding, Expr, ExprKind};
 use crate::ir::types::{Shape, Tag, Type};
 
 impl Emitter<'_> {
@@ -39,6 +39,13 @@ impl Emitter<'_> {
                     rust!(rt::single(#argument, #result)),
                     self.type_of(e),
                 ))
+            }
+            (ExprKind::Function(bindings, body), Type::Function(key, value)) => {
+                // The function may share its type with others, whose keys are not such tuples.
+                let tuple = self.tuple_key(bindings).filter(|tuple| *tuple != **key)?;
+                let function = self.value_loop("function", bindings, body, value, s);
+                let built = Code::owned(function, Type::Function(Box::new(tuple), value.clone()));
+                Some(self.coerce(built, self.types.of(e.id)))
             }
             (ExprKind::Field(base, name), _) => {
                 let function = self
@@ -96,6 +103,37 @@ impl Emitter<'_> {
         let kinds = members(self.types.of(e.id));
         let at = Self::indexable_kind(kinds, true)?;
         (Self::indexable_kind(kinds, false) == Some(at)).then(|| &kinds[at])
+    }
+
+    /// Returns the type of the keys that `bindings` produce, or `None` if they bind a single name.
+    fn tuple_key(&self, bindings: &[Binding]) -> Option<Type> {
+        let mut items = Vec::new();
+        for binding in bindings {
+            let count = if binding.tuple {
+                1
+            } else {
+                binding.names.len()
+            };
+            items.extend(std::iter::repeat_n(self.element_type(binding), count));
+        }
+
+        if items.len() > 1 {
+            return Some(Type::Tuple(items));
+        }
+        items.pop().filter(|_| bindings[0].tuple)
+    }
+
+    /// Generates `Len(f)` for a function on integers, in either edition. Returns `None` for any other call.
+    pub(super) fn function_length(&self, op: Op, operands: &[Expr], s: &Scope) -> Option<Code> {
+        let operand = operands.first().filter(|_| op == Op::Len)?;
+        let ty = self
+            .indexable(operand)
+            .filter(|t| matches!(t, Type::Function(key, _) if **key == Type::Int))?;
+        let function = self.code_as(operand, ty, s).into_ref();
+        Some(Code::owned(
+            rust!(rt::function_len(#function)).tried(),
+            Type::Int,
+        ))
     }
 
     fn code_as(&self, e: &Expr, ty: &Type, s: &Scope) -> Code {

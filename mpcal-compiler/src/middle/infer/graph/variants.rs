@@ -12,9 +12,7 @@ use crate::middle::infer::generate::RecordLiteral;
 use crate::middle::infer::solve::Constraint;
 
 /// The customary names of a field that tells variants apart.
-const DISCRIMINANT_NAMES: [&str; 8] = [
-    "cmd", "command", "kind", "mtype", "op", "status", "tag", "type",
-];
+const DISCRIMINANT_NAMES: [&str; 7] = ["cmd", "command", "kind", "mtype", "op", "status", "type"];
 
 /// The number of literals of one type beyond which the tags that `@@` produces are no longer tracked.
 const MAX_MERGED_LITERALS: usize = 256;
@@ -161,8 +159,21 @@ impl Graph {
         (names_variants && record.map.is_none()).then_some((is_customary, tested_count, tags))
     }
 
+    /// Returns the strings of each field such as `op` that the model tests. An `else` usually stands for the last case.
+    fn tested_cases(&self) -> BTreeSet<MemberId> {
+        let mut cases = BTreeSet::new();
+        for (part, id) in self.members.iter().flat_map(|member| &member.parts) {
+            if matches!(part, Part::Field(name) if DISCRIMINANT_NAMES.contains(&&**name)) {
+                let strings = self.get(*id, Kind::Str);
+                cases.extend(strings.filter(|strings| !self.member(*strings).compared.is_empty()));
+            }
+        }
+        cases
+    }
+
     /// Lets constants and sampled inputs hold strings and model values that the model does not name.
     pub(super) fn open_inputs(&mut self, boundary: &Boundary) {
+        let cases = self.tested_cases();
         let constants = self.reachable(&boundary.constants);
         for &id in constants.union(&self.reachable(&boundary.sampled)) {
             // Model values next to other values are placeholders, not samples.
@@ -171,8 +182,10 @@ impl Graph {
                 .filter(|_| self.holds_only_placeholders(id));
 
             for tags in self.get(id, Kind::Str).into_iter().chain(models) {
+                let names_cases = cases.contains(&tags);
                 let tags = self.member_mut(tags);
-                let is_enumeration = tags.names.len() > 1 && tags.names == tags.compared;
+                let is_enumeration =
+                    tags.names.len() > 1 && (names_cases || tags.names == tags.compared);
                 tags.is_open |= constants.contains(&id) || !is_enumeration;
             }
         }
