@@ -115,6 +115,17 @@ fn an_unconfigured_constant_is_not_taken_for_a_set_of_itself() {
 }
 
 #[test]
+fn a_guard_unwraps_an_entry_until_it_may_change() {
+    let variables = "x = <<1, Nil>>, y = 0";
+    assert_types(variables, "if (x[r.n] # Nil) { y := x[r.n] }", &["y: i64"]);
+    assert_types(
+        variables,
+        "if (x[r.n] # Nil) { x[1] := Nil; y := x[r.n] }",
+        &["y: Option<i64>"],
+    );
+}
+
+#[test]
 fn records_keep_their_fields() {
     assert_types(
         "x = Nil",

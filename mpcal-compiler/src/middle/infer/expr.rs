@@ -142,7 +142,8 @@ impl Generator<'_> {
             ExprKind::Index(f, i) => {
                 let f = self.expr(f);
                 let it = self.expr(i);
-                self.indexed(f, i, it, false)
+                let entry = self.indexed(f, i, it, false);
+                self.narrowed(e, entry)
             }
             ExprKind::Field(r, field) => {
                 let r = self.expr(r);
@@ -153,7 +154,7 @@ impl Generator<'_> {
                     out,
                     written: false,
                 });
-                out
+                self.narrowed(e, out)
             }
             ExprKind::Tuple(items) => {
                 let items = items.iter().map(|e| self.expr_in_location(e)).collect();

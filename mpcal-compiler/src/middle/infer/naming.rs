@@ -71,7 +71,7 @@ pub(super) fn optional_name(
         .iter()
         .map(|(tag, _)| capitalized(tag.text()))
         .collect();
-    let value = short_name(t, records)?;
+    let value = short_name(t, records).or_else(|| (*t == Type::Atom).then(|| "Atom".to_owned()))?;
     (others.len() <= MAX_MODEL_VALUES_IN_NAME).then(|| format!("{value}Or{}", others.join("Or")))
 }
 

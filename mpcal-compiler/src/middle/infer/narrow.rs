@@ -9,19 +9,36 @@ use super::generate::Generator;
 use super::solve::{Constraint, TypeId};
 use super::tags::Tag;
 use crate::base::operators::Op;
+use crate::base::symbol::Symbol;
 use crate::ir::normal::Step;
 use crate::ir::resolved::{
     ArchetypeId, Argument, BoundId, Expr, ExprKind, VariableId, VariableKind,
 };
 
 /// A name whose optional type a guard can narrow, such as the `x` in `x # Nil`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum NarrowingSubject {
     Variable(VariableId),
     Bound(BoundId),
     /// The current value of a `ref` parameter. Only a parameter without indices or a mapping macro qualifies, because
     /// all its reads return the same value until it is written.
     Read(VariableId),
+    SelfId,
+    /// A field such as `m.value`, which only edition 2 narrows.
+    Field(Box<NarrowingSubject>, Symbol),
+    /// An entry such as `store[key]`, which only edition 2 narrows.
+    Entry(Box<[NarrowingSubject; 2]>),
+}
+
+impl NarrowingSubject {
+    /// Returns `true` if a change of `name` can change the subject.
+    fn depends_on(&self, name: &Self) -> bool {
+        match self {
+            Self::Variable(_) | Self::Bound(_) | Self::Read(_) | Self::SelfId => self == name,
+            Self::Field(record, _) => record.depends_on(name),
+            Self::Entry(parts) => parts.iter().any(|part| part.depends_on(name)),
+        }
+    }
 }
 
 /// A known inequality between a name and a model value, such as `x # Nil`. It narrows the name's optional type.
@@ -84,6 +101,14 @@ impl Generator<'_> {
     fn subject(&self, e: &Expr) -> Option<NarrowingSubject> {
         match e.kind {
             ExprKind::Variable(id) => Some(NarrowingSubject::Variable(id)),
+            ExprKind::SelfId => Some(NarrowingSubject::SelfId),
+            ExprKind::Field(ref record, name) if self.solver.uses_graph => Some(
+                NarrowingSubject::Field(Box::new(self.subject(record)?), name),
+            ),
+            ExprKind::Index(ref function, ref key) if self.solver.uses_graph => {
+                let parts = [self.subject(function)?, self.subject(key)?];
+                Some(NarrowingSubject::Entry(Box::new(parts)))
+            }
             ExprKind::Bound(id) => Some(
                 self.reads
                     .get(&id)
@@ -194,7 +219,7 @@ impl Generator<'_> {
         step.each(&mut |s| match s {
             Step::Assign { variable, .. } => self
                 .facts
-                .retain(|(s, _)| *s != NarrowingSubject::Variable(*variable)),
+                .retain(|(s, _)| !s.depends_on(&NarrowingSubject::Variable(*variable))),
             // After a write, the names from earlier reads hold stale values.
             Step::Write { parameter, .. } => {
                 let written: Vec<_> = self
@@ -203,9 +228,11 @@ impl Generator<'_> {
                     .copied()
                     .filter(|p| self.may_alias(*parameter, *p))
                     .collect();
-                self.facts.retain(
-                    |(s, _)| !matches!(s, NarrowingSubject::Read(p) if written.contains(p)),
-                );
+                self.facts.retain(|(s, _)| {
+                    !written
+                        .iter()
+                        .any(|p| s.depends_on(&NarrowingSubject::Read(*p)))
+                });
                 self.reads.retain(|_, p| !written.contains(p));
             }
             _ => {}

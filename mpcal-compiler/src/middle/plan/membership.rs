@@ -3,6 +3,7 @@
 use super::sets::{is_composite, is_primitive};
 use super::terms::{as_filter, builtin, children, is_path};
 use super::{Intrinsic, Planner};
+use crate::base::edition::Edition;
 use crate::base::operators::Op;
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::{Expr, ExprKind, LetDefinition};
@@ -26,8 +27,19 @@ impl Planner<'_> {
         let mut element = element.clone();
         let is_split =
             is_composite(&set) || matches!(set.kind, ExprKind::Filter(..) | ExprKind::If(..));
-        if is_split {
+        let is_unwrapped = self.tests_payload(&element, &set);
+        if is_split || is_unwrapped {
             self.pin_value(&mut element, "element", &mut definitions);
+        }
+
+        if let (Type::Optional(id, payload), true) = (self.ty(&element), is_unwrapped) {
+            let mut tests = Vec::new();
+            for (tag, _) in &self.written.types.enums[id].tags {
+                let placeholder = self.node(ExprKind::ModelValue(*tag.text()), self.ty(&element));
+                tests.push(self.test(element.clone(), Op::NotEqual, placeholder));
+            }
+            tests.push(self.member(&self.cast(element, &payload), set, mismatch));
+            return self.let_in(definitions, self.and(tests));
         }
 
         let test = self
@@ -37,6 +49,24 @@ impl Planner<'_> {
                 self.lookup(element, set, mismatch)
             });
         self.let_in(definitions, test)
+    }
+
+    /// Returns `true` if `element` may be a placeholder, and the form of `set` shows that it has no model value.
+    fn tests_payload(&self, element: &Expr, set: &Expr) -> bool {
+        let has_no_model_value =
+            matches!(set.kind, ExprKind::RecordSet(_) | ExprKind::FunctionSet(..))
+                || matches!(
+                    builtin(set),
+                    Some((
+                        Op::Nat | Op::Int | Op::String | Op::Seq | Op::PowerSet | Op::Product,
+                        _
+                    ))
+                );
+
+        self.written.model.edition >= Edition::Second
+            && has_no_model_value
+            && matches!(self.ty(element), Type::Optional(..))
+            && !(self.may_be_unassigned)(element)
     }
 
     /// Returns a test of `element \in set` that leaves the form of `set` to the back end.
