@@ -7,9 +7,9 @@
 //! For example, `await due[x] /\ count > 0` gives "the timer `due[x]` is pending". The second conjunct is ignored,
 //! which only makes the runtime try more elements.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
-use crate::base::operators::Op;
+use crate::base::operators::{Op, Operator};
 use crate::ir::alpha_rename::free::FreeName;
 use crate::ir::normal::{Block, End, Step};
 use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, Standard, VariableId};
@@ -83,6 +83,70 @@ impl<'a> BlockerSearch<'a> {
         let mut parts: Vec<_> = steps.iter().map(|step| search.step(step)).collect();
         parts.extend(end.map(|end| search.end(end)));
         any(parts)
+    }
+
+    /// Returns `true` if the condition of [`find`](Self::find) holds whenever a guard or a read blocks, so that no
+    /// blocked element is tried twice. `unmapped` has the parameters that are plain variables.
+    pub(crate) fn is_complete(
+        &self,
+        steps: &[Step],
+        end: Option<&End>,
+        unmapped: &HashSet<VariableId>,
+    ) -> bool {
+        let mut search = self.clone();
+        for step in steps {
+            let is_covered = if let Step::Await(guard) = step {
+                search.decides(guard, false)
+            } else if let Step::Read {
+                bound,
+                parameter,
+                indices,
+                ..
+            } = step
+            {
+                unmapped.contains(parameter)
+                    || search.is_mapped_via(*parameter, NON_BLOCKING)
+                    || search.read(*bound, *parameter, indices).is_some()
+            } else {
+                let is_opaque =
+                    matches!(step, Step::If(condition, ..) if search.stable(condition).is_none());
+                step.inner()
+                    .into_iter()
+                    .all(|branch| search.covers_branch(branch, None, is_opaque, unmapped))
+            };
+            if !is_covered {
+                return false;
+            }
+            search.step(step);
+        }
+
+        let is_opaque =
+            matches!(end, Some(End::If(condition, ..)) if search.stable(condition).is_none());
+        let mut blocks = end.into_iter().flat_map(End::blocks);
+        blocks
+            .all(|block| search.covers_branch(&block.steps, Some(&block.end), is_opaque, unmapped))
+    }
+
+    /// Like [`is_complete`](Self::is_complete). A branch is opaque if a condition cannot tell whether it is taken.
+    fn covers_branch(
+        &self,
+        steps: &[Step],
+        end: Option<&End>,
+        is_opaque: bool,
+        unmapped: &HashSet<VariableId>,
+    ) -> bool {
+        self.is_complete(steps, end, unmapped) && (!is_opaque || self.find(steps, end).is_none())
+    }
+
+    /// Returns `true` if [`implying`](Self::implying) ignores no operand of `condition`.
+    fn decides(&self, condition: &Expr, value: bool) -> bool {
+        if let ExprKind::And(items) | ExprKind::Or(items) = &condition.kind {
+            return items.iter().all(|item| self.decides(item, value));
+        }
+        if let ExprKind::Builtin(Operator { id: Op::Not, .. }, items) = &condition.kind {
+            return self.decides(&items[0], !value);
+        }
+        self.implying(condition, value).is_some()
     }
 
     fn step(&mut self, step: &Step) -> Option<Blocker> {
@@ -286,6 +350,15 @@ impl<'a> BlockerSearch<'a> {
             && name_of(key) == Some(FreeName::Bound(self.element))
     }
 }
+
+/// The standard macros whose reads always yield a value.
+const NON_BLOCKING: &[Standard] = &[
+    Standard::Timer,
+    Standard::Timeout,
+    Standard::Lease,
+    Standard::LeaseGrant,
+    Standard::FailureDetector,
+];
 
 /// The built-in operators that a stable expression may use. They have no effects, and enumerate nothing.
 const CHEAP_OPERATORS: &[Op] = &[

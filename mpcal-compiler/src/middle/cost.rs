@@ -21,6 +21,7 @@ use crate::ir::normal::{End, Step};
 use crate::ir::production;
 use crate::ir::resolved::{BoundId, Expr, ExprId, ExprKind, LetDefinition, VariableId};
 use crate::ir::types::Type;
+use crate::middle::blockers::BlockerSearch;
 use crate::middle::infer::TypedModel;
 use crate::middle::plan::terms::{builtin, is_same};
 
@@ -176,7 +177,7 @@ impl<'p> Analysis<'p> {
 
                 // Each element that a guard rejects costs another attempt.
                 self.enter(set);
-                let tries_all = self.may_reject(set, rest, end);
+                let tries_all = self.may_reject(*bound, set, rest, end);
                 cost.add(&if tries_all {
                     self.repeated(&choices.count, &attempt)
                 } else {
@@ -274,9 +275,20 @@ impl<'p> Analysis<'p> {
         count.mentions(&|name| self.growing.contains(name))
     }
 
-    /// Returns `true` if a guard after `with (x \in set)` reads state other than the entry for `x`. The runtime skips
-    /// the elements that any other guard rejects.
-    fn may_reject(&self, set: &Expr, rest: &[Step], end: Option<&End>) -> bool {
+    /// Returns `true` if the code after `with (element \in set)` may block an element that the runtime cannot skip.
+    fn may_reject(&self, element: BoundId, set: &Expr, rest: &[Step], end: Option<&End>) -> bool {
+        let function = match builtin(set) {
+            Some((Op::Domain, [function])) => Some(function),
+            _ => None,
+        };
+        let function = function
+            .filter(|function| matches!(self.plan.types.of(function.id), Type::Function(..)));
+        let resource_of = Some::<VariableId>;
+        let search = BlockerSearch::new(&self.plan.model, element, function, &resource_of);
+        if !search.is_complete(rest, end, &self.unmapped) {
+            return true;
+        }
+
         let mut steps = Vec::new();
         rest.iter()
             .for_each(|step| step.each(&mut |step| steps.push(step)));
@@ -284,23 +296,7 @@ impl<'p> Analysis<'p> {
             block.each_step(&mut |step| steps.push(step));
         }
 
-        let is_answer = |name: BoundId| {
-            steps.iter().any(|step| {
-                matches!(step, Step::Read { bound, parameter, indices, .. } if *bound == name && !indices.is_empty() && !self.unmapped.contains(parameter))
-            })
-        };
-        let reads_state = |guard: &Expr| {
-            let names = crate::ir::alpha_rename::free::free_names(guard, &HashSet::new());
-            let bound_count = names
-                .iter()
-                .filter(|name| matches!(name.kind(), ExprKind::Bound(name) if !is_answer(name)))
-                .count();
-            let is_other = |e: &Expr| !matches!(builtin(set), Some((Op::Domain, [function])) if is_same(function, e));
-            bound_count > 1
-                || guard.any(&mut |e| matches!(e.kind, ExprKind::Variable(_)) && is_other(e))
-        };
         steps.iter().any(|step| match step {
-            Step::Await(guard) => reads_state(guard),
             Step::Pick { set: inner, .. } => {
                 !matches!(inner.kind, ExprKind::Set(_)) && !is_same(inner, set)
             }

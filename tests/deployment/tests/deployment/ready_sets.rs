@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use mpcal_compiler::{Compilation, Options, Source};
 use mpcal_runtime::resource::{input, output, Family, Input, InputSender, Output, OutputReceiver};
 use mpcal_runtime::standard::{CallConfig, Countdown, Service};
 use mpcal_runtime::{Archetype, Driver, Progress};
@@ -167,4 +168,45 @@ async fn a_range_is_not_built() {
     let mut process = poller();
     process.order([4_000_000_000]).await;
     assert_eq!(process.run_for(seconds(1)).await, [2]);
+}
+
+#[test]
+fn a_choice_is_stated_as_a_scan_unless_it_skips() {
+    let cases = [
+        (r"with (x \in s) await due[x]", true),
+        (r"with (x \in DOMAIN f) await f[x] > 5 /\ due[f[x]]", true),
+        (r"with (x \in DOMAIN q) await q[x] > 5", false),
+        (r"with (x \in DOMAIN f) await f[x] \notin DOMAIN f", false),
+        (r"with (x \in s) await \E d \in {2, 3} : x % d = 0", false),
+        (r"with (x \in s) await due[f[x]]", false),
+        (r"with (x \in s) await ~due[x]", false),
+        (r"with (x \in s) if (f[x] > 0) await due[x]", false),
+    ];
+
+    for (statement, skips) in cases {
+        let text = format!(
+            "---- MODULE M ----
+            EXTENDS Integers, Sequences, TLC
+            (* --mpcal M {{
+              import Timer;
+              archetype A(ref due[_]) variables q = Append(<<>>, 1), f = 0 :> 0, s = {{1}}; {{ wait: {statement}; }}
+              variables due = [x \\in 0..1 |-> FALSE];
+              process (a = 1) == instance A(ref due[_]) mapping due[_] via Timer;
+            }} *)
+            ===="
+        );
+        let compilation =
+            Compilation::new(Source::new("M.tla", text), &|_| None, Options::default());
+
+        assert_eq!(
+            compilation.rust().unwrap().contains("pick_ready"),
+            skips,
+            "{statement}"
+        );
+        assert_eq!(
+            compilation.label_costs()[0].2 == "O(1)",
+            skips,
+            "{statement}"
+        );
+    }
 }
