@@ -93,7 +93,18 @@ fn only_liveness_may_be_skipped() {
     for (property, expected) in [
         ("[][x' < x]_x", Unknown),
         ("x = 0", Unknown),
-        ("~<>(x = 2)", Unknown),
+        ("~<>(x = 1)", False),
+        ("x = 2 ~> FALSE", Unknown),
+        (r"\A n \in {0, -1} : [](x > n)", Proved),
+        (r"\A n \in {x} : [](x = n)", Unknown),
+        (
+            r"LET Both(F, G) == F /\ G  L == <>(x = 2) IN Both(L, L)",
+            Proved,
+        ),
+        (
+            r"LET Both(F, G) == F /\ G IN Both(<>(x = 2), [](x = 1))",
+            Unknown,
+        ),
         ("[](x = 1 => [](x = 1))", Unknown),
         (r"\A n \in 1..2 : <>(x = n) /\ [](x # n)", Unknown),
         (r"[](x > 1) /\ <>(x = 2)", False),
