@@ -158,9 +158,9 @@ impl<C: DurableCell> DurableHandle<C> {
             let is_stored = content.is_some();
             let mut state = match (content, converter) {
                 (Some(content), Some(converter)) => converter.variable(content, &initial)?,
-                (Some(content), None) => {
-                    content.take(initial).ok_or_else(|| types.undecodable())?
-                }
+                (Some(content), None) => content
+                    .take_or_replay(initial)
+                    .ok_or_else(|| types.undecodable())?,
                 (None, _) => initial,
             };
             state.mark();

@@ -11,8 +11,8 @@ use serde::de::DeserializeOwned;
 
 use super::catalog::ChangeEmitter;
 use super::entry::{
-    apply_change, encode_in_chunks, frame, parse_intention, supersedes_earlier, take_framed,
-    EncodedParts, Entry, NamedChanges,
+    apply_change, encode_in_chunks, frame, is_nested, parse_intention, supersedes_earlier,
+    take_framed, EncodedParts, Entry, NamedChanges,
 };
 use super::entry::{ALL_ENTRIES, CHUNK_BYTES, DESCRIPTOR, ENTRIES, RECORD, SEVERAL, WHOLE};
 use super::extent::{Extent, FileOffset};
@@ -45,6 +45,8 @@ pub(crate) struct ResourceContent {
     /// This has two causes. Decoding frees `chunks` as it goes, and may fail halfway. Or a resource was dropped, and
     /// its value could not be encoded to be kept here.
     is_lost: bool,
+    /// `true` if any nested delta was added.
+    has_nested: bool,
 }
 
 impl ResourceContent {
@@ -123,6 +125,7 @@ impl ResourceContent {
             return None;
         }
 
+        self.has_nested |= is_nested(change);
         match end.filter(|_| self.chunks.len() >= MAX_RECOVERED_CHUNKS) {
             Some(end) => self.extents.push(Extent::new(change, end)),
             None => self.push(change),
@@ -239,6 +242,17 @@ impl ResourceContent {
     /// decode, the stored value is therefore unavailable until the log is opened again.
     pub(crate) fn take<T: Data>(&mut self, value: T) -> Option<T> {
         with_interning(|| self.apply_to(value))
+    }
+
+    /// Rebuilds the value like [`take`](Self::take), or else by the stored schema. A hand-written type may replace a
+    /// generated one with the same schema, but cannot apply its nested deltas.
+    pub(crate) fn take_or_replay<T: Data>(&mut self, value: T) -> Option<T> {
+        let copy = self.has_nested.then(|| self.clone());
+        self.take(value).or_else(|| {
+            let mut copy = copy?;
+            copy.load().ok()?;
+            decode(&copy.encode_by_schema()?)
+        })
     }
 
     fn apply_to<T: Data>(&mut self, mut value: T) -> Option<T> {

@@ -272,6 +272,40 @@ fn a_delta_reaches_into_an_option() {
     history.assert_replays(&None);
 }
 
+#[test]
+fn an_edited_element_stays_distinct_from_one_with_an_equal_prefix() {
+    let element = |id: i64, first: i64| {
+        let mut counts: Function<i64, i64> = (1..=100).map(|n| (n, n)).collect();
+        counts.insert(1, first);
+        (counts, id)
+    };
+
+    let mut history = History::new(Set::from([element(1, 0), element(2, 7)]));
+    assert!(history.log(|set| *set = Set::from([element(1, 7), element(2, 7)])) < 32);
+    history.assert_replays(&Set::new());
+}
+
+#[test]
+fn a_hand_written_type_reads_the_deltas_of_its_schema() {
+    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+    struct Wrapper(Queues);
+
+    impl Data for Wrapper {
+        fn to_value(&self) -> Value {
+            self.0.to_value()
+        }
+
+        fn from_value(value: &Value) -> Eval<Self> {
+            Queues::from_value(value).map(Self)
+        }
+    }
+
+    let mut history = History::new(queues(0..100));
+    history.log(|value| *value = queues(0..101));
+    let read = history.content.take_or_replay(Wrapper(Queues::new()));
+    assert_eq!(read, Some(Wrapper(history.value)));
+}
+
 thread_local! {
     static VISITS: Cell<usize> = const { Cell::new(0) };
 }

@@ -1,5 +1,6 @@
 //! A persistent list: the typed interface of a [`Tree`].
 
+use std::cmp::Ordering;
 use std::marker::PhantomData;
 use std::ops::Range;
 
@@ -224,6 +225,27 @@ impl<T: Item + PartialEq> List<T> {
     pub(crate) fn first_difference<'l>(&'l self, other: &'l Self) -> Option<(&'l T, &'l T)> {
         let at = self.common_prefix(other);
         Some((self.get(at)?, other.get(at)?))
+    }
+}
+
+impl<T: Item + Ord> List<T> {
+    /// Compares the first `len` items lexicographically. Returns the order with the position that decides it, or `len`.
+    pub(crate) fn compare_prefix(&self, other: &Self, len: usize) -> (Ordering, usize) {
+        let mut rest = Run::prefix(len);
+        loop {
+            rest = rest.skip(self.count_equal(other, rest));
+            if rest.len == 0 {
+                return (Ordering::Equal, len);
+            }
+
+            // Unequal items may tie: a `Value::Function` on `1..n` sorts like its `Value::Seq`. The replay of a log
+            // puts such values into sets, and would lose an element if the tie ended the comparison.
+            let order = self.at(rest.new).cmp(other.at(rest.old));
+            if order.is_ne() {
+                return (order, rest.new);
+            }
+            rest = rest.skip(1);
+        }
     }
 }
 

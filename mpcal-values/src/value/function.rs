@@ -19,7 +19,6 @@ use super::changes::{Change, Changes, Parts};
 use super::set::{self, Difference};
 use crate::persistent::iter;
 use crate::persistent::list::List;
-use crate::persistent::sharing::Run;
 use crate::{Data, Eval, EvalError, Set};
 
 /// A TLA+ function with a finite domain: a persistent map that iterates in key order.
@@ -366,13 +365,9 @@ impl<K: Data, V: Data> Ord for Function<K, V> {
             return self.len().cmp(&other.len());
         }
 
-        let equal_keys = Run::prefix(self.keys.common_prefix(&other.keys));
-        let at = self.values.count_equal(&other.values, equal_keys);
-        if at < equal_keys.len {
-            self.values.at(at).cmp(other.values.at(at))
-        } else {
-            self.keys.get(at).cmp(&other.keys.get(at))
-        }
+        let (key_order, equal_key_count) = self.keys.compare_elements(&other.keys);
+        let (value_order, _) = self.values.compare_prefix(&other.values, equal_key_count);
+        value_order.then(key_order)
     }
 }
 

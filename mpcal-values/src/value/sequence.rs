@@ -418,10 +418,7 @@ impl<T: Data> Ord for Seq<T> {
         if self.len() != other.len() {
             return self.len().cmp(&other.len());
         }
-        match self.items.first_difference(&other.items) {
-            Some((left, right)) => left.cmp(right),
-            None => Ordering::Equal,
-        }
+        self.items.compare_prefix(&other.items, self.len()).0
     }
 }
 

@@ -327,10 +327,7 @@ impl<T: Data> Ord for Set<T> {
         if self.len() != other.len() {
             return self.len().cmp(&other.len());
         }
-        match self.first_difference(other) {
-            Some((left, right)) => left.cmp(right),
-            None => Ordering::Equal,
-        }
+        self.compare_elements(other).0
     }
 }
 

@@ -145,6 +145,15 @@ impl<T: Data> Set<T> {
         Some((self.get(at)?, other.get(at)?))
     }
 
+    /// Compares two sets of one size. Returns the order with the position that decides it, or with the size.
+    pub(crate) fn compare_elements(&self, other: &Self) -> (Ordering, usize) {
+        if let (Repr::Sorted(left), Repr::Sorted(right)) = (&self.0, &other.0) {
+            return left.list().compare_prefix(right.list(), self.len());
+        }
+        let at = self.common_prefix(other);
+        (self.get(at).cmp(&other.get(at)), at)
+    }
+
     /// Compares this set with `earlier` by a merge join, which skips the elements that they share in memory.
     pub(crate) fn compare_with(&self, earlier: &Self, visit: &mut dyn FnMut(Difference<'_, T>)) {
         let mut old = 0;
