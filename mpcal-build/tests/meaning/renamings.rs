@@ -48,6 +48,23 @@ fn a_written_name_that_leaves_out_a_copy_is_reported() {
             r#"LET here == pc[1] IN here \in {"Done"} \cup {"critical"}"#,
             r#""critical_""#,
         ),
+        (
+            r#"SelectSeq(pc, LAMBDA l : l = "critical") = <<>>"#,
+            r#""critical_""#,
+        ),
+        (
+            r#"LET Has(T(_)) == T(pc[1]) IN Has(LAMBDA l : l = "critical")"#,
+            r#""critical_""#,
+        ),
+        (
+            r#"LET In(q) == pc[q] = "critical"  One(T(_)) == T(1) IN In(2) => One(In)"#,
+            r#""critical_""#,
+        ),
+        (r#"pc[1] \in DOMAIN [critical |-> 1]"#, r#""critical_""#),
+        (
+            r#"(pc[1] # "critical" /\ pc[1] \in {"critical_", "Done"})"#,
+            r#""critical_""#,
+        ),
         ("pc[1] = Section", r#""critical_""#),
         ("Locks!Held", r#""critical_""#),
         (r#"pc[1] = "store""#, r#""store_""#),
@@ -69,6 +86,7 @@ fn a_name_that_means_what_it_says_is_accepted() {
         r#"\A q \in ProcSet : pc[q] \in {"critical", "critical_"}"#,
         r#"\A q \in 2..2 : At(q, "critical")"#,
         r#"("Done" \in Values(pc) /\ "critical" \in Values(<<tag>>))"#,
+        r#"pc[1] \in {"critical", "critical_"}"#,
         "spent[2] = 0",
         r"spent \in [2..2 -> Nat]",
         "Values(spent) = {spent_}",

@@ -237,6 +237,7 @@ struct NameUse {
 struct StringUse {
     text: Symbol,
     span: Span,
+    comparison: Span,
     /// The ids of the processes whose part it is, or `None` if it may be any process's.
     ids: Option<Vec<String>>,
 }
@@ -265,6 +266,7 @@ impl<'p> Lint<'p> {
                     let compared = |&(text, span): &(Symbol, Span)| StringUse {
                         text,
                         span,
+                        comparison: e.span,
                         ids: ids.clone(),
                     };
                     uses.strings.extend(other.strings.iter().map(compared));
@@ -355,9 +357,15 @@ impl<'p> Lint<'p> {
             }
 
             let is_missed = |item: &&TranslatedItem| {
-                let is_covered = uses
-                    .iter()
-                    .any(|other| other.text == item.translated && other.may_concern(item));
+                // The new name elsewhere in the definition does not excuse a comparison that never holds.
+                let is_only_about_item = used
+                    .ids
+                    .as_ref()
+                    .is_some_and(|ids| ids.iter().all(|id| item.owner.ids.contains(id)));
+                let is_covered = uses.iter().any(|other| {
+                    let is_near = !is_only_about_item || other.comparison == used.comparison;
+                    is_near && other.text == item.translated && other.may_concern(item)
+                });
                 matches!(item.kind, ItemKind::Label | ItemKind::Procedure)
                     && used.may_concern(item)
                     && !is_covered

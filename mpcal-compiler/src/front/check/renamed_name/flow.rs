@@ -70,6 +70,11 @@ impl<'p> Flow<'p> {
             flow.connect(body);
             next += 1;
         }
+
+        // Only now is it known which operators each operator parameter stands for.
+        for body in flow.bodies.clone() {
+            flow.connect_passed_operators(body);
+        }
         flow
     }
 
@@ -109,6 +114,54 @@ impl<'p> Flow<'p> {
             }
         }
         e.each_child(&mut |child| self.connect(child));
+    }
+
+    /// Supplies the parameters of the operators that the calls in `e` apply indirectly.
+    fn connect_passed_operators(&mut self, e: &'p Expr) {
+        e.each_child(&mut |child| self.connect_passed_operators(child));
+        let (ExprKind::Call(_, arguments)
+        | ExprKind::CallBound(_, arguments)
+        | ExprKind::Builtin(_, arguments)) = &e.kind
+        else {
+            return;
+        };
+
+        let callees = self.inputs_of(e).to_vec();
+        if callees.is_empty() {
+            // A native operator such as `SelectSeq` may pass on a part of any operand.
+            for parameter in self.passed_parameters(arguments.iter().collect()).concat() {
+                for argument in arguments {
+                    self.supply(Node::Local(parameter), argument);
+                }
+            }
+        }
+        for parameters in self.passed_parameters(callees) {
+            for (parameter, argument) in parameters.iter().zip(arguments) {
+                self.supply(Node::Local(*parameter), argument);
+            }
+        }
+    }
+
+    /// Returns the parameters of each operator for which one of the terms in `pending` may stand.
+    fn passed_parameters(&self, mut pending: Vec<&'p Expr>) -> Vec<&'p [BoundId]> {
+        let mut found = Vec::new();
+        let mut visited = HashSet::new();
+        while let Some(e) = pending.pop() {
+            if let ExprKind::Lambda(names, _) = &e.kind {
+                found.push(names.as_slice());
+            } else if self.lacks_arguments(e) && visited.insert(self.node(e)) {
+                found.push(self.parameters_of(self.node(e)));
+                pending.extend_from_slice(self.inputs_of(e));
+            }
+        }
+        found
+    }
+
+    fn lacks_arguments(&self, e: &Expr) -> bool {
+        if let ExprKind::Call(entity, arguments) = &e.kind {
+            return arguments.len() < self.program.entity(*entity).parameters.len();
+        }
+        matches!(&e.kind, ExprKind::CallBound(id, arguments) if arguments.len() < self.program.arity(*id))
     }
 
     fn reach(&mut self, entity: EntityId) {
@@ -196,6 +249,8 @@ impl<'p> Flow<'p> {
         let mut parts = Parts::default();
         let mut visited = HashSet::new();
         let mut pending = vec![e];
+        let mut fields = Vec::new();
+        let mut takes_domain = false;
 
         while let Some(e) = pending.pop() {
             if let Some(node) = self.node(e).filter(|node| visited.insert(*node)) {
@@ -207,6 +262,11 @@ impl<'p> Flow<'p> {
                         .map(Node::Local),
                 );
                 pending.extend(self.inputs_of(e));
+            }
+
+            takes_domain |= matches!(self.operation(e), Some((Op::Domain, _)));
+            if let ExprKind::Record(entries) = &e.kind {
+                fields.extend(entries.iter().map(|(name, _)| (*name, e.span)));
             }
 
             match &e.kind {
@@ -224,6 +284,10 @@ impl<'p> Flow<'p> {
                 ExprKind::Builtin(operator, _) if is_relation(operator.id) => {}
                 _ => e.each_child(&mut |child| pending.push(child)),
             }
+        }
+
+        if takes_domain {
+            parts.strings.append(&mut fields);
         }
         parts
     }
