@@ -56,6 +56,10 @@ pub(crate) struct BlockerSearch<'a> {
     definitions: HashMap<BoundId, Expr>,
     /// The names that are bound to reads of timers, each with the condition that makes it `FALSE`.
     timers: HashMap<BoundId, Blocker>,
+    /// `true` after an `assert`. Skipping an element for a later guard would hide its failure.
+    has_asserted: bool,
+    /// `true` after a call has been started. Reading it in the same step is an error, and not a wait.
+    has_called: bool,
 }
 
 impl<'a> BlockerSearch<'a> {
@@ -74,6 +78,8 @@ impl<'a> BlockerSearch<'a> {
             resource_of,
             definitions: HashMap::new(),
             timers: HashMap::new(),
+            has_asserted: false,
+            has_called: false,
         }
     }
 
@@ -179,8 +185,15 @@ impl<'a> BlockerSearch<'a> {
             | Step::Print(_) => None,
         };
 
-        // A procedure's `ref` parameter may be an alias of the function, so a write counts too.
         step.each(&mut |inner| {
+            self.has_asserted |= matches!(inner, Step::Assert(_));
+            if let Step::Write { parameter, .. } = inner {
+                let resource = (self.resource_of)(*parameter);
+                let is_call = resource.is_some_and(|id| self.is_mapped_via(id, &[Standard::Call]));
+                self.has_called |= is_call;
+            }
+
+            // A procedure's `ref` parameter may be an alias of the function, so a write counts too.
             let is_change = matches!(inner, Step::Assign { .. } | Step::Write { .. });
             if is_change && matches!(self.function, Some(FreeName::Variable(_))) {
                 self.function = None;
@@ -221,7 +234,7 @@ impl<'a> BlockerSearch<'a> {
 
         // A pending call blocks the read itself, whereas a pending timer yields `FALSE`.
         if self.is_mapped_via(resource, &[Standard::Call]) {
-            return Some(pending);
+            return (!self.has_asserted && !self.has_called).then_some(pending);
         }
         if self.is_mapped_via(
             resource,
@@ -249,6 +262,10 @@ impl<'a> BlockerSearch<'a> {
 
     /// Returns a condition that implies `condition = value`.
     fn implying(&self, condition: &Expr, value: bool) -> Option<Blocker> {
+        if self.has_asserted {
+            return None;
+        }
+
         let is_negation = matches!(&condition.kind, ExprKind::Builtin(op, _) if op.id == Op::Not);
         if let Some(stable) = self.stable(condition).filter(|_| !is_negation) {
             return Some(Blocker::Is(stable, value));

@@ -180,6 +180,7 @@ fn a_choice_is_stated_as_a_scan_unless_it_skips() {
         (r"with (x \in s) await \E d \in {2, 3} : x % d = 0", false),
         (r"with (x \in s) await due[f[x]]", false),
         (r"with (x \in s) await ~due[x]", false),
+        (r"with (x \in s) { assert x > 0; await due[x] }", false),
         (r"with (x \in s) if (f[x] > 0) await due[x]", false),
     ];
 
