@@ -559,4 +559,7 @@ IsSound(store) ==
                                    ELSE steps[CHOOSE j \in later : \A other \in later : j <= other][key].before
      /\ store.live = TotalSize(store.keys)
      /\ store.past = ReplacedSize(past)
+
+\* One command concerns few leases, and one revision has few steps.
+\* @small: concerned, steps;
 ==============================================================================

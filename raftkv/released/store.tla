@@ -213,4 +213,7 @@ RECURSIVE CarryOutAll(_, _, _)
 CarryOutAll(machine, index, entries) ==
   IF entries = <<>> THEN machine
   ELSE CarryOutAll(CarryOut(machine, index, Head(entries).request), index + 1, Tail(entries))
+
+\* One command concerns few leases.
+\* @small: concerned;
 ==============================================================================

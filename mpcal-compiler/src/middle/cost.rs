@@ -87,7 +87,7 @@ pub(crate) fn analyze(
         };
         out.push(
             Diagnostic::warning("costly-step", span, message)
-                .because(format!("each evaluation costs {cost}"))
+                .because(format!("each evaluation can cost {cost}"))
                 .help(format!(
                     "{remedy}; if a variable stays small, write `\\* @small: NAME;`"
                 )),
@@ -114,7 +114,7 @@ struct Analysis<'p> {
     converted: &'p HashSet<ExprId>,
     /// The `ref` parameters that are plain variables.
     unmapped: HashSet<VariableId>,
-    /// The variables that the author declares to stay small.
+    /// The variables and bound names that the author declares to stay small.
     small: HashSet<&'p str>,
     names: HashMap<BoundId, Size>,
     local_operators: HashMap<BoundId, &'p LetDefinition>,
@@ -324,7 +324,7 @@ impl<'p> Analysis<'p> {
 
     fn report(&mut self, cost: &Cost) {
         if let Some(excess) = cost.excess(&self.growing).filter(|_| self.is_reported) {
-            self.findings.insert(self.location, (excess, cost.clone()));
+            self.findings.insert(self.location, excess);
         }
     }
 }

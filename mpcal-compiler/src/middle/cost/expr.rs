@@ -125,7 +125,7 @@ impl<'p> Analysis<'p> {
                 });
                 if is_element && is_same(without_offset(low), without_offset(high)) {
                     size.count = Cost::default();
-                } else if !size.count.is_constant() && !(is_open && self.loop_depth > 0) {
+                } else if !size.count.is_constant() && (!is_open || self.loop_depth == 0) {
                     // Inside another loop, an open range such as `y < x` is half of all pairs.
                     size.count = Cost::count("matches".to_owned());
                 }
@@ -164,6 +164,9 @@ impl<'p> Analysis<'p> {
             ExprKind::Variable(id) => Size::at(model.variable(*id).name.to_string()),
             ExprKind::Constant(id) if model.constant_tag(*id).is_none() => {
                 Size::at(model.constants[id.index()].name.to_string())
+            }
+            ExprKind::Bound(name) if self.small.contains(&*model.bound(*name).name) => {
+                Size::at(model.bound(*name).name.to_string())
             }
             ExprKind::Bound(name) => self.names.get(name).cloned().unwrap_or_default(),
             ExprKind::Builtin(op, operands) => self.builtin(e, op.id, operands, cost),

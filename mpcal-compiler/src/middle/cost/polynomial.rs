@@ -115,14 +115,10 @@ impl Cost {
         })
     }
 
-    /// Returns the way in which the cost is worse than one pass over the `growing` paths.
-    pub(super) fn excess(&self, growing: &BTreeSet<String>) -> Option<Excess> {
-        let mut factors = self.terms.iter().flatten();
-        if factors
-            .any(|factor| matches!(factor, Factor::Exponential(path) if growing.contains(path)))
-        {
-            return Some(Excess::Exponential);
-        }
+    /// Returns a term that is worse than one pass over the `growing` paths, with the reason.
+    pub(super) fn excess(&self, growing: &BTreeSet<String>) -> Option<(Excess, Self)> {
+        let is_exponential =
+            |factor: &Factor| matches!(factor, Factor::Exponential(path) if growing.contains(path));
 
         // A scan of each item of a collection is still one pass over the whole. The factors are sorted, so a
         // collection precedes its items.
@@ -140,7 +136,14 @@ impl Cost {
                 .zip(paths.skip(1))
                 .any(|(whole, part)| !is_item(whole, part))
         };
-        self.terms.iter().any(is_nested).then_some(Excess::Nested)
+        self.terms.iter().find_map(|term| {
+            let excess = match term.iter().any(is_exponential) {
+                true => Excess::Exponential,
+                false => is_nested(term).then_some(Excess::Nested)?,
+            };
+            let terms = BTreeSet::from([term.clone()]);
+            Some((excess, Self { terms }))
+        })
     }
 }
 
