@@ -126,6 +126,43 @@ fn a_guard_unwraps_an_entry_until_it_may_change() {
 }
 
 #[test]
+fn an_enum_does_not_mix_the_orders_of_none_and_nil() {
+    assert_types(
+        "x = {[a |-> Nil, p |-> 1]}",
+        r"x := {[a |-> w, q |-> 1] : w \in Workers}",
+        &["a: AtomOrNil"],
+    );
+    assert_types(
+        "x = {[z |-> Nil, p |-> 1]}",
+        r"x := {[z |-> w, q |-> 1] : w \in Workers}",
+        &["z: Option<Atom>"],
+    );
+}
+
+#[test]
+fn a_request_holds_what_the_model_can_handle() {
+    assert_types(
+        "x = 0",
+        "if (r.n # Nil) { x := r.n }",
+        &["n: Option<i64>", "x: i64"],
+    );
+
+    let keys = service(
+        "x = 0",
+        "x := r.sizes[r.key]",
+        r#"[key : {"a"}, sizes : {[a |-> 1]}]"#,
+    );
+    assert_generates(&keys, &["sizes: Function<Str, i64>"]);
+
+    let choices =
+        r#"[op : {"put"}, status : {"x", "y"}, n : {1}] \cup [op : {"get"}, status : {"x", "y"}]"#;
+    assert_generates(
+        &service("x = 0", "print r", choices),
+        &["Put {", "status: Str"],
+    );
+}
+
+#[test]
 fn records_keep_their_fields() {
     assert_types(
         "x = Nil",
@@ -175,14 +212,18 @@ fn diff_accepts_the_switch_but_not_an_edit_that_comes_with_it() {
 
 #[test]
 fn samples_narrow_a_request_only_in_edition_1_and_with_a_warning() {
-    for step in ["x := r.key", r#"if (r.key = "a") { x := 1 }"#] {
+    for step in [
+        "x := r.key",
+        r#"await r.key \in {"a", "b"}"#,
+        r#"if (r.key = "a") { x := 1 }"#,
+    ] {
         let project = service("x = Nil", step, SAMPLES);
         assert_generates(&project, &["key: Str"]);
         project.expect("check --deny strict e1.tla", 0, "warning[narrowed-request]");
     }
 
-    let tests_all = service("x = 0", r#"await r.key \in {"a", "b"}"#, SAMPLES);
-    assert_generates(&tests_all, &["key: RequestKey"]);
+    let tests_all = service("x = 0", r#"await r \in {"a", "b"}"#, r#"{"a", "b"}"#);
+    assert_generates(&tests_all, &["{ A, B, }"]);
     tests_all.expect("check --deny narrowed-request e1.tla", 0, "");
 }
 
@@ -191,6 +232,7 @@ fn a_dynamic_value_gets_a_warning_at_its_cause() {
     for (step, cause) in [
         ("x := {Supplied(1)}", "`Supplied`"),
         ("x := {x}", "`x`"),
+        ("x := defaultInitValue", "`x`"),
         ("print r.n[1]", "print r.n[1]"),
     ] {
         let report = service("x = {}", step, SAMPLES).expect("check e2.tla", 0, "[untyped]");

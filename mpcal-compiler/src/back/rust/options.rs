@@ -9,7 +9,7 @@ use crate::base::edition::Edition;
 use crate::ir::normal::Normal;
 use crate::ir::production;
 use crate::ir::resolved::{Expr, ExprKind, Model};
-use crate::ir::types::{Tag, Type, MAX_DEPTH};
+use crate::ir::types::{Record, Tag, Type, MAX_DEPTH};
 use crate::middle::infer::Types;
 
 /// Returns the indices in `types.enums` of the types that are an `Option`.
@@ -18,21 +18,23 @@ pub(super) fn find(model: &Model, normal: &Normal, types: &Types) -> BTreeSet<us
         return BTreeSet::new();
     }
 
-    let chosen = chosen_types(model, normal, types);
+    let mut ordered = chosen_types(model, normal, types);
+    ordered.extend(types.records.iter().flat_map(compared_across_variants));
     let is_option = |id: &usize| {
         let definition = &types.enums[*id];
         let (Some(payload), [(tag, _)]) = (&definition.payload, &definition.tags[..]) else {
             return false;
         };
 
-        // `None` sorts first, but `Nil` sorts by name among model values. Only `CHOOSE` can tell the difference.
+        // `None` sorts first, but `Nil` sorts by name among model values. `CHOOSE` would show the difference,
+        // and an enum that used both orders would have no total order, which corrupts sets.
         let is_this = |t: &Type| matches!(t, Type::Optional(other, _) if other == id);
-        let is_chosen = || {
-            chosen
+        let is_ordered = || {
+            ordered
                 .iter()
                 .any(|t| t.any(&types.records, MAX_DEPTH, &is_this))
         };
-        *tag == Tag::nil() && !(holds_model_values(payload) && is_chosen())
+        *tag == Tag::nil() && !(holds_model_values(payload) && is_ordered())
     };
     (0..types.enums.len()).filter(is_option).collect()
 }
@@ -40,6 +42,27 @@ pub(super) fn find(model: &Model, normal: &Normal, types: &Types) -> BTreeSet<us
 fn holds_model_values(t: &Type) -> bool {
     matches!(t, Type::Atom | Type::Opaque(_))
         || matches!(t, Type::Kinds(_, kinds) if kinds.iter().any(holds_model_values))
+}
+
+/// Returns the types of the fields that can decide the order of two different variants, which is that of `Value`.
+fn compared_across_variants(record: &Record) -> Vec<&Type> {
+    let mut found = Vec::new();
+    for (at, first) in record.shapes.iter().enumerate() {
+        let rivals = record.shapes[..at]
+            .iter()
+            .filter(|second| second.fields.len() == first.fields.len());
+        for second in rivals {
+            let have_other_tags =
+                first.tag.is_some() && second.tag.is_some() && first.tag != second.tag;
+            let common = first
+                .fields
+                .iter()
+                .zip(&second.fields)
+                .take_while(|(a, b)| a == b && !(have_other_tags && record.tag == Some(**a)));
+            found.extend(common.filter_map(|(name, _)| record.fields.get(name)));
+        }
+    }
+    found
 }
 
 /// Returns the type of each `CHOOSE` in the generated code.

@@ -375,10 +375,6 @@ impl Generator<'_> {
         let t = self.variables[variable.index()];
         match &model.variable(variable).initial {
             Initial::None => {}
-            Initial::Value(Expr {
-                kind: ExprKind::DefaultInit,
-                ..
-            }) if self.solver.uses_graph => {}
             Initial::Value(e) => {
                 let e = self.expr(e);
                 self.solver.flow(t, e);
@@ -751,8 +747,7 @@ impl Generator<'_> {
                     },
                 ..
             } if path.is_empty()
-                && (self.input.model.imports.iter().any(|name| *name == RESTART)
-                    || self.solver.uses_graph) =>
+                && self.input.model.imports.iter().any(|name| *name == RESTART) =>
             {
                 self.expr(value);
             }

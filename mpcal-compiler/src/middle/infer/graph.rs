@@ -46,6 +46,9 @@ pub(super) fn solve(solver: &mut Solver, literals: &mut Vec<RecordLiteral>, boun
     let mut graph = Graph::import(solver, boundary);
     graph.infer(&constraints);
 
+    graph.open_sampled_keys(&constraints, &boundary.sampled);
+    graph.admit_tested_nil(&constraints, boundary);
+    graph.propagate(&constraints);
     graph.pair_directions(&boundary.parameters);
     graph.infer(&constraints);
     graph.complete_records();
@@ -181,6 +184,8 @@ struct Graph {
     patterns: Vec<(TypeId, Vec<TypeId>)>,
     /// A union-find forest over the unknown nodes between which values flow, so that they will get one type.
     peers: BTreeMap<TypeId, TypeId>,
+    /// The nodes whose values reach a test for `Nil` that no value of the model passes.
+    tested_for_nil: BTreeSet<TypeId>,
     phase: rules::Phase,
     has_changed: bool,
 }

@@ -24,6 +24,8 @@ pub(super) enum Phase {
     Accesses,
     /// `f[i]` and `DOMAIN f` make `f` a function.
     Lookups,
+    /// A test for `Nil` shows that an input may be `Nil`. This phase only finds the sources of the tested values.
+    NilTests,
 }
 
 impl Graph {
@@ -45,7 +47,7 @@ impl Graph {
     }
 
     /// Applies each constraint once. Returns `true` if a type has changed.
-    fn pass(&mut self, constraints: &[Constraint], phase: Phase) -> bool {
+    pub(super) fn pass(&mut self, constraints: &[Constraint], phase: Phase) -> bool {
         self.phase = phase;
         self.has_changed = false;
         if phase == Phase::Values {
@@ -185,6 +187,13 @@ impl Graph {
     }
 
     fn flow_except(&mut self, place: TypeId, from: TypeId, excluded: &[Kind]) {
+        if self.phase == Phase::NilTests
+            && self.tested_for_nil.contains(&self.find(place))
+            && !excluded.contains(&Kind::Nil)
+        {
+            let source = self.find(from);
+            self.has_changed |= self.tested_for_nil.insert(source);
+        }
         if self.phase != Phase::Values {
             return self.adopt(from, place);
         }

@@ -74,6 +74,38 @@ impl Graph {
             .any(|inner| self.first_peer(inner) == self.first_peer(id))
     }
 
+    fn is_only_nil(&self, id: TypeId) -> bool {
+        self.has(id, Kind::Nil) && self.node(id).members.len() == 1
+    }
+
+    /// Makes an input optional if the model tests it for `Nil`, although no sample is `Nil`.
+    pub(super) fn admit_tested_nil(&mut self, constraints: &[Constraint], boundary: &Boundary) {
+        for constraint in constraints {
+            let Constraint::Compared(a, b) = *constraint else {
+                continue;
+            };
+            for (value, nil) in [(self.find(a), b), (self.find(b), a)] {
+                if self.is_only_nil(nil) && !self.has(value, Kind::Nil) {
+                    self.tested_for_nil.insert(value);
+                }
+            }
+        }
+        while !self.tested_for_nil.is_empty() && self.pass(constraints, Phase::NilTests) {}
+
+        let mut inputs = [&boundary.inputs[..], &boundary.sampled[..]].concat();
+        inputs.extend(
+            boundary
+                .constants
+                .iter()
+                .filter(|id| self.has(**id, Kind::Operator)),
+        );
+        for id in self.reachable(&inputs) {
+            if self.tested_for_nil.contains(&id) && !self.is_unknown(id) {
+                self.ensure(id, Kind::Nil);
+            }
+        }
+    }
+
     /// Gives a parameter one type for reads and writes if it can read all that it writes, as most resources require.
     pub(super) fn pair_directions(&mut self, parameters: &[[TypeId; 2]]) {
         for &[read, write] in parameters {
@@ -152,6 +184,11 @@ impl Graph {
 
     /// Makes the unknown parts of inputs dynamic. Any other unknown node never holds a value, so any type will do.
     pub(super) fn widen_unknown_inputs(&mut self, boundary: &Boundary) {
+        for id in self.reachable(&boundary.sampled) {
+            if self.is_only_nil(id) {
+                self.make_dynamic(id);
+            }
+        }
         for id in self.reachable(&[&boundary.constants[..], &boundary.inputs[..]].concat()) {
             if self.is_unknown(id) {
                 self.make_dynamic(id);

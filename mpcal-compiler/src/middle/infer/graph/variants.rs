@@ -9,10 +9,12 @@ use super::{Boundary, Graph, Kind, MemberId, Part};
 use crate::base::symbol::Symbol;
 use crate::ir::types::Tag;
 use crate::middle::infer::generate::RecordLiteral;
-use crate::middle::infer::solve::Constraint;
+use crate::middle::infer::solve::{Constraint, TypeId};
 
 /// The customary names of a field that tells variants apart.
-const DISCRIMINANT_NAMES: [&str; 7] = ["cmd", "command", "kind", "mtype", "op", "status", "type"];
+const DISCRIMINANT_NAMES: [&str; 8] = [
+    "action", "cmd", "command", "kind", "mtype", "op", "status", "type",
+];
 
 /// The number of literals of one type beyond which the tags that `@@` produces are no longer tracked.
 const MAX_MERGED_LITERALS: usize = 256;
@@ -122,14 +124,14 @@ impl Graph {
         }
     }
 
-    /// Returns `None` if `field` does not name the variants of `record`. Otherwise returns whether its name is
-    /// customary, the number of its values that the model tests for, and the member with those values.
+    /// Returns `None` if `field` does not name the variants of `record`. Otherwise returns whether it decides the
+    /// other fields, whether its name is customary, the number of its tested values, and the member with those values.
     fn rank_discriminant(
         &self,
         record: MemberId,
         field: Symbol,
         literals: &[&RecordLiteral],
-    ) -> Option<(bool, usize, MemberId)> {
+    ) -> Option<(bool, bool, usize, MemberId)> {
         let record = self.member(record);
         let node = record.parts[&Part::Field(field)];
         let tags = self.get(node, Kind::Str).or(self.get(node, Kind::Model))?;
@@ -140,12 +142,12 @@ impl Graph {
 
         let is_customary = DISCRIMINANT_NAMES.contains(&&*field);
         let tested_count = self.member(tags).compared.len();
+        let all = || literals.iter().zip(&values);
+        let decides_shape = all()
+            .all(|(a, of_a)| all().all(|(b, of_b)| a.shape == b.shape || of_a.is_disjoint(of_b)));
         let names_variants = if record.shapes.len() > 1 {
-            let all = || literals.iter().zip(&values);
-            let decides_shape = all().all(|(a, of_a)| {
-                all().all(|(b, of_b)| a.shape == b.shape || of_a.is_disjoint(of_b))
-            });
-            is_customary || (decides_shape && tested_count > 0)
+            let varies = values.windows(2).any(|pair| pair[0] != pair[1]);
+            (is_customary && varies) || (decides_shape && tested_count > 0)
         } else {
             // Only a union of record sets shows that records with the same fields are meant as variants.
             let sets: BTreeSet<_> = literals
@@ -156,24 +158,69 @@ impl Graph {
                 .collect();
             is_customary && sets.len() > 1
         };
-        (names_variants && record.map.is_none()).then_some((is_customary, tested_count, tags))
+        (names_variants && record.map.is_none()).then_some((
+            decides_shape,
+            is_customary,
+            tested_count,
+            tags,
+        ))
     }
 
-    /// Returns the strings of each field such as `op` that the model tests. An `else` usually stands for the last case.
-    fn tested_cases(&self) -> BTreeSet<MemberId> {
-        let mut cases = BTreeSet::new();
-        for (part, id) in self.members.iter().flat_map(|member| &member.parts) {
-            if matches!(part, Part::Field(name) if DISCRIMINANT_NAMES.contains(&&**name)) {
-                let strings = self.get(*id, Kind::Str);
-                cases.extend(strings.filter(|strings| !self.member(*strings).compared.is_empty()));
+    /// Returns the sets of names that are cases: a discriminant, a tested field such as `op`, and whole requests for
+    /// each of which the model has a test.
+    fn cases(&self, sampled: &[TypeId]) -> BTreeSet<MemberId> {
+        let tags_of = |id: TypeId| self.get(id, Kind::Str).or(self.get(id, Kind::Model));
+        let is_exhausted =
+            |tags: &MemberId| self.member(*tags).names == self.member(*tags).compared;
+        let mut cases: BTreeSet<_> = sampled
+            .iter()
+            .copied()
+            .filter_map(tags_of)
+            .filter(is_exhausted)
+            .collect();
+
+        for record in &self.members {
+            for (part, id) in &record.parts {
+                let Part::Field(name) = part else { continue };
+                if record.discriminant == Some(*name) || DISCRIMINANT_NAMES.contains(&&**name) {
+                    cases.extend(
+                        tags_of(*id).filter(|tags| !self.member(*tags).compared.is_empty()),
+                    );
+                }
             }
         }
         cases
     }
 
+    /// Makes a record inside a sample a map if the model reads it at a computed key, because its keys are samples too.
+    pub(super) fn open_sampled_keys(&mut self, constraints: &[Constraint], sampled: &[TypeId]) {
+        let parts: Vec<_> = sampled.iter().flat_map(|id| self.components(*id)).collect();
+        let records: BTreeSet<_> = self
+            .reachable(&parts)
+            .into_iter()
+            .filter_map(|id| self.get(id, Kind::Record))
+            .collect();
+
+        for constraint in constraints {
+            let Constraint::Index {
+                f, i, text: None, ..
+            } = *constraint
+            else {
+                continue;
+            };
+            if let Some(record) = self
+                .get(f, Kind::Record)
+                .filter(|record| records.contains(record) && self.has(i, Kind::Str))
+            {
+                let function = self.ensure(f, Kind::Function);
+                self.use_as_map(record, function);
+            }
+        }
+    }
+
     /// Lets constants and sampled inputs hold strings and model values that the model does not name.
     pub(super) fn open_inputs(&mut self, boundary: &Boundary) {
-        let cases = self.tested_cases();
+        let cases = self.cases(&boundary.sampled);
         let constants = self.reachable(&boundary.constants);
         for &id in constants.union(&self.reachable(&boundary.sampled)) {
             // Model values next to other values are placeholders, not samples.
@@ -184,8 +231,7 @@ impl Graph {
             for tags in self.get(id, Kind::Str).into_iter().chain(models) {
                 let names_cases = cases.contains(&tags);
                 let tags = self.member_mut(tags);
-                let is_enumeration =
-                    tags.names.len() > 1 && (names_cases || tags.names == tags.compared);
+                let is_enumeration = tags.names.len() > 1 && names_cases;
                 tags.is_open |= constants.contains(&id) || !is_enumeration;
             }
         }
