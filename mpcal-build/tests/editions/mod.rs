@@ -28,7 +28,7 @@ Keep(q, item) == Append(q, item)
 ===="
         )
     });
-    let constants = "CONSTANTS Nil = Nil Workers = {w1, w2}";
+    let constants = "CONSTANTS Nil = Nil Workers = {w1, w2} Unset = 0";
     Project::new(&[
         ("e1.tla", &first),
         ("e1.cfg", constants),
@@ -107,11 +107,9 @@ fn a_value_or_nil_is_an_option_unless_choose_sees_its_order() {
 
 #[test]
 fn an_unconfigured_constant_is_not_taken_for_a_set_of_itself() {
-    assert_types(
-        "x = {}",
-        "x := Unset; x := {Unset}",
-        &["unset: Atom", "x: AtomOrSet"],
-    );
+    let project = service("x = {}", "x := Unset; x := {Unset}", SAMPLES);
+    std::fs::remove_file(project.path("e2.cfg")).unwrap();
+    assert_generates(&project, &["unset: Atom", "x: AtomOrSet"]);
 }
 
 #[test]
@@ -201,7 +199,7 @@ fn record_sets_name_their_variants_and_diff_lists_the_renames() {
 
 #[test]
 fn diff_accepts_the_switch_but_not_an_edit_that_comes_with_it() {
-    let step = r"await r.key \notin DOMAIN x; x := (r.key :> 1) @@ x";
+    let step = r"if (r.key \in DOMAIN x) { x[r.key] := 1 } else { x := (r.key :> 1) @@ x }";
     let project = service("x = <<>>", step, SAMPLES);
     project.expect("diff --durable A e1.tla e2.tla", 0, "`IntOrStr` to `Str`");
 
