@@ -268,7 +268,7 @@ impl<T: Item> FromIterator<T> for List<T> {
 
             leaves.push(leaf);
             if is_last {
-                return Self::of(Tree::from_pieces(leaves, &Self::ITEM_TYPE));
+                return Self::of(Tree::from_pieces(leaves.into(), &Self::ITEM_TYPE));
             }
         }
     }

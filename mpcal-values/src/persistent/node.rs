@@ -8,12 +8,17 @@ use std::mem;
 use std::ops::Range;
 use std::sync::Arc;
 
+use smallvec::{smallvec, SmallVec};
+
 use super::chunk::{Chunk, Item, Items};
 
 /// The maximum number of children of a branch. It is low because copying a branch updates each child's reference count.
 const MAX_CHILDREN: usize = 12;
 
 const MIN_CHILDREN: usize = MAX_CHILDREN / 3;
+
+/// The children of a branch. Storing them inline saves an allocation and a cache miss on each level.
+pub(super) type Children = SmallVec<[Node; MAX_CHILDREN + 1]>;
 
 /// The operations that depend on the type of a tree's items.
 pub(super) struct ItemType {
@@ -45,7 +50,7 @@ pub(super) enum Node {
 
 /// The shared part of an inner node.
 pub(super) struct Branch {
-    pub(super) children: Vec<Node>,
+    pub(super) children: Children,
     /// In a sorted tree, the first item of each child but the first. Copies of the branch share them.
     pub(super) separators: Option<Chunk>,
 }
@@ -110,7 +115,7 @@ impl Node {
     }
 
     /// Creates a branch, even for a single child.
-    fn branch(children: Vec<Self>, item_type: &ItemType) -> Self {
+    fn branch(children: Children, item_type: &ItemType) -> Self {
         let len = children.iter().map(Self::len).sum();
         let height = 1 + children.iter().map(Self::height).max().unwrap_or(0);
 
@@ -127,7 +132,7 @@ impl Node {
     }
 
     /// Returns the lowest node that consists of `children`.
-    pub(super) fn parent_of(mut children: Vec<Self>, item_type: &ItemType) -> Self {
+    pub(super) fn parent_of(mut children: Children, item_type: &ItemType) -> Self {
         match children.len() {
             0 | 1 => children.pop().unwrap_or_default(),
             _ => Self::branch(children, item_type),
@@ -178,9 +183,9 @@ impl Node {
         }
     }
 
-    pub(super) fn into_pieces(self) -> Vec<Self> {
+    pub(super) fn into_pieces(self) -> Children {
         match self {
-            Self::Empty | Self::Leaf { .. } => vec![self],
+            Self::Empty | Self::Leaf { .. } => smallvec![self],
             Self::Branch { branch, .. } => Arc::unwrap_or_clone(branch).children,
         }
     }
@@ -268,7 +273,6 @@ impl Node {
         let branch = Arc::make_mut(branch);
 
         *len += child.len();
-        branch.children.reserve_exact(1);
         branch.children.insert(index, child);
         rebalance(&mut branch.children, index, item_type);
 
@@ -281,7 +285,7 @@ impl Node {
     /// Adds a level above a root that has split, or removes a root that has a single child.
     fn adjust_height(&mut self, sibling: Option<Self>, item_type: &ItemType) {
         if let Some(sibling) = sibling {
-            *self = Self::branch(vec![mem::take(self), sibling], item_type);
+            *self = Self::branch(smallvec![mem::take(self), sibling], item_type);
         } else if self.height() > 0 && self.pieces().len() == 1 {
             *self = self.pieces()[0].clone();
         }
@@ -309,7 +313,7 @@ impl Node {
 
         if self.height() == right.height() {
             let smaller = usize::from(right.is_underfull(item_type));
-            let mut children = vec![self, right];
+            let mut children = smallvec![self, right];
             rebalance(&mut children, smaller, item_type);
             return Self::parent_of(children, item_type);
         }
@@ -369,7 +373,7 @@ impl Node {
         }
 
         let front = children[first].slice(from..children[first].len(), item_type);
-        let middle = Self::parent_of(children[first + 1..last].to_vec(), item_type);
+        let middle = Self::parent_of(children[first + 1..last].into(), item_type);
         let back = children[last].slice(0..to + 1, item_type);
         front.concat(middle, item_type).concat(back, item_type)
     }
@@ -401,13 +405,14 @@ impl Node {
 }
 
 /// Moves the second half of `children` into a new branch if there are too many for one.
-fn split_if_overfull(children: &mut Vec<Node>, item_type: &ItemType) -> Option<Node> {
+fn split_if_overfull(children: &mut Children, item_type: &ItemType) -> Option<Node> {
     let count = children.len();
-    (count > MAX_CHILDREN).then(|| Node::branch(children.split_off(count.div_ceil(2)), item_type))
+    (count > MAX_CHILDREN)
+        .then(|| Node::branch(children.drain(count.div_ceil(2)..).collect(), item_type))
 }
 
 /// Merges the child at `index` with a neighbour if it is underfull. Returns `true` if the children have changed.
-fn rebalance(children: &mut Vec<Node>, index: usize, item_type: &ItemType) -> bool {
+fn rebalance(children: &mut Children, index: usize, item_type: &ItemType) -> bool {
     if !children[index].is_underfull(item_type) {
         return false;
     }
@@ -432,6 +437,7 @@ fn rebalance(children: &mut Vec<Node>, index: usize, item_type: &ItemType) -> bo
     if let Some(right) = split_if_overfull(&mut grandchildren, item_type) {
         children.insert(left + 1, right);
     }
+    grandchildren.shrink_to_fit();
     children[left] = Node::branch(grandchildren, item_type);
     true
 }

@@ -6,7 +6,9 @@ use std::mem;
 use std::ops::Range;
 use std::sync::Arc;
 
-use super::node::{locate, ItemType, LeafEdit, Node};
+use smallvec::smallvec;
+
+use super::node::{locate, Children, ItemType, LeafEdit, Node};
 
 /// A tree of type-erased items. If its root is a branch, the children are the first leaf, an optional balanced node,
 /// and the last leaf.
@@ -17,7 +19,7 @@ pub(super) struct Tree {
 
 impl Tree {
     /// Concatenates balanced nodes.
-    pub(super) fn from_pieces(mut pieces: Vec<Node>, item_type: &ItemType) -> Self {
+    pub(super) fn from_pieces(mut pieces: Children, item_type: &ItemType) -> Self {
         let is_used = |piece: &&mut Node| piece.len() > 0;
         let Some(front) = pieces.iter_mut().find(is_used) else {
             return Self::default();
@@ -32,9 +34,9 @@ impl Tree {
             .into_iter()
             .fold(Node::Empty, |left, right| left.concat(right, item_type));
         let root = if middle.len() > 0 {
-            Node::parent_of(vec![first, middle, last], item_type)
+            Node::parent_of(smallvec![first, middle, last], item_type)
         } else if first.len() + last.len() > item_type.capacity {
-            Node::parent_of(vec![first, last], item_type)
+            Node::parent_of(smallvec![first, last], item_type)
         } else {
             (item_type.join)(&first, &last)
         };
@@ -70,7 +72,7 @@ impl Tree {
             return Self { root };
         }
 
-        let mut pieces = Vec::with_capacity(3);
+        let mut pieces = Children::new();
         for piece in self.root.pieces() {
             let len = piece.len();
             pieces.push(piece.slice(range.start..range.end.min(len), item_type));
@@ -87,7 +89,7 @@ impl Tree {
         );
 
         let mut pieces = mem::take(&mut self.root).into_pieces();
-        pieces.extend_from_slice(other.root.pieces());
+        pieces.extend(other.root.pieces().iter().cloned());
         *self = Self::from_pieces(pieces, item_type);
     }
 }

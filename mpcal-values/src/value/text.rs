@@ -45,6 +45,7 @@ impl Str {
 
     /// Returns the contents as a string slice.
     #[must_use]
+    #[inline]
     pub fn as_str(&self) -> &str {
         match &self.0 {
             Repr::Literal(s) => s,
@@ -55,6 +56,7 @@ impl Str {
 
 impl Deref for Str {
     type Target = str;
+    #[inline]
     fn deref(&self) -> &str {
         self.as_str()
     }
