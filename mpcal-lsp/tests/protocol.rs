@@ -267,7 +267,8 @@ fn hover_describes_the_name() {
         use:
         ```
         reads `net`  
-        writes `held`"#]],
+        writes `held`  
+        costs `O(1)`"#]],
     );
     check_hover(
         "via |Queue",

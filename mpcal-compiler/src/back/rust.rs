@@ -474,6 +474,8 @@ impl Emitter<'_> {
     /// Returns the Rust type that represents `t`.
     fn rust_type(&self, t: &Type) -> TokenStream {
         match t {
+            // Types can be large, and this code is discarded.
+            _ if self.is_for_signatures => quote!(Type),
             Type::Bool => quote!(bool),
             Type::Int => quote!(i64),
             Type::Str => quote!(rt::Str),

@@ -122,27 +122,27 @@ fn a_read_is_repeated_only_after_a_write_that_can_change_it() {
 
 #[test]
 fn idioms_have_direct_translations() {
-    let definitions = "Ids == 1..3\nMax(S) == CHOOSE x \\in S : \\A y \\in S : x >= y
+    let definitions = "Ids == 1..3\nEven == {2 * i : i \\in Ids}\nMax(S) == CHOOSE x \\in S : \\A y \\in S : x >= y
                        Min(S) == CHOOSE x \\in S : \\A y \\in S : y >= x
                        Other(S) == CHOOSE x \\in S : \\A y \\in Ids : x >= y";
     let rust = rust_of(
         definitions,
         "",
-        "a: await n \\in Ids; out := Max(Ids) + Min(Ids) + Other(Ids);",
+        "a: await n \\in Ids; out := Max(Even) + Min(Even) + Other(Even);",
     );
     assert_has(
         &rust,
         &[
             "(1..=3).contains(&self.state.n)",
-            "self.ids.try_get()?",
-            "rt::choose(",
+            "self.even.try_get()?",
+            ".for_all(",
         ],
     );
     assert_has(
         &rust,
         &[
-            "max(&self, s: &rt::Set<i64>) -> rt::Eval<i64> { rt::greatest(s) }",
-            "{ rt::least(s) }",
+            "max(&self, s: &rt::Set<i64>) -> rt::Eval<i64> { rt::scan(s).rev().choose(|x| Ok(true)) }",
+            "{ rt::choose(s, |x| Ok(true)) }",
         ],
     );
 }

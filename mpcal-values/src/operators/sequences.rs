@@ -216,7 +216,8 @@ pub fn with_entry<K: Data, V: Data>(key: K, value: V, mut f: Function<K, V>) -> 
 /// without rebuilding the function.
 #[must_use]
 pub fn without<K: Data, V: Data>(mut f: Function<K, V>, keys: &Set<K>) -> Function<K, V> {
-    for key in keys.iter() {
+    let present = (f.len() < keys.len()).then(|| f.key_set().intersection(keys));
+    for key in present.as_ref().unwrap_or(keys).iter() {
         f.remove(key);
     }
     f

@@ -141,9 +141,13 @@ impl Emitter<'_> {
             &self.names.record_variants[id],
         )
         .filter(|(shape, _)| shape.fields == fields)
-        .map(|(_, variant)| {
+        .map(|(shape, variant)| {
             let variant = ident(variant);
-            rust!(#name::#variant { .. })
+            let rest = self.types.records[id]
+                .stored_fields(shape)
+                .next()
+                .map(|_| rust!({ .. }));
+            rust!(#name::#variant #rest)
         })
         .collect();
 

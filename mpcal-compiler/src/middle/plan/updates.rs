@@ -1,7 +1,7 @@
 //! Constructors that copy most of a stored collection, as updates of that collection.
 //!
 //! ```text
-//! [x \in DOMAIN f \cup {k} |-> IF x = k THEN v ELSE f[x]]   ⇒   [x \in {k} |-> …] @@ f
+//! [x \in DOMAIN f \cup {k} |-> IF x = k THEN v ELSE f[x]]   ⇒   (k :> v) @@ f
 //! {row \in rows : row.id # k}                               ⇒   rows \ {row \in rows : row.id = k}
 //! ```
 //!
@@ -11,6 +11,7 @@
 use std::collections::HashMap;
 
 use super::build::{function_of, set_of};
+use super::membership::Mismatch;
 use super::terms::{
     as_filter, as_image, as_simple_loop, builtin, children, is_name, is_path, is_same, mentions,
     node_count,
@@ -96,6 +97,17 @@ fn copied_functions(body: &Expr, key: BoundId) -> Vec<&Expr> {
     }
 }
 
+/// Returns `e` of the test `key = e` or `key # e`, with `true` for the former.
+fn compared_with(test: &Expr, key: BoundId) -> Option<(&Expr, bool)> {
+    let (op @ (Op::Equal | Op::NotEqual), [left, right]) = builtin(test)? else {
+        return None;
+    };
+    let (_, other) = [(left, right), (right, left)]
+        .into_iter()
+        .find(|(name, other)| is_name(name, key) && !mentions(other, key))?;
+    Some((other, op == Op::Equal))
+}
+
 fn is_domain_of(set: &Expr, function: &Expr) -> bool {
     matches!(builtin(set), Some((Op::Domain, [whole])) if is_same(whole, function))
 }
@@ -172,6 +184,10 @@ impl Planner<'_> {
         } else {
             self.define("rest", rest, &mut definitions)
         };
+        if let Some(updated) = self.point_update(key, body, &differs, added, &rest) {
+            return Some(self.let_in(definitions, updated));
+        }
+
         let changed = self.copy(&self.plan_filter(key, self.domain(&rest)?, &differs));
         let keys = match added.map(|added| self.cast(added.clone(), &set_of(key_type.clone()))) {
             Some(added) if is_unchanged => added,
@@ -187,6 +203,52 @@ impl Planner<'_> {
             false => self.apply(Op::Merge, vec![entries, rest], ty),
         };
         Some(self.let_in(definitions, updated))
+    }
+
+    /// Returns an update of `function` that concerns only one key as an insertion. `differs` selects the changed keys.
+    fn point_update(
+        &self,
+        key: BoundId,
+        body: &Expr,
+        differs: &Expr,
+        added: Option<&Expr>,
+        function: &Expr,
+    ) -> Option<Expr> {
+        let Type::Function(key_type, value_type) = self.ty(function) else {
+            return None;
+        };
+        let (point, true) = compared_with(differs, key)? else {
+            return None;
+        };
+
+        // Without an added key, the written loop does not evaluate `point` if the function is empty.
+        let is_evaluated = match added.map(|added| &added.kind) {
+            Some(ExprKind::Set(keys)) => matches!(&keys[..], [only] if is_same(only, point)),
+            Some(_) => false,
+            None => self.is_total(point) && self.has_no_parameter(&[point]),
+        };
+        if !is_evaluated || !self.is_cheap(point) || !self.fits(point, &key_type) {
+            return None;
+        }
+
+        let mut value = body;
+        while let ExprKind::If(condition, then, otherwise) = &value.kind {
+            value = match compared_with(condition, key).filter(|(other, _)| is_same(other, point)) {
+                Some((_, true)) => then,
+                Some((_, false)) => otherwise,
+                None => break,
+            };
+        }
+
+        let point = self.cast(point.clone(), &key_type);
+        let value = self.cast(self.substituted(value, key, &point), &value_type);
+        let entry = self.apply(Op::Single, vec![point.clone(), value], self.ty(function));
+        let updated = self.infix(entry, Op::Merge, function.clone());
+        if added.is_some() {
+            return Some(updated);
+        }
+        let is_present = self.lookup(point, self.domain(function)?, Mismatch::IsAbsent);
+        Some(self.branch(is_present, updated, function.clone()))
     }
 
     /// Returns `[i \in 1..n |-> q[i]]` or `[i \in 1..n |-> q[i + 1]]` as a `SubSeq`.
@@ -257,7 +319,11 @@ impl Planner<'_> {
         if let Some((Op::Difference, [base, removed])) = builtin(set) {
             self.element_type(removed)?;
             let domain = self.domain(function)?;
-            let keys = match self.ty(removed) == self.ty(&domain) && !self.is_view(removed) {
+            let is_stored = match builtin(removed) {
+                Some((Op::Domain, [other])) => matches!(self.ty(other), Type::Function(..)),
+                _ => !self.is_view(removed),
+            };
+            let keys = match self.ty(removed) == self.ty(&domain) && is_stored {
                 true => removed.clone(),
                 false => self.infix(domain, Op::Intersection, removed.clone()),
             };
@@ -298,6 +364,7 @@ impl Planner<'_> {
             let condition = self.within_domain(condition, key, function);
             let then = self.differs(then, key, function);
             match (&then.kind, &otherwise.kind) {
+                (ExprKind::Bool(true), ExprKind::Bool(true)) => otherwise,
                 (ExprKind::Bool(true), _) => self.or(vec![condition, otherwise]),
                 (ExprKind::Bool(false), _) => self.and(vec![self.not(&condition), otherwise]),
                 (_, ExprKind::Bool(true)) => self.or(vec![self.not(&condition), then]),
