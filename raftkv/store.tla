@@ -560,6 +560,6 @@ IsSound(store) ==
      /\ store.live = TotalSize(store.keys)
      /\ store.past = ReplacedSize(past)
 
-\* One command concerns few leases, and one revision has few steps.
-\* @small: concerned, steps;
+\* The effect of one command is small beside the store, and one revision has few steps.
+\* @small: effect, steps;
 ==============================================================================
