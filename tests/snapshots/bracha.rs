@@ -120,10 +120,11 @@ mod model {
 
         /// `Members == {id \in 1..(NumNodes * NumBroadcasts) : NodeOf(id) \notin Liars}`, bracha.tla:30
         pub fn members(&self) -> rt::Eval<rt::Set<i64>> {
-            rt::filter(
-                &rt::range(1, rt::multiply(self.num_nodes, self.num_broadcasts)?)?,
-                |id| Ok(!self.liars.contains(&self.node_of(*id)?)),
-            )
+            rt::scan(
+                    &rt::interval(1, rt::multiply(self.num_nodes, self.num_broadcasts)?)
+                        .enumerable()?,
+                )
+                .filter(|id| Ok(!self.liars.contains(&self.node_of(*id)?)))
         }
 
         /// Each node runs one process for each broadcast. The processes of the first broadcast have the IDs of their nodes.
@@ -161,17 +162,10 @@ mod model {
             count: i64,
         ) -> rt::Eval<rt::Set<rt::Str>> {
             rt::filter(
-                &rt::map(
-                    &rt::domain(heard),
-                    |node| -> rt::Eval<rt::Str> { Ok(heard.at(node)?.clone()) },
-                )?,
+                &rt::scan_entries(heard).map(|node, entry| Ok(entry.clone()))?,
                 |value| Ok(
-                    rt::cardinality(
-                        &rt::filter(
-                            &rt::domain(heard),
-                            |node| Ok(*heard.at(node)? == *value),
-                        )?,
-                    ) >= count,
+                    rt::scan_entries(heard).count(|node, entry| Ok(*entry == *value))?
+                        >= count,
                 ),
             )
         }
@@ -377,7 +371,21 @@ mod model {
                                 .read(section, &(self.state.broadcast, ECHO.clone()))?;
                             let value_2 = section
                                 .pick(
-                                    &self.constants.named(&said, self.constants.quorum()?)?,
+                                    &{
+                                        let heard = &said;
+                                        let count = rt::lazy(|| -> rt::Eval<i64> {
+                                            self.constants.quorum()
+                                        });
+                                        rt::filter(
+                                            &rt::scan_entries(heard)
+                                                .map(|node, entry| Ok(entry.clone()))?,
+                                            |value| Ok(
+                                                rt::scan_entries(heard)
+                                                    .count(|node, entry| Ok(*entry == *value))?
+                                                    >= count.clone()?,
+                                            ),
+                                        )?
+                                    },
                                 )?;
                             self.state.ready = true;
                             self.said
@@ -395,9 +403,21 @@ mod model {
                                 .read(section, &(self.state.broadcast, READY.clone()))?;
                             let value_2 = section
                                 .pick(
-                                    &self
-                                        .constants
-                                        .named(&said, rt::add(self.constants.faults()?, 1)?)?,
+                                    &{
+                                        let heard = &said;
+                                        let count = rt::lazy(|| -> rt::Eval<i64> {
+                                            rt::add(self.constants.faults()?, 1)
+                                        });
+                                        rt::filter(
+                                            &rt::scan_entries(heard)
+                                                .map(|node, entry| Ok(entry.clone()))?,
+                                            |value| Ok(
+                                                rt::scan_entries(heard)
+                                                    .count(|node, entry| Ok(*entry == *value))?
+                                                    >= count.clone()?,
+                                            ),
+                                        )?
+                                    },
                                 )?;
                             self.state.ready = true;
                             self.said
@@ -415,12 +435,21 @@ mod model {
                                 .read(section, &(self.state.broadcast, READY.clone()))?;
                             let value_2 = section
                                 .pick(
-                                    &self
-                                        .constants
-                                        .named(
-                                            &said,
-                                            rt::add(rt::multiply(2, self.constants.faults()?)?, 1)?,
-                                        )?,
+                                    &{
+                                        let heard = &said;
+                                        let count = rt::lazy(|| -> rt::Eval<i64> {
+                                            rt::add(rt::multiply(2, self.constants.faults()?)?, 1)
+                                        });
+                                        rt::filter(
+                                            &rt::scan_entries(heard)
+                                                .map(|node, entry| Ok(entry.clone()))?,
+                                            |value| Ok(
+                                                rt::scan_entries(heard)
+                                                    .count(|node, entry| Ok(*entry == *value))?
+                                                    >= count.clone()?,
+                                            ),
+                                        )?
+                                    },
                                 )?;
                             self.state.done = true;
                             self.delivered.write(section, &self.id, value_2.clone())?;
@@ -473,7 +502,6 @@ mod model {
         pub struct Silence {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
-            broadcasts: rt::Memo<Constants, rt::Eval<rt::Set<i64>>>,
             state: State,
             said: rt::Resource<
                 (),
@@ -504,7 +532,6 @@ mod model {
                 Ok(Self {
                     id,
                     constants: constants.clone(),
-                    broadcasts: rt::Memo::new(constants, Constants::broadcasts),
                     state: State { label: Label::Fall },
                     said: rt::Resource::of("said", parameters.said),
                 })
@@ -515,9 +542,10 @@ mod model {
             //              [node \in (DOMAIN said[broadcast][kind]) \ Liars |-> said[broadcast][kind][node]]]];
             fn fall(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 let said = self.said.read(section, &())?;
-                let value = rt::function(
-                    self.broadcasts.try_get()?,
-                    |
+                let value = rt::scan(
+                        &rt::interval(1, self.constants.num_broadcasts).enumerable()?,
+                    )
+                    .function(|
                         broadcast,
                     | -> rt::Eval<rt::Function<rt::Str, rt::Function<i64, rt::Str>>> {
                         rt::function(
@@ -525,19 +553,15 @@ mod model {
                                 rt::Str,
                             >::from([INITIAL.clone(), ECHO.clone(), READY.clone()]),
                             |kind| -> rt::Eval<rt::Function<i64, rt::Str>> {
-                                rt::function(
-                                    &rt::difference(
-                                        &rt::domain(said.at(broadcast)?.at(kind)?),
+                                Ok(
+                                    rt::without(
+                                        said.at(broadcast)?.at(kind)?.clone(),
                                         &self.constants.liars,
                                     ),
-                                    |node| -> rt::Eval<rt::Str> {
-                                        Ok(said.at(broadcast)?.at(kind)?.at(node)?.clone())
-                                    },
                                 )
                             },
                         )
-                    },
-                )?;
+                    })?;
                 self.said.write(section, &(), value)?;
                 Ok(Label::Done)
             }

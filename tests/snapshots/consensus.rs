@@ -133,28 +133,23 @@ mod model {
         /// `ByQuorum`, consensus.tla:36
         pub fn by_quorum(&self, lengths: &rt::Function<i64, i64>) -> rt::Eval<i64> {
             rt::choose(
-                &rt::map(
-                    &self.servers()?,
-                    |s| -> rt::Eval<i64> { Ok(*lengths.at(s)?) },
-                )?,
+                &rt::scan(&rt::interval(1, self.num_servers).enumerable()?)
+                    .map(|s| -> rt::Eval<i64> { Ok(*lengths.at(s)?) })?,
                 |n| Ok(
-                    self
-                        .is_quorum(
-                            &rt::filter(&self.servers()?, |s| Ok(*lengths.at(s)? >= *n))?,
-                        )?
-                        && rt::for_all(
-                            &self.servers()?,
-                            |s| Ok(
+                    rt::multiply(
+                        2,
+                        rt::scan(&rt::interval(1, self.num_servers).enumerable()?)
+                            .count(|s| Ok(*lengths.at(s)? >= *n))?,
+                    )? > self.num_servers
+                        && rt::scan(&rt::interval(1, self.num_servers))
+                            .for_all(|s| Ok(
                                 !(*lengths.at(s)? > *n)
-                                    || !self
-                                        .is_quorum(
-                                            &rt::filter(
-                                                &self.servers()?,
-                                                |other| Ok(*lengths.at(other)? >= *lengths.at(s)?),
-                                            )?,
-                                        )?,
-                            ),
-                        )?,
+                                    || !(rt::multiply(
+                                        2,
+                                        rt::scan(&rt::interval(1, self.num_servers).enumerable()?)
+                                            .count(|other| Ok(*lengths.at(other)? >= *lengths.at(s)?))?,
+                                    )? > self.num_servers),
+                            ))?,
                 ),
             )
         }
@@ -442,7 +437,6 @@ mod model {
         pub struct Server {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
-            servers: rt::Memo<Constants, rt::Eval<rt::Set<i64>>>,
             state: State,
             inbox: rt::Resource<i64, Message>,
             send: rt::Resource<(), rt::Function<i64, Message>>,
@@ -490,7 +484,6 @@ mod model {
                 Ok(Self {
                     id,
                     constants: constants.clone(),
-                    servers: rt::Memo::new(constants, Constants::servers),
                     state: State {
                         label: Label::Serve,
                         term: 0,
@@ -612,15 +605,46 @@ mod model {
                                     .constants
                                     .max(
                                         self.state.length,
-                                        self
-                                            .constants
-                                            .by_quorum(
-                                                &{
-                                                    let mut changed = self.state.held.clone();
-                                                    *changed.at_mut(&self.id)? = rt::len(&self.state.log);
-                                                    changed
-                                                },
-                                            )?,
+                                        {
+                                            let lengths = rt::lazy(|| -> rt::Eval<
+                                                rt::Function<i64, i64>,
+                                            > {
+                                                let mut changed = self.state.held.clone();
+                                                *changed.at_mut(&self.id)? = rt::len(&self.state.log);
+                                                Ok(changed)
+                                            });
+                                            rt::choose(
+                                                &rt::scan(
+                                                        &rt::interval(1, self.constants.num_servers).enumerable()?,
+                                                    )
+                                                    .map(|s| -> rt::Eval<i64> {
+                                                        Ok(*rt::needed(&lengths)?.at(s)?)
+                                                    })?,
+                                                |n| Ok(
+                                                    rt::multiply(
+                                                        2,
+                                                        rt::scan(
+                                                                &rt::interval(1, self.constants.num_servers).enumerable()?,
+                                                            )
+                                                            .count(|s| Ok(*rt::needed(&lengths)?.at(s)? >= *n))?,
+                                                    )? > self.constants.num_servers
+                                                        && rt::scan(&rt::interval(1, self.constants.num_servers))
+                                                            .for_all(|s| Ok(
+                                                                !(*rt::needed(&lengths)?.at(s)? > *n)
+                                                                    || !(rt::multiply(
+                                                                        2,
+                                                                        rt::scan(
+                                                                                &rt::interval(1, self.constants.num_servers).enumerable()?,
+                                                                            )
+                                                                            .count(|other| Ok(
+                                                                                *rt::needed(&lengths)?.at(other)?
+                                                                                    >= *rt::needed(&lengths)?.at(s)?,
+                                                                            ))?,
+                                                                    )? > self.constants.num_servers),
+                                                            ))?,
+                                                ),
+                                            )?
+                                        },
                                     );
                                 if *self.state.held.at(from)? < rt::len(&self.state.log) {
                                     self.copy(section, &rt::Set::<i64>::from([*from]))?;
@@ -656,12 +680,12 @@ mod model {
                     if self.constants.is_quorum(&self.state.promised)? {
                         self.state.promised = rt::Set::<i64>::new();
                         self.state.origin = self.state.term;
-                        self.state.held = rt::function(
-                            self.servers.try_get()?,
-                            |s| Ok(0),
-                        )?;
+                        self.state.held = rt::scan(
+                                &rt::interval(1, self.constants.num_servers).enumerable()?,
+                            )
+                            .function(|s| Ok(0))?;
                         let to = rt::difference(
-                            self.servers.try_get()?,
+                            &rt::range(1, self.constants.num_servers)?,
                             &rt::Set::<i64>::from([self.id]),
                         );
                         self.copy(section, &to)?;
@@ -688,7 +712,7 @@ mod model {
                 self.state.promised = rt::Set::<i64>::from([self.id]);
                 let value = rt::function(
                     &rt::difference(
-                        self.servers.try_get()?,
+                        &rt::range(1, self.constants.num_servers)?,
                         &rt::Set::<i64>::from([self.id]),
                     ),
                     |s| Ok(Message::Elect {
@@ -747,7 +771,7 @@ mod model {
                 section.guard(heartbeat, "heartbeat", "consensus.tla:189:17")?;
                 let value = rt::function(
                     &rt::difference(
-                        self.servers.try_get()?,
+                        &rt::range(1, self.constants.num_servers)?,
                         &rt::Set::<i64>::from([self.id]),
                     ),
                     |s| Ok(Message::Beat {
@@ -765,7 +789,10 @@ mod model {
                 let crash = self.crash.read(section, &())?;
                 section.guard(crash, "crash", "consensus.tla:196:17")?;
                 self.state.promised = rt::Set::<i64>::new();
-                self.state.held = rt::function(self.servers.try_get()?, |s| Ok(0))?;
+                self.state.held = rt::scan(
+                        &rt::interval(1, self.constants.num_servers).enumerable()?,
+                    )
+                    .function(|s| Ok(0))?;
                 self.state.length = 0;
                 self.state.told = 0;
                 Ok(Label::Serve)
@@ -808,13 +835,13 @@ mod model {
                 section: &mut rt::Section,
                 command: &Command,
             ) -> rt::Step<()> {
-                let up_to_date = rt::filter(
-                    &rt::difference(
-                        self.servers.try_get()?,
-                        &rt::Set::<i64>::from([self.id]),
-                    ),
-                    |s| Ok(*self.state.held.at(s)? == rt::len(&self.state.log)),
-                )?;
+                let up_to_date = rt::scan(
+                        &rt::interval(1, self.constants.num_servers).enumerable()?,
+                    )
+                    .filter(|s| Ok(
+                        !(*s == self.id)
+                            && *self.state.held.at(s)? == rt::len(&self.state.log),
+                    ))?;
                 self.state.log.push(command.clone());
                 self.copy(section, &up_to_date)?;
                 Ok(())
@@ -1041,9 +1068,10 @@ mod model {
                 value: rt::Function<i64, Message>,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.clone();
-                variable = rt::function(
-                    &self.constants.servers()?,
-                    |to| -> rt::Eval<rt::Set<Message>> {
+                variable = rt::scan(
+                        &rt::interval(1, self.constants.num_servers).enumerable()?,
+                    )
+                    .function(|to| -> rt::Eval<rt::Set<Message>> {
                         Ok(
                             if value.get(to).is_some() {
                                 rt::union(
@@ -1054,8 +1082,7 @@ mod model {
                                 variable.at(to)?.clone()
                             },
                         )
-                    },
-                )?;
+                    })?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }
@@ -1122,7 +1149,15 @@ mod model {
                 let mut variable = self.variable.view(section)?.clone();
                 section
                     .assert(
-                        self.constants.decided(&variable)?.contains(&value),
+                        (1..=self.constants.places).contains(&value.place)
+                            && variable.asked.contains(&value.command)
+                            && rt::for_all(
+                                &variable.decided,
+                                |other| Ok(
+                                    !(other.place == value.place)
+                                        || other.command == value.command,
+                                ),
+                            )?,
                         "Decided",
                         "agreement.tla:20:1",
                     )?;

@@ -76,7 +76,8 @@ mod model {
         ///
         /// `Zero == [node \in Nodes |-> 0]`, counter.tla:32
         pub fn zero(&self) -> rt::Eval<rt::Function<i64, i64>> {
-            rt::function(&self.nodes()?, |node| Ok(0))
+            rt::scan(&rt::interval(1, self.num_nodes).enumerable()?)
+                .function(|node| Ok(0))
         }
 
         /// A last-writer-wins map. Each entry has a logical timestamp that is
@@ -101,16 +102,18 @@ mod model {
             counts: &rt::Function<i64, i64>,
             node: i64,
         ) -> rt::Eval<i64> {
-            let _descent = rt::descend("SumUpTo")?;
-            Ok(
-                if node == 0 {
-                    0
-                } else {
-                    rt::add(
-                        *counts.at(&node)?,
-                        self.sum_up_to(counts, rt::subtract(node, 1)?)?,
-                    )?
-                },
+            rt::recurse(
+                "SumUpTo",
+                || Ok(
+                    if node == 0 {
+                        0
+                    } else {
+                        rt::add(
+                            *counts.at(&node)?,
+                            self.sum_up_to(counts, rt::subtract(node, 1)?)?,
+                        )?
+                    },
+                ),
             )
         }
 
@@ -143,10 +146,7 @@ mod model {
             &self,
             entries: &rt::Function<rt::Str, One>,
         ) -> rt::Eval<rt::Function<rt::Str, rt::Str>> {
-            rt::function(
-                &rt::domain(entries),
-                |key| -> rt::Eval<rt::Str> { Ok(entries.at(key)?.text.clone()) },
-            )
+            rt::scan_entries(entries).function(|key, entry| Ok(entry.text.clone()))
         }
 
         /// `Written`, counter.tla:60
@@ -156,38 +156,46 @@ mod model {
             node: i64,
             texts: &rt::Function<rt::Str, rt::Str>,
         ) -> rt::Eval<rt::Function<rt::Str, One>> {
-            let times = rt::lazy(|| -> rt::Eval<rt::Set<i64>> {
-                Ok(
-                    rt::union(
-                        &rt::Set::<i64>::from([0]),
-                        &rt::map(
-                            &rt::domain(entries),
-                            |key| -> rt::Eval<i64> { Ok(entries.at(key)?.time) },
-                        )?,
-                    ),
+            let now = rt::lazy(|| -> rt::Eval<i64> {
+                rt::add(
+                    1,
+                    rt::scan(
+                            &rt::union(
+                                &rt::Set::<i64>::from([0]),
+                                &if rt::scan(entries).exists(|key| Ok(true))? {
+                                    rt::Set::<
+                                        i64,
+                                    >::from([
+                                        {
+                                            let best = rt::scan_entries(entries)
+                                                .least(|key, entry| Ok(Some(rt::Reverse(entry.time))))?;
+                                            entries.at(&best)?.time
+                                        },
+                                    ])
+                                } else {
+                                    rt::Set::<i64>::new()
+                                },
+                            ),
+                        )
+                        .rev()
+                        .choose(|last| Ok(true))?,
                 )
             });
-            let now = rt::lazy(|| -> rt::Eval<i64> {
-                rt::add(1, rt::greatest(rt::needed(&times)?)?)
-            });
-            rt::function(
-                &rt::domain(texts),
-                |key| -> rt::Eval<One> {
+            rt::scan_entries(texts)
+                .function(|key, entry| -> rt::Eval<One> {
                     Ok(
-                        if entries.get(key).is_some()
-                            && entries.at(key)?.text == *texts.at(key)?
+                        if entries.get(key).is_some() && entries.at(key)?.text == *entry
                         {
                             entries.at(key)?.clone()
                         } else {
                             One {
                                 time: now.clone()?,
                                 by: node,
-                                text: texts.at(key)?.clone(),
+                                text: entry.clone(),
                             }
                         },
                     )
-                },
-            )
+                })
         }
 
         /// `Max(a, b) == IF a > b THEN a ELSE b`, counter.tla:27
@@ -209,21 +217,35 @@ mod model {
             ours: &rt::Function<rt::Str, One>,
             theirs: &rt::Function<rt::Str, One>,
         ) -> rt::Eval<rt::Function<rt::Str, One>> {
-            rt::function(
-                &rt::union(&rt::domain(ours), &rt::domain(theirs)),
-                |key| -> rt::Eval<One> {
-                    Ok(
-                        if !ours.get(key).is_some() {
-                            theirs.at(key)?.clone()
-                        } else if theirs.get(key).is_some()
-                            && self.is_later(theirs.at(key)?, ours.at(key)?)
-                        {
-                            theirs.at(key)?.clone()
-                        } else {
-                            ours.at(key)?.clone()
+            Ok(
+                rt::merge(
+                    rt::function(
+                        &rt::union(
+                            &rt::scan_common(theirs, ours)
+                                .filter(|key| Ok(
+                                    ours.get(key).is_some()
+                                        && !(theirs.at(key)?.time > ours.at(key)?.time
+                                            || (theirs.at(key)?.time == ours.at(key)?.time
+                                                && theirs.at(key)?.by > ours.at(key)?.by)),
+                                ))?,
+                            &rt::domain(ours),
+                        ),
+                        |key| -> rt::Eval<One> {
+                            Ok(
+                                if !ours.get(key).is_some() {
+                                    theirs.at(key)?.clone()
+                                } else if theirs.get(key).is_some()
+                                    && self.is_later(theirs.at(key)?, ours.at(key)?)
+                                {
+                                    theirs.at(key)?.clone()
+                                } else {
+                                    ours.at(key)?.clone()
+                                },
+                            )
                         },
-                    )
-                },
+                    )?,
+                    theirs,
+                ),
             )
         }
 
@@ -250,12 +272,10 @@ mod model {
             ours: &rt::Function<i64, i64>,
             theirs: &rt::Function<i64, i64>,
         ) -> rt::Eval<rt::Function<i64, i64>> {
-            rt::function(
-                &self.nodes()?,
-                |node| -> rt::Eval<i64> {
+            rt::scan(&rt::interval(1, self.num_nodes).enumerable()?)
+                .function(|node| -> rt::Eval<i64> {
                     Ok(self.max(*ours.at(node)?, *theirs.at(node)?))
-                },
-            )
+                })
         }
 
         /// A replica's history is a sequence of states. `Now` is its latest state; `Then` appends a state if it differs.
@@ -646,7 +666,6 @@ mod model {
         pub struct Hearing {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
-            nodes: rt::Memo<Constants, rt::Eval<rt::Set<i64>>>,
             state: State,
             looks: rt::Resource<(), rt::Function<i64, rt::Seq<rt::Function<i64, i64>>>>,
             votes: rt::Resource<(), rt::Function<i64, rt::Seq<Counts>>>,
@@ -686,7 +705,6 @@ mod model {
                 Ok(Self {
                     id,
                     constants: constants.clone(),
-                    nodes: rt::Memo::new(constants, Constants::nodes),
                     state: State { label: Label::Hear },
                     looks: rt::Resource::of("looks", parameters.looks),
                     votes: rt::Resource::of("votes", parameters.votes),
@@ -723,7 +741,7 @@ mod model {
                 let other = section
                     .pick(
                         &rt::difference(
-                            self.nodes.try_get()?,
+                            &rt::range(1, self.constants.num_nodes)?,
                             &rt::Set::<i64>::from([me]),
                         ),
                     )?;
@@ -731,13 +749,28 @@ mod model {
                     0 => {
                         let looks = self.looks.read(section, &())?;
                         let at = section
-                            .pick(&rt::range(1, rt::len(looks.at(&other)?))?)?;
-                        let after = self
-                            .constants
-                            .merged_counts(
-                                &self.constants.now(looks.at(&me)?)?,
-                                looks.at(&other)?.at(at)?,
-                            )?;
+                            .pick_from(&rt::choices::indices(looks.at(&other)?))?;
+                        let after = {
+                            let ours = rt::lazy(|| -> rt::Eval<rt::Function<i64, i64>> {
+                                self.constants.now(looks.at(&me)?)
+                            });
+                            let theirs = rt::lazy(|| -> rt::Eval<rt::Function<i64, i64>> {
+                                Ok(looks.at(&other)?.at(at)?.clone())
+                            });
+                            rt::scan(
+                                    &rt::interval(1, self.constants.num_nodes).enumerable()?,
+                                )
+                                .function(|node| -> rt::Eval<i64> {
+                                    Ok(
+                                        self
+                                            .constants
+                                            .max(
+                                                *rt::needed(&ours)?.at(node)?,
+                                                *rt::needed(&theirs)?.at(node)?,
+                                            ),
+                                    )
+                                })?
+                        };
                         section
                             .guard(
                                 after != self.constants.now(looks.at(&me)?)?,
@@ -754,13 +787,59 @@ mod model {
                     1 => {
                         let votes = self.votes.read(section, &())?;
                         let at = section
-                            .pick(&rt::range(1, rt::len(votes.at(&other)?))?)?;
-                        let after = self
-                            .constants
-                            .merged_votes(
-                                &self.constants.now2(votes.at(&me)?)?,
-                                votes.at(&other)?.at(at)?,
-                            )?;
+                            .pick_from(&rt::choices::indices(votes.at(&other)?))?;
+                        let after = {
+                            let ours = rt::lazy(|| -> rt::Eval<Counts> {
+                                self.constants.now2(votes.at(&me)?)
+                            });
+                            let theirs = rt::lazy(|| -> rt::Eval<Counts> {
+                                Ok(votes.at(&other)?.at(at)?.clone())
+                            });
+                            Counts {
+                                up: {
+                                    let ours_2 = rt::lazy(|| -> rt::Eval<
+                                        rt::Function<i64, i64>,
+                                    > { Ok(rt::needed(&ours)?.up.clone()) });
+                                    let theirs_2 = rt::lazy(|| -> rt::Eval<
+                                        rt::Function<i64, i64>,
+                                    > { Ok(rt::needed(&theirs)?.up.clone()) });
+                                    rt::scan(
+                                            &rt::interval(1, self.constants.num_nodes).enumerable()?,
+                                        )
+                                        .function(|node| -> rt::Eval<i64> {
+                                            Ok(
+                                                self
+                                                    .constants
+                                                    .max(
+                                                        *rt::needed(&ours_2)?.at(node)?,
+                                                        *rt::needed(&theirs_2)?.at(node)?,
+                                                    ),
+                                            )
+                                        })?
+                                },
+                                down: {
+                                    let ours_2 = rt::lazy(|| -> rt::Eval<
+                                        rt::Function<i64, i64>,
+                                    > { Ok(rt::needed(&ours)?.down.clone()) });
+                                    let theirs_2 = rt::lazy(|| -> rt::Eval<
+                                        rt::Function<i64, i64>,
+                                    > { Ok(rt::needed(&theirs)?.down.clone()) });
+                                    rt::scan(
+                                            &rt::interval(1, self.constants.num_nodes).enumerable()?,
+                                        )
+                                        .function(|node| -> rt::Eval<i64> {
+                                            Ok(
+                                                self
+                                                    .constants
+                                                    .max(
+                                                        *rt::needed(&ours_2)?.at(node)?,
+                                                        *rt::needed(&theirs_2)?.at(node)?,
+                                                    ),
+                                            )
+                                        })?
+                                },
+                            }
+                        };
                         section
                             .guard(
                                 after != self.constants.now2(votes.at(&me)?)?,
@@ -777,7 +856,7 @@ mod model {
                     _ => {
                         let labels = self.labels.read(section, &())?;
                         let at = section
-                            .pick(&rt::range(1, rt::len(labels.at(&other)?))?)?;
+                            .pick_from(&rt::choices::indices(labels.at(&other)?))?;
                         let after = self
                             .constants
                             .merged_entries(
@@ -945,9 +1024,55 @@ mod model {
                     .constants
                     .then3(
                         variable.clone(),
-                        &self
-                            .constants
-                            .written(&self.constants.now3(&variable)?, process, &value)?,
+                        &{
+                            let entries = rt::lazy(|| -> rt::Eval<
+                                rt::Function<rt::Str, One>,
+                            > { self.constants.now3(&variable) });
+                            let node = process;
+                            let texts = &value;
+                            let now = rt::lazy(|| -> rt::Eval<i64> {
+                                rt::add(
+                                    1,
+                                    rt::scan(
+                                            &rt::union(
+                                                &rt::Set::<i64>::from([0]),
+                                                &if rt::scan(rt::needed(&entries)?).exists(|key| Ok(true))?
+                                                {
+                                                    rt::Set::<
+                                                        i64,
+                                                    >::from([
+                                                        {
+                                                            let best = rt::scan_entries(rt::needed(&entries)?)
+                                                                .least(|key, entry| Ok(Some(rt::Reverse(entry.time))))?;
+                                                            rt::needed(&entries)?.at(&best)?.time
+                                                        },
+                                                    ])
+                                                } else {
+                                                    rt::Set::<i64>::new()
+                                                },
+                                            ),
+                                        )
+                                        .rev()
+                                        .choose(|last| Ok(true))?,
+                                )
+                            });
+                            rt::scan_entries(texts)
+                                .function(|key, entry| -> rt::Eval<One> {
+                                    Ok(
+                                        if rt::needed(&entries)?.get(key).is_some()
+                                            && rt::needed(&entries)?.at(key)?.text == *entry
+                                        {
+                                            rt::needed(&entries)?.at(key)?.clone()
+                                        } else {
+                                            One {
+                                                time: now.clone()?,
+                                                by: node,
+                                                text: entry.clone(),
+                                            }
+                                        },
+                                    )
+                                })?
+                        },
                     )?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(())

@@ -204,7 +204,7 @@ mod model {
         /// Archetype `Replica`, growset.tla:82
         pub struct Replica {
             id: i64,
-            replicas: rt::Memo<Constants, rt::Eval<rt::Set<i64>>>,
+            constants: ::std::sync::Arc<Constants>,
             state: State,
             news: rt::Resource<i64, rt::Set<rt::Str>>,
             others: rt::Resource<(), rt::Function<i64, rt::Set<rt::Str>>>,
@@ -243,7 +243,7 @@ mod model {
             ) -> rt::Eval<Self> {
                 Ok(Self {
                     id,
-                    replicas: rt::Memo::new(constants, Constants::replicas),
+                    constants: constants.clone(),
                     state: State {
                         label: Label::Serve,
                         elements: rt::Set::<rt::Str>::new(),
@@ -299,7 +299,7 @@ mod model {
                         section.guard(tick, "tick", "growset.tla:98:17")?;
                         let value = rt::function(
                             &rt::difference(
-                                self.replicas.try_get()?,
+                                &rt::range(1, self.constants.num_replicas)?,
                                 &rt::Set::<i64>::from([self.id]),
                             ),
                             |other| Ok(self.state.elements.clone()),
@@ -398,9 +398,10 @@ mod model {
                 value: rt::Function<i64, rt::Set<rt::Str>>,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.clone();
-                variable = rt::function(
-                    &self.constants.replicas()?,
-                    |to| -> rt::Eval<rt::Set<rt::Set<rt::Str>>> {
+                variable = rt::scan(
+                        &rt::interval(1, self.constants.num_replicas).enumerable()?,
+                    )
+                    .function(|to| -> rt::Eval<rt::Set<rt::Set<rt::Str>>> {
                         Ok(
                             if value.get(to).is_some() {
                                 rt::union(
@@ -411,8 +412,7 @@ mod model {
                                 variable.at(to)?.clone()
                             },
                         )
-                    },
-                )?;
+                    })?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }

@@ -277,7 +277,7 @@ mod model {
         /// Archetype `Balance`, loadbalancer.tla:56
         pub struct Balance {
             id: i64,
-            servers: rt::Memo<Constants, rt::Eval<rt::Set<i64>>>,
+            constants: ::std::sync::Arc<Constants>,
             state: State,
             questions: rt::Resource<i64, Question>,
             dead: rt::Resource<i64, bool>,
@@ -301,7 +301,7 @@ mod model {
             ) -> rt::Eval<Self> {
                 Ok(Self {
                     id,
-                    servers: rt::Memo::new(constants, Constants::servers),
+                    constants: constants.clone(),
                     state: State { label: Label::Balance },
                     questions: rt::Resource::mapped("questions", parameters.questions),
                     dead: rt::Resource::mapped("dead", parameters.dead),
@@ -317,7 +317,8 @@ mod model {
             //     };
             //   };
             fn balance(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
-                let server = section.pick(self.servers.try_get()?)?;
+                let server = section
+                    .pick_from(&rt::choices::range(1, self.constants.num_servers)?)?;
                 let dead = self.dead.read(section, &server)?;
                 section.guard(!dead, "~dead[server]", "loadbalancer.tla:62:17")?;
                 let questions = self.questions.read(section, &self.id)?;
@@ -408,7 +409,7 @@ mod model {
                     file: question.file.clone(),
                     at: question.at,
                     version: file.version.clone(),
-                    parts: if rt::seq_domain(&file.parts).contains(&question.at) {
+                    parts: if rt::has_key(&file.parts, &question.at) {
                         rt::Seq::<Parts>::from([file.parts.at(question.at)?.clone()])
                     } else {
                         rt::Seq::<Parts>::new()
@@ -702,23 +703,22 @@ mod model {
             ) -> rt::Step<Question> {
                 let process_2 = <i64 as rt::Data>::from_value(section.process())?;
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                let sender = section.pick(&rt::domain(&variable))?;
+                let sender = section.pick_from(&rt::choices::domain(&variable))?;
                 let queue = variable.at(&sender)?.clone();
-                variable = rt::function(
-                    &rt::filter(
-                        &rt::domain(&variable),
-                        |known| Ok(*known != sender || rt::len(&queue) > 1),
-                    )?,
-                    |other| -> rt::Eval<rt::Seq<Question>> {
-                        Ok(
-                            if *other == sender {
-                                rt::tail(&queue)?
-                            } else {
-                                variable.at(other)?.clone()
-                            },
-                        )
-                    },
-                )?;
+                variable = {
+                    let rest = rt::without(
+                        variable.clone(),
+                        &rt::scan_common(&variable, &rt::Set::<i64>::from([sender]))
+                            .filter(|known| Ok(
+                                *known == sender && rt::len(&queue) <= 1,
+                            ))?,
+                    );
+                    if rest.get(&sender).is_some() {
+                        rt::with_entry(sender, rt::tail(&queue)?, rest)
+                    } else {
+                        rest
+                    }
+                };
                 let result = rt::head(&queue)?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(result)
@@ -734,23 +734,15 @@ mod model {
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
                 match section.either(2) {
                     0 => {
-                        variable = rt::function(
-                            &rt::union(
-                                &rt::domain(&variable),
-                                &rt::Set::<i64>::from([process_2]),
-                            ),
-                            |other| -> rt::Eval<rt::Seq<Question>> {
-                                Ok(
-                                    if *other != process_2 {
-                                        variable.at(other)?.clone()
-                                    } else if variable.get(&process_2).is_some() {
-                                        rt::append(variable.at(other)?, &value)
-                                    } else {
-                                        rt::Seq::<Question>::from([value.clone()])
-                                    },
-                                )
+                        variable = rt::with_entry(
+                            process_2,
+                            if variable.get(&process_2).is_some() {
+                                rt::append(variable.at(&process_2)?, &value)
+                            } else {
+                                rt::Seq::<Question>::from([value.clone()])
                             },
-                        )?;
+                            variable.clone(),
+                        );
                     }
                     _ => {
                         let faults_read = self.global_faults.view(section)?.clone();
@@ -874,23 +866,22 @@ mod model {
             ) -> rt::Step<Answer> {
                 let process_2 = <i64 as rt::Data>::from_value(section.process())?;
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                let sender = section.pick(&rt::domain(&variable))?;
+                let sender = section.pick_from(&rt::choices::domain(&variable))?;
                 let queue = variable.at(&sender)?.clone();
-                variable = rt::function(
-                    &rt::filter(
-                        &rt::domain(&variable),
-                        |known| Ok(*known != sender || rt::len(&queue) > 1),
-                    )?,
-                    |other| -> rt::Eval<rt::Seq<Answer>> {
-                        Ok(
-                            if *other == sender {
-                                rt::tail(&queue)?
-                            } else {
-                                variable.at(other)?.clone()
-                            },
-                        )
-                    },
-                )?;
+                variable = {
+                    let rest = rt::without(
+                        variable.clone(),
+                        &rt::scan_common(&variable, &rt::Set::<i64>::from([sender]))
+                            .filter(|known| Ok(
+                                *known == sender && rt::len(&queue) <= 1,
+                            ))?,
+                    );
+                    if rest.get(&sender).is_some() {
+                        rt::with_entry(sender, rt::tail(&queue)?, rest)
+                    } else {
+                        rest
+                    }
+                };
                 let result = rt::head(&queue)?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(result)
@@ -906,23 +897,15 @@ mod model {
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
                 match section.either(2) {
                     0 => {
-                        variable = rt::function(
-                            &rt::union(
-                                &rt::domain(&variable),
-                                &rt::Set::<i64>::from([process_2]),
-                            ),
-                            |other| -> rt::Eval<rt::Seq<Answer>> {
-                                Ok(
-                                    if *other != process_2 {
-                                        variable.at(other)?.clone()
-                                    } else if variable.get(&process_2).is_some() {
-                                        rt::append(variable.at(other)?, &value)
-                                    } else {
-                                        rt::Seq::<Answer>::from([value.clone()])
-                                    },
-                                )
+                        variable = rt::with_entry(
+                            process_2,
+                            if variable.get(&process_2).is_some() {
+                                rt::append(variable.at(&process_2)?, &value)
+                            } else {
+                                rt::Seq::<Answer>::from([value.clone()])
                             },
-                        )?;
+                            variable.clone(),
+                        );
                     }
                     _ => {
                         let faults_read = self.global_faults.view(section)?.clone();

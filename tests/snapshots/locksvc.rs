@@ -385,23 +385,22 @@ mod model {
             ) -> rt::Step<Message> {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                let sender = section.pick(&rt::domain(&variable))?;
+                let sender = section.pick_from(&rt::choices::domain(&variable))?;
                 let queue = variable.at(&sender)?.clone();
-                variable = rt::function(
-                    &rt::filter(
-                        &rt::domain(&variable),
-                        |known| Ok(*known != sender || rt::len(&queue) > 1),
-                    )?,
-                    |other| -> rt::Eval<rt::Seq<Message>> {
-                        Ok(
-                            if *other == sender {
-                                rt::tail(&queue)?
-                            } else {
-                                variable.at(other)?.clone()
-                            },
-                        )
-                    },
-                )?;
+                variable = {
+                    let rest = rt::without(
+                        variable.clone(),
+                        &rt::scan_common(&variable, &rt::Set::<i64>::from([sender]))
+                            .filter(|known| Ok(
+                                *known == sender && rt::len(&queue) <= 1,
+                            ))?,
+                    );
+                    if rest.get(&sender).is_some() {
+                        rt::with_entry(sender, rt::tail(&queue)?, rest)
+                    } else {
+                        rest
+                    }
+                };
                 let result = rt::head(&queue)?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(result)
@@ -422,20 +421,15 @@ mod model {
                     0
                 }) < capacity;
                 section.wait_for(condition)?;
-                variable = rt::function(
-                    &rt::union(&rt::domain(&variable), &rt::Set::<i64>::from([process])),
-                    |other| -> rt::Eval<rt::Seq<Message>> {
-                        Ok(
-                            if *other != process {
-                                variable.at(other)?.clone()
-                            } else if variable.get(&process).is_some() {
-                                rt::append(variable.at(other)?, &value)
-                            } else {
-                                rt::Seq::<Message>::from([value.clone()])
-                            },
-                        )
+                variable = rt::with_entry(
+                    process,
+                    if variable.get(&process).is_some() {
+                        rt::append(variable.at(&process)?, &value)
+                    } else {
+                        rt::Seq::<Message>::from([value.clone()])
                     },
-                )?;
+                    variable.clone(),
+                );
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(())
             }

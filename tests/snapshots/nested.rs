@@ -211,7 +211,7 @@ mod model {
         /// Archetype `hearing`, nested.tla:57
         pub struct Hearing {
             id: i64,
-            desks: rt::Memo<Constants, rt::Eval<rt::Set<i64>>>,
+            constants: ::std::sync::Arc<Constants>,
             state: State,
             signatures: rt::Resource<(), rt::Function<i64, rt::Set<rt::Str>>>,
         }
@@ -235,7 +235,7 @@ mod model {
             ) -> rt::Eval<Self> {
                 Ok(Self {
                     id,
-                    desks: rt::Memo::new(constants, Constants::desks),
+                    constants: constants.clone(),
                     state: State { label: Label::Hear },
                     signatures: rt::Resource::of("signatures", parameters.signatures),
                 })
@@ -249,7 +249,8 @@ mod model {
             //     };
             //   };
             fn hear(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
-                let other = section.pick(self.desks.try_get()?)?;
+                let other = section
+                    .pick_from(&rt::choices::range(1, self.constants.num_desks)?)?;
                 let signatures = self.signatures.read(section, &())?;
                 let condition = !rt::subset_eq(
                     signatures.at(&other)?,

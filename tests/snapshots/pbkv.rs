@@ -124,14 +124,12 @@ mod model {
 
         /// `Unanswered == [client \in Clients |-> [number |-> 0, value |-> "", version |-> 0]]`, pbkv.tla:70
         pub fn unanswered(&self) -> rt::Eval<rt::Function<i64, Reply>> {
-            rt::function(
-                &self.clients()?,
-                |client| Ok(Reply {
+            rt::scan(&rt::interval(3, rt::add(2, self.num_clients)?).enumerable()?)
+                .function(|client| Ok(Reply {
                     number: 0,
                     value: rt::Str::literal(""),
                     version: 0,
-                }),
-            )
+                }))
         }
 
         /// `NoAnswers == [client \in {} |-> [number |-> 0, value |-> "", version |-> 0]]`, pbkv.tla:69
@@ -148,17 +146,18 @@ mod model {
 
         /// `After`, pbkv.tla:64
         pub fn after(&self, kept: &Kept, requests: &rt::Seq<Request>) -> rt::Eval<Kept> {
-            let _descent = rt::descend("After")?;
-            Ok(
-                if requests.is_empty() {
-                    kept.clone()
+            let mut arguments = (kept.clone(), requests.clone());
+            for _ in 0..rt::MAX_TAIL_CALLS {
+                let (kept, requests) = arguments;
+                let returned = if requests.is_empty() {
+                    kept
                 } else {
-                    self.after(
-                        &{
-                            let kept_2 = kept;
-                            let request = &rt::head(requests)?;
+                    arguments = (
+                        {
+                            let kept_2 = &kept;
+                            let request = &rt::head(&requests)?;
                             let result_2 = rt::lazy(|| -> rt::Eval<Entry> {
-                                self.result(&kept.entries, &rt::head(requests)?)
+                                self.result(&kept.entries, &rt::head(&requests)?)
                             });
                             if request.number <= kept_2.answers.at(&request.from)?.number
                             {
@@ -186,10 +185,13 @@ mod model {
                                 }
                             }
                         },
-                        &rt::tail(requests)?,
-                    )?
-                },
-            )
+                        rt::tail(&requests)?,
+                    );
+                    continue;
+                };
+                return Ok(returned);
+            }
+            Err(rt::endless_recursion("After"))
         }
 
         /// The entry of the request's key after the request has been applied.
@@ -497,6 +499,7 @@ mod model {
         pub struct Server {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
+            no_answers: rt::Memo<Constants, rt::Eval<rt::Function<i64, Reply>>>,
             state: State,
             network: rt::Resource<i64, Message>,
             requests: rt::Resource<i64, rt::Seq<Request>, Request>,
@@ -544,6 +547,7 @@ mod model {
                 Ok(Self {
                     id,
                     constants: constants.clone(),
+                    no_answers: rt::Memo::new(constants, Constants::no_answers),
                     state: State {
                         label: Label::Serve,
                         role,
@@ -597,20 +601,8 @@ mod model {
                 let entries = self.entries.read(section, &self.id)?;
                 let answers = self.answers.read(section, &self.id)?;
                 let after = self.constants.after(&Kept { entries, answers }, &wanted)?;
-                let changed: rt::Eval<rt::Set<rt::Str>> = rt::deferred(|| Ok(
-                    rt::intersection(
-                        &rt::map(
-                            &rt::seq_domain(&wanted),
-                            |i| -> rt::Eval<rt::Str> { Ok(wanted.at(*i)?.key.clone()) },
-                        )?,
-                        &rt::domain(&after.entries),
-                    ),
-                ));
                 let told: rt::Eval<rt::Function<i64, Reply>> = rt::deferred(|| rt::function(
-                    &rt::map(
-                        &rt::seq_domain(&wanted),
-                        |i| -> rt::Eval<i64> { Ok(wanted.at(*i)?.from) },
-                    )?,
+                    &rt::scan_items(&wanted).map(|i, entry| Ok(entry.from))?,
                     |client| -> rt::Eval<Reply> { Ok(after.answers.at(client)?.clone()) },
                 ));
                 self.entries.write(section, &self.id, after.entries.clone())?;
@@ -624,12 +616,14 @@ mod model {
                     let value = Message::Copy {
                         from: self.id,
                         epoch: self.state.epoch,
-                        entries: rt::function(
-                            rt::needed(&changed)?,
-                            |key| -> rt::Eval<Entry> {
+                        entries: rt::scan_common(
+                                &rt::scan_items(&wanted)
+                                    .map(|i, entry| Ok(entry.key.clone()))?,
+                                &after.entries,
+                            )
+                            .function(|key| -> rt::Eval<Entry> {
                                 Ok(after.entries.at(key)?.clone())
-                            },
-                        )?,
+                            })?,
                         answers: told.clone()?,
                     };
                     self.network.write(section, &self.constants.other(self.id)?, value)?;
@@ -733,7 +727,7 @@ mod model {
                 self.state.epoch = rt::add(self.state.epoch, 1)?;
                 self.state.asked = false;
                 self.state.waits = true;
-                self.state.owed = self.constants.no_answers()?;
+                self.state.owed = self.no_answers.try_get()?.clone();
                 let entries = self.entries.read(section, &self.id)?;
                 let answers = self.answers.read(section, &self.id)?;
                 let value = Message::Copy {
@@ -1052,23 +1046,22 @@ mod model {
             ) -> rt::Step<Message> {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                let sender = section.pick(&rt::domain(&variable))?;
+                let sender = section.pick_from(&rt::choices::domain(&variable))?;
                 let queue = variable.at(&sender)?.clone();
-                variable = rt::function(
-                    &rt::filter(
-                        &rt::domain(&variable),
-                        |known| Ok(*known != sender || rt::len(&queue) > 1),
-                    )?,
-                    |other| -> rt::Eval<rt::Seq<Message>> {
-                        Ok(
-                            if *other == sender {
-                                rt::tail(&queue)?
-                            } else {
-                                variable.at(other)?.clone()
-                            },
-                        )
-                    },
-                )?;
+                variable = {
+                    let rest = rt::without(
+                        variable.clone(),
+                        &rt::scan_common(&variable, &rt::Set::<i64>::from([sender]))
+                            .filter(|known| Ok(
+                                *known == sender && rt::len(&queue) <= 1,
+                            ))?,
+                    );
+                    if rest.get(&sender).is_some() {
+                        rt::with_entry(sender, rt::tail(&queue)?, rest)
+                    } else {
+                        rest
+                    }
+                };
                 let result = rt::head(&queue)?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(result)
@@ -1082,20 +1075,15 @@ mod model {
             ) -> rt::Step<()> {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                variable = rt::function(
-                    &rt::union(&rt::domain(&variable), &rt::Set::<i64>::from([process])),
-                    |other| -> rt::Eval<rt::Seq<Message>> {
-                        Ok(
-                            if *other != process {
-                                variable.at(other)?.clone()
-                            } else if variable.get(&process).is_some() {
-                                rt::append(variable.at(other)?, &value)
-                            } else {
-                                rt::Seq::<Message>::from([value.clone()])
-                            },
-                        )
+                variable = rt::with_entry(
+                    process,
+                    if variable.get(&process).is_some() {
+                        rt::append(variable.at(&process)?, &value)
+                    } else {
+                        rt::Seq::<Message>::from([value.clone()])
                     },
-                )?;
+                    variable.clone(),
+                );
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(())
             }
@@ -1121,14 +1109,11 @@ mod model {
                 index: &i64,
             ) -> rt::Step<rt::Seq<Request>> {
                 let variable = self.variable.view(section)?.at(index)?.clone();
-                let count = section.pick(&rt::range(1, self.constants.together)?)?;
-                let some = section
-                    .pick(
-                        &rt::convert::<
-                            rt::Set<rt::Function<i64, Request>>,
-                            rt::Set<rt::Seq<Request>>,
-                        >(&rt::function_set(&rt::range(1, count)?, &variable)?)?,
-                    )?;
+                let count = section
+                    .pick_from(&rt::choices::range(1, self.constants.together)?)?;
+                let some = rt::as_sequence(
+                    &section.pick(&rt::function_set(&rt::range(1, count)?, &variable)?)?,
+                )?;
                 Ok(some.clone())
             }
 
@@ -1177,9 +1162,11 @@ mod model {
                 value: rt::Function<i64, Reply>,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.clone();
-                variable = rt::function(
-                    &self.constants.clients()?,
-                    |client| -> rt::Eval<rt::Set<Reply>> {
+                variable = rt::scan(
+                        &rt::interval(3, rt::add(2, self.constants.num_clients)?)
+                            .enumerable()?,
+                    )
+                    .function(|client| -> rt::Eval<rt::Set<Reply>> {
                         Ok(
                             if value.get(client).is_some() {
                                 rt::union(
@@ -1190,8 +1177,7 @@ mod model {
                                 variable.at(client)?.clone()
                             },
                         )
-                    },
-                )?;
+                    })?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }

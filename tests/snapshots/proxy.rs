@@ -209,6 +209,7 @@ mod model {
         /// Archetype `Relay`, proxy.tla:31
         pub struct Relay {
             id: i64,
+            constants: ::std::sync::Arc<Constants>,
             backends: rt::Memo<Constants, rt::Eval<rt::Set<i64>>>,
             state: State,
             network: rt::Resource<i64, Message>,
@@ -233,6 +234,7 @@ mod model {
             ) -> rt::Eval<Self> {
                 Ok(Self {
                     id: process_id,
+                    constants: constants.clone(),
                     backends: rt::Memo::new(constants, Constants::backends),
                     state: State {
                         label: Label::Accept,
@@ -284,7 +286,10 @@ mod model {
                 } else {
                     let next = section
                         .pick(
-                            &rt::difference(self.backends.try_get()?, &self.state.tried),
+                            &rt::difference(
+                                &rt::range(2, rt::add(1, self.constants.num_backends)?)?,
+                                &self.state.tried,
+                            ),
                         )?;
                     self.state.backend = next;
                     self.state.tried.insert(next);
@@ -628,23 +633,22 @@ mod model {
             ) -> rt::Step<Message> {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                let sender = section.pick(&rt::domain(&variable))?;
+                let sender = section.pick_from(&rt::choices::domain(&variable))?;
                 let queue = variable.at(&sender)?.clone();
-                variable = rt::function(
-                    &rt::filter(
-                        &rt::domain(&variable),
-                        |known| Ok(*known != sender || rt::len(&queue) > 1),
-                    )?,
-                    |other| -> rt::Eval<rt::Seq<Message>> {
-                        Ok(
-                            if *other == sender {
-                                rt::tail(&queue)?
-                            } else {
-                                variable.at(other)?.clone()
-                            },
-                        )
-                    },
-                )?;
+                variable = {
+                    let rest = rt::without(
+                        variable.clone(),
+                        &rt::scan_common(&variable, &rt::Set::<i64>::from([sender]))
+                            .filter(|known| Ok(
+                                *known == sender && rt::len(&queue) <= 1,
+                            ))?,
+                    );
+                    if rest.get(&sender).is_some() {
+                        rt::with_entry(sender, rt::tail(&queue)?, rest)
+                    } else {
+                        rest
+                    }
+                };
                 let result = rt::head(&queue)?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(result)
@@ -658,20 +662,15 @@ mod model {
             ) -> rt::Step<()> {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                variable = rt::function(
-                    &rt::union(&rt::domain(&variable), &rt::Set::<i64>::from([process])),
-                    |other| -> rt::Eval<rt::Seq<Message>> {
-                        Ok(
-                            if *other != process {
-                                variable.at(other)?.clone()
-                            } else if variable.get(&process).is_some() {
-                                rt::append(variable.at(other)?, &value)
-                            } else {
-                                rt::Seq::<Message>::from([value.clone()])
-                            },
-                        )
+                variable = rt::with_entry(
+                    process,
+                    if variable.get(&process).is_some() {
+                        rt::append(variable.at(&process)?, &value)
+                    } else {
+                        rt::Seq::<Message>::from([value.clone()])
                     },
-                )?;
+                    variable.clone(),
+                );
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(())
             }

@@ -551,17 +551,15 @@ mod model {
                 } else if *kind == GRANT {
                     self.lease_commands(keys)?
                 } else if *kind == COMPACT {
-                    rt::map(
-                        &rt::range(1, 3)?,
-                        |revision| Ok(
+                    rt::scan(&rt::interval(1, 3).enumerable()?)
+                        .map(|revision| Ok(
                             self
                                 .r#do(
                                     &Action::Compact {
                                         revision: *revision,
                                     },
                                 ),
-                        ),
-                    )?
+                        ))?
                 } else if *kind == CONFIGURE {
                     self.quota_commands(values)?
                 } else {
@@ -1024,23 +1022,18 @@ mod model {
         ) -> rt::Eval<Configuration> {
             Ok(Configuration {
                 members: rt::merge(
-                    rt::function(
-                        &rt::domain(disks),
-                        |s| -> rt::Eval<Member> {
+                    rt::scan_entries(disks)
+                        .function(|s, entry_2| -> rt::Eval<Member> {
                             Ok(Member {
-                                disk: *disks.at(s)?,
+                                disk: *entry_2,
                                 ..configuration.members.at(s)?.clone()
                             })
-                        },
-                    )?,
+                        })?,
                     &configuration.members,
                 ),
                 retired: rt::difference(
                     &configuration.retired,
-                    &rt::map(
-                        &rt::domain(disks),
-                        |s| -> rt::Eval<i64> { Ok(*disks.at(s)?) },
-                    )?,
+                    &rt::scan_entries(disks).map(|s, entry_2| Ok(*entry_2))?,
                 ),
                 ..configuration
             })
@@ -1084,19 +1077,26 @@ mod model {
             high: i64,
             limit: i64,
         ) -> rt::Eval<i64> {
-            let _descent = rt::descend("Within")?;
-            Ok(
-                if low >= high || self.end_at(snapshot, log, high)? <= limit {
+            let mut arguments = (low, high);
+            for _ in 0..rt::MAX_TAIL_CALLS {
+                let (low, high) = arguments;
+                let returned = if low >= high
+                    || self.end_at(snapshot, log, high)? <= limit
+                {
                     high
                 } else {
                     let middle = rt::divide(rt::add(low, high)?, 2)?;
                     if self.end_at(snapshot, log, rt::add(middle, 1)?)? <= limit {
-                        self.within(snapshot, log, rt::add(middle, 1)?, high, limit)?
+                        arguments = (rt::add(middle, 1)?, high);
+                        continue;
                     } else {
-                        self.within(snapshot, log, low, middle, limit)?
+                        arguments = (low, middle);
+                        continue;
                     }
-                },
-            )
+                };
+                return Ok(returned);
+            }
+            Err(rt::endless_recursion("Within"))
         }
 
         /// The snapshot adjusted for a log that starts after entry `from`.
@@ -1129,14 +1129,12 @@ mod model {
         ) -> rt::Eval<bool> {
             Ok(
                 rt::add(index, rt::len(entries))? <= self.last(snapshot, log)?
-                    && rt::for_all(
-                        &rt::range(1, rt::len(entries))?,
-                        |i| Ok(
+                    && rt::scan_items(entries)
+                        .for_all(|i, entry_2| Ok(
                             log
                                 .at(rt::add(rt::subtract(index, snapshot.from)?, *i)?)?
-                                .term == entries.at(*i)?.term,
-                        ),
-                    )?,
+                                .term == entry_2.term,
+                        ))?,
             )
         }
 
@@ -1149,18 +1147,38 @@ mod model {
             members: &rt::Set<i64>,
         ) -> rt::Eval<i64> {
             let has = |n: &i64| -> rt::Eval<bool> {
-                self.is_quorum(
-                    &rt::filter(members, |s| Ok(*reached.at(s)? >= *n))?,
-                    members,
+                Ok(
+                    rt::multiply(
+                        2,
+                        rt::cardinality(
+                            &rt::intersection(
+                                &rt::filter(members, |s| Ok(*reached.at(s)? >= *n))?,
+                                members,
+                            ),
+                        ),
+                    )? > rt::cardinality(members),
                 )
             };
             let all = rt::map(members, |s| -> rt::Eval<i64> { Ok(*reached.at(s)?) })?;
-            rt::choose(
-                &all,
-                |n| Ok(
-                    has(n)?
-                        && rt::for_all(&all, |other| Ok(!has(other)? || *other <= *n))?,
-                ),
+            rt::or_else(
+                || -> rt::Eval<i64> {
+                    rt::scan(&all)
+                        .least(|n| Ok(
+                            if has(n)? { Some(rt::Reverse(*n)) } else { None },
+                        ))
+                },
+                || -> rt::Eval<i64> {
+                    rt::choose(
+                        &all,
+                        |n| Ok(
+                            has(n)?
+                                && rt::for_all(
+                                    &all,
+                                    |other| Ok(!has(other)? || *other <= *n),
+                                )?,
+                        ),
+                    )
+                },
             )
         }
 
@@ -1286,10 +1304,8 @@ mod model {
             reached: &rt::Function<i64, i64>,
             commit: i64,
         ) -> rt::Eval<rt::Function<i64, i64>> {
-            let bound = rt::filter(
-                &rt::domain(&configuration.members),
-                |s| Ok(self.disk_of(configuration, *s)? != 0),
-            )?;
+            let bound = rt::scan(&configuration.members)
+                .filter(|s| Ok(self.disk_of(configuration, *s)? != 0))?;
             rt::function(
                 &rt::map(
                     &bound,
@@ -1354,19 +1370,22 @@ mod model {
             entries: &rt::Seq<Entry>,
             i: i64,
         ) -> rt::Eval<Machine> {
-            let _descent = rt::descend("CarryOutFrom")?;
-            Ok(
-                if i > rt::len(entries) {
+            let mut arguments = (machine, index, i);
+            for _ in 0..rt::MAX_TAIL_CALLS {
+                let (machine, index, i) = arguments;
+                let returned = if i > rt::len(entries) {
                     machine
                 } else {
-                    self.carry_out_from(
+                    arguments = (
                         self.carry_out(machine, index, &entries.at(i)?.request)?,
                         rt::add(index, 1)?,
-                        entries,
                         rt::add(i, 1)?,
-                    )?
-                },
-            )
+                    );
+                    continue;
+                };
+                return Ok(returned);
+            }
+            Err(rt::endless_recursion("CarryOutFrom"))
         }
 
         /// Applies the request of log entry `index`, unless it is a no-op, a duplicate or possibly from an evicted session.
@@ -1432,14 +1451,18 @@ mod model {
         ///
         /// `Run`, store.tla:388
         pub fn run(&self, store: Store, command: &Command) -> rt::Eval<Done> {
-            let met = self
-                .are_met(&self.compared(&store, command)?, &command.conditions)?;
-            let nested = rt::seq_function(
-                &rt::range(1, rt::len(&command.nested))?,
-                |i| -> rt::Eval<bool> {
-                    self.are_met(&store.keys, &command.nested.at(*i)?.conditions)
-                },
-            )?;
+            let met = {
+                let keys = rt::lazy(|| -> rt::Eval<rt::Function<Blob, Content>> {
+                    self.compared(&store, command)
+                });
+                let conditions = &command.conditions;
+                rt::scan_items(conditions)
+                    .for_all(|i, entry_2| self.is_met(rt::needed(&keys)?, entry_2))?
+            };
+            let nested = rt::scan_items(&command.nested)
+                .seq_function(|i, entry_2| -> rt::Eval<bool> {
+                    self.are_met(&store.keys, &entry_2.conditions)
+                })?;
             let branch = if met {
                 command.then.clone()
             } else {
@@ -1515,10 +1538,8 @@ mod model {
                 if !command.conditions.is_empty() && rt::len(&command.then) == 1
                     && command.then.at(1)?.op() == ActionOp::Revoke
                     && lease.clone()? != 0
-                    && rt::for_all(
-                        &rt::range(1, rt::len(&command.conditions))?,
-                        |i| excludes(command.conditions.at(*i)?),
-                    )?
+                    && rt::scan_items(&command.conditions)
+                        .for_all(|i, entry_2| excludes(entry_2))?
                 {
                     if store.leases.get(rt::needed(&lease)?).is_some() {
                         rt::function(
@@ -1563,10 +1584,7 @@ mod model {
             keys: &rt::Function<Blob, Content>,
             conditions: &rt::Seq<Condition>,
         ) -> rt::Eval<bool> {
-            rt::for_all(
-                &rt::range(1, rt::len(conditions))?,
-                |i| self.is_met(keys, conditions.at(*i)?),
-            )
+            rt::scan_items(conditions).for_all(|i, entry_2| self.is_met(keys, entry_2))
         }
 
         /// An empty range is compared like one absent key.
@@ -1582,83 +1600,8 @@ mod model {
                 if found.is_empty() {
                     self.satisfies(&self.absent(), condition)?
                 } else {
-                    rt::for_all(
-                        &rt::domain(&found),
-                        |key| {
-                            let content = rt::lazy(|| -> rt::Eval<Content> {
-                                Ok(found.at(key)?.clone())
-                            });
-                            let condition_2 = condition;
-                            let number = rt::lazy(|| -> rt::Eval<i64> {
-                                Ok(
-                                    if condition_2.part == ConditionPart::Version {
-                                        rt::needed(&content)?.version
-                                    } else if condition_2.part == ConditionPart::Created {
-                                        rt::needed(&content)?.created
-                                    } else if condition_2.part == ConditionPart::Modified {
-                                        rt::needed(&content)?.modified
-                                    } else if condition_2.part == ConditionPart::Lease {
-                                        rt::needed(&content)?.lease
-                                    } else {
-                                        return Err(
-                                            rt::EvalError("no arm of a CASE is true".to_owned()).into(),
-                                        )
-                                    },
-                                )
-                            });
-                            Ok(
-                                if condition_2.part == ConditionPart::Value {
-                                    rt::needed(&content)?.version > 0
-                                        && ({
-                                            let relation = condition_2.relation;
-                                            let is_equal = rt::lazy(|| -> rt::Eval<bool> {
-                                                Ok(rt::needed(&content)?.value == condition_2.value)
-                                            });
-                                            let is_less = rt::lazy(|| -> rt::Eval<bool> {
-                                                self.is_before(
-                                                    &rt::needed(&content)?.value,
-                                                    &condition_2.value,
-                                                )
-                                            });
-                                            if relation == ConditionRelation::Equal {
-                                                is_equal.clone()?
-                                            } else if relation == ConditionRelation::Unequal {
-                                                !is_equal.clone()?
-                                            } else if relation == ConditionRelation::Less {
-                                                is_less.clone()?
-                                            } else if relation == ConditionRelation::Greater {
-                                                !is_less.clone()? && !is_equal.clone()?
-                                            } else {
-                                                return Err(
-                                                    rt::EvalError("no arm of a CASE is true".to_owned()).into(),
-                                                )
-                                            }
-                                        })
-                                } else {
-                                    let relation = condition_2.relation;
-                                    let is_equal = rt::lazy(|| -> rt::Eval<bool> {
-                                        Ok(number.clone()? == condition_2.number)
-                                    });
-                                    let is_less = rt::lazy(|| -> rt::Eval<bool> {
-                                        Ok(number.clone()? < condition_2.number)
-                                    });
-                                    if relation == ConditionRelation::Equal {
-                                        is_equal.clone()?
-                                    } else if relation == ConditionRelation::Unequal {
-                                        !is_equal.clone()?
-                                    } else if relation == ConditionRelation::Less {
-                                        is_less.clone()?
-                                    } else if relation == ConditionRelation::Greater {
-                                        !is_less.clone()? && !is_equal.clone()?
-                                    } else {
-                                        return Err(
-                                            rt::EvalError("no arm of a CASE is true".to_owned()).into(),
-                                        )
-                                    }
-                                },
-                            )
-                        },
-                    )?
+                    rt::scan_entries(&found)
+                        .for_all(|key, entry_2| self.satisfies(entry_2, condition))?
                 },
             )
         }
@@ -1784,42 +1727,51 @@ mod model {
             from: i64,
             to: i64,
         ) -> rt::Eval<rt::Seq<Action>> {
-            let _descent = rt::descend("Flattened")?;
-            Ok(
-                if from > to {
-                    rt::Seq::<Action>::new()
-                } else if from < to {
-                    rt::concat(
-                        self
-                            .flattened(
-                                nested,
-                                met,
-                                actions,
-                                from,
-                                self.middle(from, to)?,
-                            )?,
-                        &self
-                            .flattened(
-                                nested,
-                                met,
-                                actions,
-                                rt::add(self.middle(from, to)?, 1)?,
-                                to,
-                            )?,
-                    )
-                } else {
-                    let action = actions.at(from)?.clone();
-                    if let Action::Nest { index: action_index, .. } = &action {
-                        let transaction = nested.at(*action_index)?.clone();
-                        let branch = if *met.at(*action_index)? {
-                            transaction.then
+            rt::recurse(
+                "Flattened",
+                || {
+                    let mut arguments = (actions.clone(), from, to);
+                    for _ in 0..rt::MAX_TAIL_CALLS {
+                        let (actions, from, to) = arguments;
+                        let returned = if from > to {
+                            rt::Seq::<Action>::new()
+                        } else if from < to {
+                            rt::concat(
+                                self
+                                    .flattened(
+                                        nested,
+                                        met,
+                                        &actions,
+                                        from,
+                                        self.middle(from, to)?,
+                                    )?,
+                                &self
+                                    .flattened(
+                                        nested,
+                                        met,
+                                        &actions,
+                                        rt::add(self.middle(from, to)?, 1)?,
+                                        to,
+                                    )?,
+                            )
                         } else {
-                            transaction.otherwise
+                            let action = actions.at(from)?.clone();
+                            if let Action::Nest { index: action_index, .. } = &action {
+                                let transaction = nested.at(*action_index)?.clone();
+                                let branch = if *met.at(*action_index)? {
+                                    transaction.then
+                                } else {
+                                    transaction.otherwise
+                                };
+                                arguments = (branch.clone(), 1, rt::len(&branch));
+                                continue;
+                            } else {
+                                rt::Seq::<Action>::from([action])
+                            }
                         };
-                        self.flattened(nested, met, &branch, 1, rt::len(&branch))?
-                    } else {
-                        rt::Seq::<Action>::from([action])
+                        return Ok(returned);
                     }
+                    Err(rt::endless_recursion("Flattened"))
                 },
             )
         }
@@ -1840,25 +1792,20 @@ mod model {
             guards: &rt::Seq<Guard>,
             size: i64,
         ) -> rt::Eval<Failure> {
-            let all = rt::lazy(|| -> rt::Eval<rt::Set<i64>> {
-                rt::range(1, rt::len(actions))
-            });
             let is_fine = |i: &i64| -> rt::Eval<bool> {
                 Ok(self.obstacle(store, actions.at(*i)?)? == Failure::None)
             };
             Ok(
-                if rt::exists(
-                    &rt::range(1, rt::len(guards))?,
-                    |i| {
-                        let guard = guards.at(*i)?.clone();
+                if rt::scan_items(guards)
+                    .exists(|i, entry_2| {
+                        let guard = entry_2.clone();
                         Ok(self.meta_version(store, &guard.name)? != guard.version)
-                    },
-                )? {
+                    })?
+                {
                     Failure::Stale
                 } else if rt::len(actions) > 1
-                    && rt::exists(
-                        rt::needed(&all)?,
-                        |i| Ok(
+                    && rt::scan_items(actions)
+                        .exists(|i, entry_2| Ok(
                             rt::Set::<
                                 ActionOp,
                             >::from([
@@ -1868,38 +1815,31 @@ mod model {
                                     ActionOp::Expire,
                                     ActionOp::Compact,
                                 ])
-                                .contains(&actions.at(*i)?.op()),
-                        ),
-                    )?
+                                .contains(&entry_2.op()),
+                        ))?
                 {
                     Failure::Refused
                 } else if self.is_full(store, size)?
-                    && rt::exists(
-                        rt::needed(&all)?,
-                        |i| Ok(
-                            actions.at(*i)?.op() == ActionOp::Put
-                                || actions.at(*i)?.op() == ActionOp::Grant,
-                        ),
-                    )?
+                    && rt::scan_items(actions)
+                        .exists(|i, entry_2| Ok(
+                            entry_2.op() == ActionOp::Put
+                                || entry_2.op() == ActionOp::Grant,
+                        ))?
                 {
                     Failure::NoSpace
-                } else if rt::for_all(rt::needed(&all)?, |i| is_fine(i))? {
+                } else if rt::scan(actions).for_all(|i| is_fine(i))? {
                     Failure::None
                 } else {
                     self.obstacle(
                         store,
                         actions
                             .at(
-                                rt::choose(
-                                    rt::needed(&all)?,
-                                    |i| Ok(
+                                rt::scan(actions)
+                                    .choose(|i| Ok(
                                         !is_fine(i)?
-                                            && rt::for_all(
-                                                &rt::range(1, rt::subtract(*i, 1)?)?,
-                                                |earlier| is_fine(earlier),
-                                            )?,
-                                    ),
-                                )?,
+                                            && rt::scan(&rt::interval(1, rt::subtract(*i, 1)?))
+                                                .for_all(|earlier| is_fine(earlier))?,
+                                    ))?,
                             )?,
                     )?
                 },
@@ -2033,30 +1973,36 @@ mod model {
             to: i64,
             released: bool,
         ) -> rt::Eval<Half> {
-            let _descent = rt::descend("PerformAll")?;
-            Ok(
-                if from > to {
-                    Half { store, progress }
-                } else if from == to {
-                    self.perform(store, progress, actions.at(from)?, released)?
-                } else {
-                    let half = self
-                        .perform_all(
-                            store,
-                            progress,
-                            actions,
-                            from,
-                            self.middle(from, to)?,
-                            released,
-                        )?;
-                    self.perform_all(
-                        half.store,
-                        half.progress,
-                        actions,
-                        rt::add(self.middle(from, to)?, 1)?,
-                        to,
-                        released,
-                    )?
+            rt::recurse(
+                "PerformAll",
+                || {
+                    let mut arguments = (store, progress, from);
+                    for _ in 0..rt::MAX_TAIL_CALLS {
+                        let (store, progress, from) = arguments;
+                        let returned = if from > to {
+                            Half { store, progress }
+                        } else if from == to {
+                            self.perform(store, progress, actions.at(from)?, released)?
+                        } else {
+                            let half = self
+                                .perform_all(
+                                    store,
+                                    progress,
+                                    actions,
+                                    from,
+                                    self.middle(from, to)?,
+                                    released,
+                                )?;
+                            arguments = (
+                                half.store,
+                                half.progress,
+                                rt::add(self.middle(from, to)?, 1)?,
+                            );
+                            continue;
+                        };
+                        return Ok(returned);
+                    }
+                    Err(rt::endless_recursion("PerformAll"))
                 },
             )
         }
@@ -2377,20 +2323,19 @@ mod model {
                 if leases.is_empty() {
                     leases.clone()
                 } else {
-                    let keys = rt::domain(&effect.found);
-                    let concerned = rt::difference(
-                        &rt::map(
-                            &keys,
-                            |key| -> rt::Eval<i64> { Ok(effect.found.at(key)?.lease) },
-                        )?,
-                        &rt::Set::<i64>::from([0]),
-                    );
                     rt::merge(
                         rt::function(
-                            &concerned,
+                            &rt::difference(
+                                &rt::scan_entries(&effect.found)
+                                    .map(|key, entry_2| Ok(entry_2.lease))?,
+                                &rt::Set::<i64>::from([0]),
+                            ),
                             |lease| -> rt::Eval<Lease> {
                                 let mut changed_2 = leases.at(lease)?.clone();
-                                changed_2.keys = rt::difference(&changed_2.keys, &keys);
+                                changed_2.keys = rt::difference(
+                                    &changed_2.keys,
+                                    &rt::common_keys(&changed_2.keys, &effect.found),
+                                );
                                 Ok(changed_2)
                             },
                         )?,
@@ -2402,20 +2347,18 @@ mod model {
 
         /// `Removed`, store.tla:276
         pub fn removed(&self, store: Store, effect: &Effect) -> rt::Eval<Store> {
-            let keys = rt::domain(&effect.found);
-            let large = rt::filter(
-                &keys,
-                |key| Ok(effect.found.at(key)?.size > SMALL_CONTENT),
-            )?;
             Ok(Store {
-                keys: self
-                    .without3(
-                        rt::merge(
-                            rt::function(&large, |key| Ok(self.absent()))?,
-                            store.keys,
-                        ),
-                        &keys,
-                    ),
+                keys: {
+                    let f = rt::merge(
+                        rt::function(
+                            &rt::scan_entries(&effect.found)
+                                .filter(|key, entry_2| Ok(entry_2.size > SMALL_CONTENT))?,
+                            |key| Ok(self.absent()),
+                        )?,
+                        store.keys,
+                    );
+                    rt::without(f, &rt::domain(&effect.found))
+                },
                 live: rt::subtract(store.live, effect.size)?,
                 ..store
             })
@@ -2438,12 +2381,13 @@ mod model {
             Ok(Store {
                 compacted: rt::add(store.compacted, count)?,
                 boundary: Delta {
-                    steps: rt::seq_function(
-                        &rt::range(1, rt::len(&steps))?,
-                        |i| -> rt::Eval<rt::Function<Blob, Change>> {
-                            self.without_past(steps.at(*i)?)
-                        },
-                    )?,
+                    steps: rt::scan_items(&steps)
+                        .seq_function(|
+                            i,
+                            entry_2,
+                        | -> rt::Eval<rt::Function<Blob, Change>> {
+                            self.without_past(entry_2)
+                        })?,
                     size: 0,
                 },
                 discarded: if released
@@ -2476,45 +2420,46 @@ mod model {
             &self,
             step: &rt::Function<Blob, Change>,
         ) -> rt::Eval<rt::Function<Blob, Change>> {
-            rt::function(
-                &rt::domain(step),
-                |key| -> rt::Eval<Change> {
-                    Ok(Change {
-                        before: self.absent(),
-                        after: step.at(key)?.after.clone(),
-                    })
-                },
-            )
+            rt::scan_entries(step)
+                .function(|key, entry_2| Ok(Change {
+                    before: self.absent(),
+                    after: entry_2.after.clone(),
+                }))
         }
 
         /// `Recent`, store.tla:293
         pub fn recent(&self, deltas: &rt::Seq<Delta>) -> rt::Eval<rt::Seq<Delta>> {
-            let _descent = rt::descend("Recent")?;
-            Ok(
-                if deltas.is_empty() {
-                    deltas.clone()
-                } else if rt::len(deltas) > MAX_DISCARDED {
-                    self.recent(
-                        &rt::sub_seq(
-                            deltas,
-                            rt::add(rt::subtract(rt::len(deltas), MAX_DISCARDED)?, 1)?,
-                            rt::len(deltas),
+            let mut arguments = (deltas.clone(),);
+            for _ in 0..rt::MAX_TAIL_CALLS {
+                let (deltas,) = arguments;
+                let returned = if deltas.is_empty() {
+                    deltas
+                } else if rt::len(&deltas) > MAX_DISCARDED {
+                    arguments = (
+                        rt::sub_seq(
+                            &deltas,
+                            rt::add(rt::subtract(rt::len(&deltas), MAX_DISCARDED)?, 1)?,
+                            rt::len(&deltas),
                         )?,
-                    )?
-                } else if self.history_size(deltas, 1, rt::len(deltas))?
+                    );
+                    continue;
+                } else if self.history_size(&deltas, 1, rt::len(&deltas))?
                     <= MAX_DISCARDED_SIZE
                 {
-                    deltas.clone()
+                    deltas
                 } else {
-                    self.recent(
-                        &rt::sub_seq(
-                            deltas,
-                            rt::add(self.middle(1, rt::len(deltas))?, 1)?,
-                            rt::len(deltas),
+                    arguments = (
+                        rt::sub_seq(
+                            &deltas,
+                            rt::add(self.middle(1, rt::len(&deltas))?, 1)?,
+                            rt::len(&deltas),
                         )?,
-                    )?
-                },
-            )
+                    );
+                    continue;
+                };
+                return Ok(returned);
+            }
+            Err(rt::endless_recursion("Recent"))
         }
 
         /// `HistorySize`, store.tla:282
@@ -2524,21 +2469,23 @@ mod model {
             from: i64,
             to: i64,
         ) -> rt::Eval<i64> {
-            let _descent = rt::descend("HistorySize")?;
-            Ok(
-                if from == to {
-                    deltas.at(from)?.size
-                } else {
-                    rt::add(
-                        self.history_size(deltas, from, self.middle(from, to)?)?,
-                        self
-                            .history_size(
-                                deltas,
-                                rt::add(self.middle(from, to)?, 1)?,
-                                to,
-                            )?,
-                    )?
-                },
+            rt::recurse(
+                "HistorySize",
+                || Ok(
+                    if from == to {
+                        deltas.at(from)?.size
+                    } else {
+                        rt::add(
+                            self.history_size(deltas, from, self.middle(from, to)?)?,
+                            self
+                                .history_size(
+                                    deltas,
+                                    rt::add(self.middle(from, to)?, 1)?,
+                                    to,
+                                )?,
+                        )?
+                    },
+                ),
             )
         }
 
@@ -2559,21 +2506,24 @@ mod model {
                     let earlier = delta.steps.at(1)?.clone();
                     let changed = effect.changed.clone();
                     let all = rt::merge(
-                        rt::function(
-                            &rt::domain(&changed),
-                            |key| -> rt::Eval<Change> {
-                                Ok(
-                                    if earlier.get(key).is_some() {
-                                        Change {
-                                            after: changed.at(key)?.after.clone(),
-                                            ..earlier.at(key)?.clone()
-                                        }
-                                    } else {
-                                        changed.at(key)?.clone()
-                                    },
-                                )
-                            },
-                        )?,
+                        rt::merge(
+                            rt::function(
+                                &rt::common_keys(&changed, &earlier),
+                                |key| -> rt::Eval<Change> {
+                                    Ok(
+                                        if earlier.get(key).is_some() {
+                                            Change {
+                                                after: changed.at(key)?.after.clone(),
+                                                ..earlier.at(key)?.clone()
+                                            }
+                                        } else {
+                                            changed.at(key)?.clone()
+                                        },
+                                    )
+                                },
+                            )?,
+                            &changed,
+                        ),
                         &earlier,
                     );
                     Delta {
@@ -2582,12 +2532,8 @@ mod model {
                         >::from([all.clone()]),
                         size: (self
                             .total_size)(
-                            &rt::function(
-                                &rt::domain(&all),
-                                |key| -> rt::Eval<Content> {
-                                    Ok(all.at(key)?.before.clone())
-                                },
-                            )?,
+                            &rt::scan_entries(&all)
+                                .function(|key, entry_2| Ok(entry_2.before.clone()))?,
                         )?,
                     }
                 } else {
@@ -2762,13 +2708,7 @@ mod model {
             reached: &rt::Function<i64, i64>,
             servers: &rt::Set<i64>,
         ) -> rt::Eval<i64> {
-            rt::choose(
-                servers,
-                |s| rt::for_all(
-                    servers,
-                    |other| Ok(*reached.at(other)? <= *reached.at(s)?),
-                ),
-            )
+            rt::scan(servers).least(|s| Ok(Some(rt::Reverse(*reached.at(s)?))))
         }
 
         /// `ReadFor`, raftkv.tla:45
@@ -4182,6 +4122,7 @@ mod model {
         pub struct Server {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
+            none_reached: rt::Memo<Constants, rt::Eval<rt::Function<i64, i64>>>,
             state: State,
             inbox: rt::Resource<i64, Envelope>,
             send: rt::Resource<(), rt::Function<i64, Envelope>>,
@@ -4305,6 +4246,7 @@ mod model {
                 Ok(Self {
                     id,
                     constants: constants.clone(),
+                    none_reached: rt::Memo::new(constants, Constants::none_reached),
                     state: State {
                         label: Label::Start,
                         role: Role::Follower,
@@ -4382,7 +4324,7 @@ mod model {
                 self.state.role = Role::Follower;
                 self.leader.write(section, &(), NOBODY)?;
                 self.state.ballot = 0;
-                self.state.votes = self.constants.none_reached()?;
+                self.state.votes = self.none_reached.try_get()?.clone();
                 self.state.strangers = rt::Set::<i64>::new();
                 self.state.fresh = rt::Seq::<Entry>::new();
                 self.state.reads = rt::Seq::<Read>::new();
@@ -4390,10 +4332,10 @@ mod model {
                 self.state.heir = NOBODY;
                 self.state.active = rt::Set::<i64>::new();
                 self.state.silent = rt::Set::<i64>::new();
-                self.state.next = self.constants.none_reached()?;
-                self.state.r#match = self.constants.none_reached()?;
-                self.state.heard = self.constants.none_reached()?;
-                self.state.resent = self.constants.none_reached()?;
+                self.state.next = self.none_reached.try_get()?.clone();
+                self.state.r#match = self.none_reached.try_get()?.clone();
+                self.state.heard = self.none_reached.try_get()?.clone();
+                self.state.resent = self.none_reached.try_get()?.clone();
                 let identity = self.identity.read(section, &())?;
                 if identity == self.constants.no_identity() {
                     let beginning = self.origin.read(section, &())?;
@@ -4566,12 +4508,18 @@ mod model {
                 let quorum = self.quorum.read(section, &())?;
                 section.guard(quorum, "quorum", "Raft.tla:1038:17")?;
                 let configuration = self.configuration.read(section, &())?;
-                if self
-                    .constants
-                    .is_quorum(
-                        &rt::union(&self.state.active, &rt::Set::<i64>::from([self.id])),
-                        &configuration.voters,
-                    )?
+                if rt::multiply(
+                    2,
+                    rt::cardinality(
+                        &rt::intersection(
+                            &rt::union(
+                                &self.state.active,
+                                &rt::Set::<i64>::from([self.id]),
+                            ),
+                            &configuration.voters,
+                        ),
+                    ),
+                )? > rt::cardinality(&configuration.voters)
                 {
                     let value_2 = rt::difference(
                         &rt::domain(&self.state.next),
@@ -4602,16 +4550,48 @@ mod model {
                     let configuration = self.configuration.read(section, &())?;
                     let snapshot = self.snapshot.read(section, &())?;
                     let log = self.log.read(section, &())?;
-                    let indices = self
-                        .constants
-                        .holdings(
-                            &configuration,
-                            &rt::merge(
-                                &self.state.r#match,
-                                rt::single(&self.id, &self.constants.last(&snapshot, &log)?),
-                            ),
-                            self.state.commit,
-                        )?;
+                    let indices = {
+                        let configuration_2 = &configuration;
+                        let reached = rt::lazy(|| -> rt::Eval<rt::Function<i64, i64>> {
+                            Ok(
+                                rt::merge(
+                                    &self.state.r#match,
+                                    rt::single(&self.id, &self.constants.last(&snapshot, &log)?),
+                                ),
+                            )
+                        });
+                        let commit = self.state.commit;
+                        let bound = rt::scan(&configuration_2.members)
+                            .filter(|s| Ok(
+                                self.constants.disk_of(configuration_2, *s)? != 0,
+                            ))?;
+                        rt::function(
+                            &rt::map(
+                                &bound,
+                                |s| -> rt::Eval<i64> {
+                                    self.constants.disk_of(configuration_2, *s)
+                                },
+                            )?,
+                            |disk| -> rt::Eval<i64> {
+                                Ok(
+                                    self
+                                        .constants
+                                        .min(
+                                            commit,
+                                            *rt::needed(&reached)?
+                                                .at(
+                                                    &rt::choose(
+                                                        &bound,
+                                                        |s| Ok(
+                                                            self.constants.disk_of(configuration_2, *s)? == *disk,
+                                                        ),
+                                                    )?,
+                                                )?,
+                                        ),
+                                )
+                            },
+                        )?
+                    };
                     self.witness(section, indices)?;
                 }
                 if self.constants.lease_reads {
@@ -4843,41 +4823,28 @@ mod model {
                 self.mark.write(section, &(), value)?;
                 if !rt::needed(&served)?.is_empty() {
                     let machine = self.machine.read(section, &())?;
-                    let value = rt::seq_function(
-                        &rt::range(1, rt::len(rt::needed(&served)?))?,
-                        |i| -> rt::Eval<ReplyRecord> {
-                            Ok(
-                                self
-                                    .constants
-                                    .answer_for(
-                                        &machine,
-                                        self.state.applied,
-                                        &rt::needed(&served)?.at(*i)?.request,
-                                    ),
-                            )
-                        },
-                    )?;
+                    let value = rt::scan_items(rt::needed(&served)?)
+                        .seq_function(|i, entry_2| Ok(
+                            self
+                                .constants
+                                .answer_for(&machine, self.state.applied, &entry_2.request),
+                        ))?;
                     self.answer.write(section, &(), value)?;
                 }
                 if self.state.role == Role::Leader
                     && rt::len(rt::needed(&served)?) < rt::len(&done)
                 {
                     let term = self.term.read(section, &())?;
-                    let messages = rt::function(
-                        &rt::intersection(
-                            &rt::map(
-                                &rt::range(1, rt::len(&done))?,
-                                |i| -> rt::Eval<i64> { Ok(done.at(*i)?.origin) },
-                            )?,
-                            &rt::domain(&self.state.next),
-                        ),
-                        |s| Ok(Message::Committed {
+                    let messages = rt::scan_common(
+                            &rt::scan_items(&done).map(|i, entry_2| Ok(entry_2.origin))?,
+                            &self.state.next,
+                        )
+                        .function(|s| Ok(Message::Committed {
                             from: self.id,
                             term,
                             index: self.state.commit,
                             requests: rt::Seq::<Request>::new(),
-                        }),
-                    )?;
+                        }))?;
                     self.send(section, messages)?;
                     let settled = self.settled.read(section, &())?;
                     if settled.index != before.index
@@ -4934,17 +4901,11 @@ mod model {
                 self.state.reads = rt::tail(&self.state.reads)?;
                 if read.origin == self.id {
                     let machine = self.machine.read(section, &())?;
-                    let value = rt::seq_function(
-                        &rt::range(1, rt::len(&read.requests))?,
-                        |i| -> rt::Eval<ReplyRecord> {
+                    let value = rt::scan_items(&read.requests)
+                        .seq_function(|i, entry_2| -> rt::Eval<ReplyRecord> {
                             self.constants
-                                .read_for(
-                                    machine.clone(),
-                                    self.state.applied,
-                                    read.requests.at(*i)?,
-                                )
-                        },
-                    )?;
+                                .read_for(machine.clone(), self.state.applied, entry_2)
+                        })?;
                     self.answer.write(section, &(), value)?;
                 } else {
                     let term = self.term.read(section, &())?;
@@ -5028,16 +4989,10 @@ mod model {
                 // A follower that needs compacted entries gets the snapshot only after it rejects the next entries. This
                 // avoids sending a snapshot to a server that is down.
                 let snapshot = self.snapshot.read(section, &())?;
-                self.state.next = rt::function(
-                    &rt::domain(&self.state.next),
-                    |s| -> rt::Eval<i64> {
-                        Ok(
-                            self
-                                .constants
-                                .max(*self.state.next.at(s)?, rt::add(snapshot.from, 1)?),
-                        )
-                    },
-                )?;
+                self.state.next = rt::scan_entries(&self.state.next)
+                    .function(|s, entry_2| -> rt::Eval<i64> {
+                        Ok(self.constants.max(*entry_2, rt::add(snapshot.from, 1)?))
+                    })?;
                 Ok(Label::Serve)
             }
 
@@ -5060,7 +5015,7 @@ mod model {
                     )?;
                 let order = self.change.read(section, &())?;
                 if self.state.role == Role::Leader {
-                    self.handle_order_2(section, &order)?;
+                    self.handle_order_3(section, &order)?;
                 } else {
                     let leader = self.leader.read(section, &())?;
                     if leader != NOBODY && order.base != 0 {
@@ -5098,15 +5053,14 @@ mod model {
                     )?;
                 let transfer = self.transfer.read(section, &())?;
                 section.guard(transfer, "transfer", "Raft.tla:1157:17")?;
-                let to = self
-                    .constants
-                    .best(
-                        &self.state.r#match,
-                        &rt::difference(
-                            &configuration.voters,
-                            &rt::Set::<i64>::from([self.id]),
-                        ),
-                    )?;
+                let to = rt::scan(&configuration.voters)
+                    .least(|s| Ok(
+                        if !(*s == self.id) {
+                            Some(rt::Reverse(*self.state.r#match.at(s)?))
+                        } else {
+                            None
+                        },
+                    ))?;
                 self.transfer_leadership(section, to)?;
                 Ok(Label::Serve)
             }
@@ -5135,7 +5089,7 @@ mod model {
                     self.vote.write(section, &(), NOBODY)?;
                     let value = self.constants.no_snapshot()?;
                     self.snapshot.write(section, &(), value)?;
-                    let value = self.constants.none_reached()?;
+                    let value = self.none_reached.try_get()?.clone();
                     self.held.write(section, &(), value)?;
                 }
                 let snapshot = self.snapshot.read(section, &())?;
@@ -5173,11 +5127,10 @@ mod model {
                 let configuration = self.configuration.read(section, &())?;
                 let settled = self.settled.read(section, &())?;
                 let held = self.held.read(section, &())?;
-                let value = rt::function(
-                    &rt::domain(&outgoing),
-                    |peer| -> rt::Eval<Envelope> {
+                let value = rt::scan_entries(&outgoing)
+                    .function(|peer, entry_2| -> rt::Eval<Envelope> {
                         Ok(Envelope {
-                            message: outgoing.at(peer)?.clone(),
+                            message: entry_2.clone(),
                             disk: identity.disk,
                             cluster: if self.state.role == Role::Leader {
                                 configuration.cluster
@@ -5194,15 +5147,14 @@ mod model {
                                             &held,
                                             self.constants.disk_of(&configuration, *peer)?,
                                         ),
-                                    if *outgoing.at(peer)?.term() == 0 {
+                                    if *entry_2.term() == 0 {
                                         0
                                     } else {
                                         self.constants.reached(&self.state.r#match, *peer)
                                     },
                                 ),
                         })
-                    },
-                )?;
+                    })?;
                 self.send.write(section, &(), value)?;
                 Ok(())
             }
@@ -5252,67 +5204,73 @@ mod model {
                 ));
                 let term = self.term.read(section, &())?;
                 let held = self.held.read(section, &())?;
-                let messages = rt::function(
-                    to,
-                    |s| -> rt::Eval<Message> {
-                        Ok(
-                            if *self.state.next.at(s)? <= snapshot.from {
-                                Message::InstallSnapshot {
-                                    from: self.id,
-                                    term,
-                                    round: self.state.round,
-                                    snapshot: self
-                                        .constants
-                                        .behind(snapshot.clone(), &all, snapshot.index)?,
-                                }
-                            } else {
-                                Message::AppendEntries {
-                                    from: self.id,
-                                    term,
-                                    previous: rt::subtract(*self.state.next.at(s)?, 1)?,
-                                    previous_term: self
-                                        .constants
-                                        .term_at(
-                                            &snapshot,
-                                            &all,
-                                            rt::subtract(*self.state.next.at(s)?, 1)?,
-                                        )?,
-                                    entries: self
-                                        .constants
-                                        .entries(
-                                            &snapshot,
-                                            &all,
-                                            *self.state.next.at(s)?,
-                                            *rt::needed(&up_to)?.at(s)?,
-                                        )?,
-                                    commit: self.state.commit,
-                                    round: self.state.round,
-                                    held: held.clone(),
-                                }
-                            },
-                        )
-                    },
-                )?;
+                let messages = {
+                    let hoisted = rt::lazy(|| -> rt::Eval<Snapshot> {
+                        self.constants.behind(snapshot.clone(), &all, snapshot.index)
+                    });
+                    rt::function(
+                        to,
+                        |s| -> rt::Eval<Message> {
+                            Ok(
+                                if *self.state.next.at(s)? <= snapshot.from {
+                                    Message::InstallSnapshot {
+                                        from: self.id,
+                                        term,
+                                        round: self.state.round,
+                                        snapshot: hoisted.clone()?,
+                                    }
+                                } else {
+                                    Message::AppendEntries {
+                                        from: self.id,
+                                        term,
+                                        previous: rt::subtract(*self.state.next.at(s)?, 1)?,
+                                        previous_term: self
+                                            .constants
+                                            .term_at(
+                                                &snapshot,
+                                                &all,
+                                                rt::subtract(*self.state.next.at(s)?, 1)?,
+                                            )?,
+                                        entries: self
+                                            .constants
+                                            .entries(
+                                                &snapshot,
+                                                &all,
+                                                *self.state.next.at(s)?,
+                                                *rt::needed(&up_to)?.at(s)?,
+                                            )?,
+                                        commit: self.state.commit,
+                                        round: self.state.round,
+                                        held: held.clone(),
+                                    }
+                                },
+                            )
+                        },
+                    )?
+                };
                 self.send(section, messages)?;
                 let snapshot = self.snapshot.read(section, &())?;
-                self.state.next = rt::function(
-                    &rt::domain(&self.state.next),
-                    |s| -> rt::Eval<i64> {
-                        Ok(
-                            if !to.contains(s) {
-                                *self.state.next.at(s)?
-                            } else if *self.state.next.at(s)? <= snapshot.from {
-                                rt::add(snapshot.index, 1)?
-                            } else {
-                                self.constants
-                                    .max(
-                                        *self.state.next.at(s)?,
-                                        rt::add(*rt::needed(&up_to)?.at(s)?, 1)?,
-                                    )
-                            },
-                        )
-                    },
-                )?;
+                self.state.next = rt::merge(
+                    rt::function(
+                        &rt::common_keys(&self.state.next, to),
+                        |s| -> rt::Eval<i64> {
+                            Ok(
+                                if !to.contains(s) {
+                                    *self.state.next.at(s)?
+                                } else if *self.state.next.at(s)? <= snapshot.from {
+                                    rt::add(snapshot.index, 1)?
+                                } else {
+                                    self.constants
+                                        .max(
+                                            *self.state.next.at(s)?,
+                                            rt::add(*rt::needed(&up_to)?.at(s)?, 1)?,
+                                        )
+                                },
+                            )
+                        },
+                    )?,
+                    &self.state.next,
+                );
                 Ok(())
             }
 
@@ -5325,99 +5283,99 @@ mod model {
                 let log = self.log.read(section, &())?;
                 let all = rt::concat(&log, &self.state.fresh);
                 let snapshot = self.snapshot.read(section, &())?;
-                let up_to: rt::Eval<rt::Function<i64, i64>> = rt::deferred(|| rt::function(
-                    &rt::domain(&self.state.next),
-                    |s| -> rt::Eval<i64> {
-                        let snapshot_2 = &snapshot;
-                        let log_2 = &all;
-                        let index = *self.state.r#match.at(s)?;
-                        let last = rt::lazy(|| -> rt::Eval<i64> {
-                            self.constants.last(&snapshot, &all)
-                        });
-                        let count = self.constants.window;
-                        let bytes = self.constants.window_bytes;
-                        Ok(
-                            if index < snapshot_2.from || index >= last.clone()? {
-                                index
-                            } else {
-                                self.constants
-                                    .within(
-                                        snapshot_2,
-                                        log_2,
-                                        rt::add(index, 1)?,
-                                        self.constants.min(last.clone()?, rt::add(index, count)?),
-                                        rt::add(
-                                            self.constants.end_at(snapshot_2, log_2, index)?,
-                                            bytes,
-                                        )?,
-                                    )?
-                            },
-                        )
-                    },
-                ));
+                let up_to: rt::Eval<rt::Function<i64, i64>> = rt::deferred(|| {
+                    rt::scan(&self.state.next)
+                        .function(|s| -> rt::Eval<i64> {
+                            let snapshot_2 = &snapshot;
+                            let log_2 = &all;
+                            let index = *self.state.r#match.at(s)?;
+                            let last = rt::lazy(|| -> rt::Eval<i64> {
+                                self.constants.last(&snapshot, &all)
+                            });
+                            let count = self.constants.window;
+                            let bytes = self.constants.window_bytes;
+                            Ok(
+                                if index < snapshot_2.from || index >= last.clone()? {
+                                    index
+                                } else {
+                                    self.constants
+                                        .within(
+                                            snapshot_2,
+                                            log_2,
+                                            rt::add(index, 1)?,
+                                            self.constants.min(last.clone()?, rt::add(index, count)?),
+                                            rt::add(
+                                                self.constants.end_at(snapshot_2, log_2, index)?,
+                                                bytes,
+                                            )?,
+                                        )?
+                                },
+                            )
+                        })
+                });
                 let term = self.term.read(section, &())?;
                 let held = self.held.read(section, &())?;
-                let messages = rt::function(
-                    &rt::domain(&self.state.next),
-                    |s| -> rt::Eval<Message> {
-                        Ok(
-                            if *self.state.next.at(s)? <= snapshot.from {
-                                Message::InstallSnapshot {
-                                    from: self.id,
-                                    term,
-                                    round: self.state.round,
-                                    snapshot: self
-                                        .constants
-                                        .behind(snapshot.clone(), &all, snapshot.index)?,
-                                }
-                            } else {
-                                Message::AppendEntries {
-                                    from: self.id,
-                                    term,
-                                    previous: rt::subtract(*self.state.next.at(s)?, 1)?,
-                                    previous_term: self
-                                        .constants
-                                        .term_at(
-                                            &snapshot,
-                                            &all,
-                                            rt::subtract(*self.state.next.at(s)?, 1)?,
-                                        )?,
-                                    entries: self
-                                        .constants
-                                        .entries(
-                                            &snapshot,
-                                            &all,
-                                            *self.state.next.at(s)?,
-                                            *rt::needed(&up_to)?.at(s)?,
-                                        )?,
-                                    commit: self.state.commit,
-                                    round: self.state.round,
-                                    held: held.clone(),
-                                }
-                            },
-                        )
-                    },
-                )?;
+                let messages = {
+                    let hoisted = rt::lazy(|| -> rt::Eval<Snapshot> {
+                        self.constants.behind(snapshot.clone(), &all, snapshot.index)
+                    });
+                    rt::scan_entries(&self.state.next)
+                        .function(|s, entry_2| -> rt::Eval<Message> {
+                            Ok(
+                                if *entry_2 <= snapshot.from {
+                                    Message::InstallSnapshot {
+                                        from: self.id,
+                                        term,
+                                        round: self.state.round,
+                                        snapshot: hoisted.clone()?,
+                                    }
+                                } else {
+                                    Message::AppendEntries {
+                                        from: self.id,
+                                        term,
+                                        previous: rt::subtract(*entry_2, 1)?,
+                                        previous_term: self
+                                            .constants
+                                            .term_at(&snapshot, &all, rt::subtract(*entry_2, 1)?)?,
+                                        entries: self
+                                            .constants
+                                            .entries(
+                                                &snapshot,
+                                                &all,
+                                                *entry_2,
+                                                *rt::needed(&up_to)?.at(s)?,
+                                            )?,
+                                        commit: self.state.commit,
+                                        round: self.state.round,
+                                        held: held.clone(),
+                                    }
+                                },
+                            )
+                        })?
+                };
                 self.send(section, messages)?;
                 let snapshot = self.snapshot.read(section, &())?;
-                self.state.next = rt::function(
-                    &rt::domain(&self.state.next),
-                    |s| -> rt::Eval<i64> {
-                        Ok(
-                            if !self.state.next.get(s).is_some() {
-                                *self.state.next.at(s)?
-                            } else if *self.state.next.at(s)? <= snapshot.from {
-                                rt::add(snapshot.index, 1)?
-                            } else {
-                                self.constants
-                                    .max(
-                                        *self.state.next.at(s)?,
-                                        rt::add(*rt::needed(&up_to)?.at(s)?, 1)?,
-                                    )
-                            },
-                        )
-                    },
-                )?;
+                self.state.next = rt::merge(
+                    rt::function(
+                        &rt::scan(&self.state.next).filter(|s| Ok(true))?,
+                        |s| -> rt::Eval<i64> {
+                            Ok(
+                                if !self.state.next.get(s).is_some() {
+                                    *self.state.next.at(s)?
+                                } else if *self.state.next.at(s)? <= snapshot.from {
+                                    rt::add(snapshot.index, 1)?
+                                } else {
+                                    self.constants
+                                        .max(
+                                            *self.state.next.at(s)?,
+                                            rt::add(*rt::needed(&up_to)?.at(s)?, 1)?,
+                                        )
+                                },
+                            )
+                        },
+                    )?,
+                    &self.state.next,
+                );
                 Ok(())
             }
 
@@ -5915,10 +5873,10 @@ mod model {
                     self.state.heir = NOBODY;
                     self.state.active = rt::Set::<i64>::new();
                     self.state.silent = rt::Set::<i64>::new();
-                    self.state.next = self.constants.none_reached()?;
-                    self.state.r#match = self.constants.none_reached()?;
-                    self.state.heard = self.constants.none_reached()?;
-                    self.state.resent = self.constants.none_reached()?;
+                    self.state.next = self.none_reached.try_get()?.clone();
+                    self.state.r#match = self.none_reached.try_get()?.clone();
+                    self.state.heard = self.none_reached.try_get()?.clone();
+                    self.state.resent = self.none_reached.try_get()?.clone();
                 }
                 self.state.role = Role::Follower;
                 self.leader.write(section, &(), NOBODY)?;
@@ -5963,16 +5921,58 @@ mod model {
                 let all = rt::concat(&log, &self.state.fresh);
                 let snapshot = self.snapshot.read(section, &())?;
                 let configuration = self.configuration.read(section, &())?;
-                let index = self
-                    .constants
-                    .by_quorum(
-                        &rt::with_entry(
-                            self.id,
-                            self.constants.last(&snapshot, &log)?,
-                            self.state.r#match.clone(),
-                        ),
-                        &configuration.voters,
+                let index = {
+                    let reached = rt::lazy(|| -> rt::Eval<rt::Function<i64, i64>> {
+                        Ok(
+                            rt::with_entry(
+                                self.id,
+                                self.constants.last(&snapshot, &log)?,
+                                self.state.r#match.clone(),
+                            ),
+                        )
+                    });
+                    let members = &configuration.voters;
+                    let has = |n: &i64| -> rt::Eval<bool> {
+                        Ok(
+                            rt::multiply(
+                                2,
+                                rt::cardinality(
+                                    &rt::intersection(
+                                        &rt::filter(
+                                            members,
+                                            |s| Ok(*rt::needed(&reached)?.at(s)? >= *n),
+                                        )?,
+                                        members,
+                                    ),
+                                ),
+                            )? > rt::cardinality(members),
+                        )
+                    };
+                    let all = rt::map(
+                        members,
+                        |s| -> rt::Eval<i64> { Ok(*rt::needed(&reached)?.at(s)?) },
                     )?;
+                    rt::or_else(
+                        || -> rt::Eval<i64> {
+                            rt::scan(&all)
+                                .least(|n| Ok(
+                                    if has(n)? { Some(rt::Reverse(*n)) } else { None },
+                                ))
+                        },
+                        || -> rt::Eval<i64> {
+                            rt::choose(
+                                &all,
+                                |n| Ok(
+                                    has(n)?
+                                        && rt::for_all(
+                                            &all,
+                                            |other| Ok(!has(other)? || *other <= *n),
+                                        )?,
+                                ),
+                            )
+                        },
+                    )?
+                };
                 let term = self.term.read(section, &())?;
                 if index > self.state.commit
                     && self.constants.term_at(&snapshot, &all, index)? == term
@@ -6058,12 +6058,12 @@ mod model {
                         disk,
                         self.state.votes.clone(),
                     );
-                    if self
-                        .constants
-                        .is_quorum(
-                            &rt::domain(&self.state.votes),
-                            &configuration.voters,
-                        )?
+                    if rt::multiply(
+                        2,
+                        rt::cardinality(
+                            &rt::common_keys(&self.state.votes, &configuration.voters),
+                        ),
+                    )? > rt::cardinality(&configuration.voters)
                     {
                         if self.state.ballot > term {
                             self.start_election(section, false)?;
@@ -6104,23 +6104,17 @@ mod model {
                 let known = indices;
                 let held = self.held.read(section, &())?;
                 if known != held
-                    && rt::exists(
-                        &rt::domain(&known),
-                        |disk| Ok(
-                            *known.at(disk)? > self.constants.reached(&held, *disk),
-                        ),
-                    )?
+                    && rt::scan_entries(&known)
+                        .exists(|disk, entry_2| Ok(
+                            *entry_2 > self.constants.reached(&held, *disk),
+                        ))?
                 {
-                    let value = rt::function(
-                        &rt::domain(&known),
-                        |disk| -> rt::Eval<i64> {
-                            Ok(
-                                self
-                                    .constants
-                                    .max(*known.at(disk)?, self.constants.reached(&held, *disk)),
-                            )
-                        },
-                    )?;
+                    let value = rt::scan_entries(&known)
+                        .function(|disk, entry_2| Ok(
+                            self
+                                .constants
+                                .max(*entry_2, self.constants.reached(&held, *disk)),
+                        ))?;
                     self.held.write(section, &(), value)?;
                 }
                 Ok(())
@@ -6184,10 +6178,9 @@ mod model {
                                 .constants
                                 .newest(&snapshot.configuration, &log)?;
                             self.configuration.write(section, &(), value)?;
-                        } else if rt::exists(
-                            &rt::range(1, rt::len(m_entries))?,
-                            |i| Ok(self.constants.is_change(m_entries.at(*i)?)),
-                        )? {
+                        } else if rt::scan_items(m_entries)
+                            .exists(|i, entry_2| Ok(self.constants.is_change(entry_2)))?
+                        {
                             let value = self
                                 .constants
                                 .newest(&configuration, m_entries)?;
@@ -6340,12 +6333,6 @@ mod model {
             ) -> rt::Step<()> {
                 let s = self.constants.new_order(&PROMOTE, m_from).server;
                 let configuration = self.configuration.read(section, &())?;
-                let rest = rt::difference(
-                    &configuration.voters,
-                    &rt::Set::<
-                        i64,
-                    >::from([self.constants.new_order(&PROMOTE, m_from).server]),
-                );
                 if self.state.role == Role::Leader
                     && configuration.voters.contains(&self.id)
                     && self.state.heir == NOBODY
@@ -6356,12 +6343,11 @@ mod model {
                     if self.constants.new_order(&PROMOTE, m_from).operation
                         == MOVE_LEADER
                     {
-                        if rt::difference(
-                                &configuration.voters,
-                                &rt::Set::<i64>::from([self.id]),
-                            )
-                            .contains(&s)
-                        {
+                        if {
+                            let element = s;
+                            configuration.voters.contains(&element)
+                                && !(element == self.id)
+                        } {
                             self.transfer_leadership(section, s)?;
                         }
                     } else if self.state.commit
@@ -6373,8 +6359,11 @@ mod model {
                                     == ADD_LEARNER)
                         && (!(self.constants.new_order(&PROMOTE, m_from).operation
                             == PROMOTE)
-                            || (!(configuration.voters.contains(&s)
-                                || self.state.silent.contains(&s))
+                            || (!({
+                                let element = s;
+                                configuration.voters.contains(&element)
+                                    || self.state.silent.contains(&element)
+                            })
                                 && *self.state.r#match.at(&s)?
                                     >= self
                                         .constants
@@ -6384,15 +6373,40 @@ mod model {
                                         )))
                         && (!(self.constants.new_order(&PROMOTE, m_from).operation
                             == REMOVE)
-                            || self
-                                .constants
-                                .is_quorum(
-                                    &rt::filter(
-                                        &rt::difference(&rest, &self.state.silent),
-                                        |v| Ok(self.constants.disk_of(&configuration, *v)? != 0),
-                                    )?,
-                                    &rest,
-                                )?)
+                            || rt::multiply(
+                                2,
+                                {
+                                    let operand = self
+                                        .constants
+                                        .new_order(&PROMOTE, m_from)
+                                        .server;
+                                    rt::cardinality(
+                                        &rt::intersection(
+                                            &rt::filter(
+                                                &configuration.voters,
+                                                |v| Ok(
+                                                    !(*v == operand) && !self.state.silent.contains(v)
+                                                        && self.constants.disk_of(&configuration, *v)? != 0,
+                                                ),
+                                            )?,
+                                            &rt::difference(
+                                                &configuration.voters,
+                                                &rt::Set::<
+                                                    i64,
+                                                >::from([self.constants.new_order(&PROMOTE, m_from).server]),
+                                            ),
+                                        ),
+                                    )
+                                },
+                            )?
+                                > rt::cardinality(
+                                    &rt::difference(
+                                        &configuration.voters,
+                                        &rt::Set::<
+                                            i64,
+                                        >::from([self.constants.new_order(&PROMOTE, m_from).server]),
+                                    ),
+                                ))
                     {
                         if !configuration.members.get(&s).is_some() {
                             self.begin_round(section)?;
@@ -6416,22 +6430,95 @@ mod model {
             ) -> rt::Step<()> {
                 let s = order.server;
                 let configuration = self.configuration.read(section, &())?;
-                let rest = rt::difference(
-                    &configuration.voters,
-                    &rt::Set::<i64>::from([order.server]),
-                );
                 if self.state.role == Role::Leader
                     && configuration.voters.contains(&self.id)
                     && self.state.heir == NOBODY
                     && (order.base == 0 || order.base == configuration.index)
                 {
                     if order.operation == MOVE_LEADER {
-                        if rt::difference(
-                                &configuration.voters,
-                                &rt::Set::<i64>::from([self.id]),
-                            )
-                            .contains(&s)
-                        {
+                        if {
+                            let element = s;
+                            configuration.voters.contains(&element)
+                                && !(element == self.id)
+                        } {
+                            self.transfer_leadership(section, s)?;
+                        }
+                    } else if self.state.commit
+                        >= self.constants.max(self.state.first, configuration.index)
+                        && configuration.members.get(&s).is_some()
+                            == !(order.operation == ADD_VOTER
+                                || order.operation == ADD_LEARNER)
+                        && (!(order.operation == PROMOTE)
+                            || (!({
+                                let element = s;
+                                configuration.voters.contains(&element)
+                                    || self.state.silent.contains(&element)
+                            })
+                                && *self.state.r#match.at(&s)?
+                                    >= self
+                                        .constants
+                                        .max(
+                                            self.state.first,
+                                            rt::subtract(self.state.commit, self.constants.window)?,
+                                        )))
+                        && (!(order.operation == REMOVE)
+                            || rt::multiply(
+                                2,
+                                {
+                                    let operand = order.server;
+                                    rt::cardinality(
+                                        &rt::intersection(
+                                            &rt::filter(
+                                                &configuration.voters,
+                                                |v| Ok(
+                                                    !(*v == operand) && !self.state.silent.contains(v)
+                                                        && self.constants.disk_of(&configuration, *v)? != 0,
+                                                ),
+                                            )?,
+                                            &rt::difference(
+                                                &configuration.voters,
+                                                &rt::Set::<i64>::from([order.server]),
+                                            ),
+                                        ),
+                                    )
+                                },
+                            )?
+                                > rt::cardinality(
+                                    &rt::difference(
+                                        &configuration.voters,
+                                        &rt::Set::<i64>::from([order.server]),
+                                    ),
+                                ))
+                    {
+                        if !configuration.members.get(&s).is_some() {
+                            self.begin_round(section)?;
+                        }
+                        // AppendChange(<<Reconfigured(configuration, order)>>)
+                        self.append_change_4(section, order)?;
+                    }
+                }
+                Ok(())
+            }
+
+            /// Carries out an operator's request, or drops it. A change waits until the previous change and an entry of the
+            /// current term are committed, so that the voters of any two leaders differ by at most one server. A learner becomes a
+            /// voter only when it has caught up, and a voter is removed only if a quorum of the others responds.
+            ///
+            /// Macro `HandleOrder(order)`, Raft.tla:705
+            fn handle_order_3(
+                &mut self,
+                section: &mut rt::Section,
+                order: &Order,
+            ) -> rt::Step<()> {
+                let s = order.server;
+                let configuration = self.configuration.read(section, &())?;
+                if self.state.role == Role::Leader
+                    && configuration.voters.contains(&self.id)
+                    && self.state.heir == NOBODY
+                    && (order.base == 0 || order.base == configuration.index)
+                {
+                    if order.operation == MOVE_LEADER {
+                        if configuration.voters.contains(&s) && !(s == self.id) {
                             self.transfer_leadership(section, s)?;
                         }
                     } else if self.state.commit
@@ -6450,15 +6537,30 @@ mod model {
                                             rt::subtract(self.state.commit, self.constants.window)?,
                                         )))
                         && (!(order.operation == REMOVE)
-                            || self
-                                .constants
-                                .is_quorum(
-                                    &rt::filter(
-                                        &rt::difference(&rest, &self.state.silent),
-                                        |v| Ok(self.constants.disk_of(&configuration, *v)? != 0),
-                                    )?,
-                                    &rest,
-                                )?)
+                            || rt::multiply(
+                                2,
+                                rt::cardinality(
+                                    &rt::intersection(
+                                        &rt::filter(
+                                            &configuration.voters,
+                                            |v| Ok(
+                                                !(*v == order.server) && !self.state.silent.contains(v)
+                                                    && self.constants.disk_of(&configuration, *v)? != 0,
+                                            ),
+                                        )?,
+                                        &rt::difference(
+                                            &configuration.voters,
+                                            &rt::Set::<i64>::from([order.server]),
+                                        ),
+                                    ),
+                                ),
+                            )?
+                                > rt::cardinality(
+                                    &rt::difference(
+                                        &configuration.voters,
+                                        &rt::Set::<i64>::from([order.server]),
+                                    ),
+                                ))
                     {
                         if !configuration.members.get(&s).is_some() {
                             self.begin_round(section)?;
@@ -6602,31 +6704,29 @@ mod model {
                 let configuration = self.configuration.read(section, &())?;
                 let leads: rt::Eval<bool> = rt::deferred(|| Ok(
                     !self.state.handing
-                        && self
-                            .constants
-                            .is_quorum(
-                                &rt::union(&rt::Set::<i64>::from([self.id]), &promised),
-                                &configuration.voters,
-                            )?,
+                        && rt::multiply(
+                            2,
+                            rt::cardinality(
+                                &rt::intersection(
+                                    &rt::union(&rt::Set::<i64>::from([self.id]), &promised),
+                                    &configuration.voters,
+                                ),
+                            ),
+                        )? > rt::cardinality(&configuration.voters),
                 ));
                 let term = self.term.read(section, &())?;
                 self.state.fresh = rt::concat(
                     &self.state.fresh,
-                    &rt::seq_function(
-                        &rt::range(1, rt::len(rt::needed(&writes)?))?,
-                        |i| -> rt::Eval<Entry> {
+                    &rt::scan_items(rt::needed(&writes)?)
+                        .seq_function(|i, entry_2| -> rt::Eval<Entry> {
                             Ok(Entry {
                                 term,
-                                request: rt::needed(&writes)?.at(*i)?.request.clone(),
+                                request: entry_2.request.clone(),
                                 origin,
-                                end: rt::add(
-                                    end.clone()?,
-                                    rt::needed(&writes)?.at(*i)?.end,
-                                )?,
+                                end: rt::add(end.clone()?, entry_2.end)?,
                                 change: rt::Seq::<Configuration>::new(),
                             })
-                        },
-                    )?,
+                        })?,
                 );
                 if !rt::needed(&gets)?.is_empty() {
                     if !leads.clone()? {
@@ -6640,12 +6740,8 @@ mod model {
                                 .constants
                                 .max(self.state.commit, self.state.first),
                             origin,
-                            requests: rt::seq_function(
-                                &rt::range(1, rt::len(rt::needed(&gets)?))?,
-                                |i| -> rt::Eval<Request> {
-                                    Ok(rt::needed(&gets)?.at(*i)?.request.clone())
-                                },
-                            )?,
+                            requests: rt::scan_items(rt::needed(&gets)?)
+                                .seq_function(|i, entry_2| Ok(entry_2.request.clone()))?,
                         });
                 }
                 if !rt::needed(&writes)?.is_empty()
@@ -6712,31 +6808,29 @@ mod model {
                 let configuration = self.configuration.read(section, &())?;
                 let leads: rt::Eval<bool> = rt::deferred(|| Ok(
                     !self.state.handing
-                        && self
-                            .constants
-                            .is_quorum(
-                                &rt::union(&rt::Set::<i64>::from([self.id]), &promised),
-                                &configuration.voters,
-                            )?,
+                        && rt::multiply(
+                            2,
+                            rt::cardinality(
+                                &rt::intersection(
+                                    &rt::union(&rt::Set::<i64>::from([self.id]), &promised),
+                                    &configuration.voters,
+                                ),
+                            ),
+                        )? > rt::cardinality(&configuration.voters),
                 ));
                 let term = self.term.read(section, &())?;
                 self.state.fresh = rt::concat(
                     &self.state.fresh,
-                    &rt::seq_function(
-                        &rt::range(1, rt::len(rt::needed(&writes)?))?,
-                        |i| -> rt::Eval<Entry> {
+                    &rt::scan_items(rt::needed(&writes)?)
+                        .seq_function(|i, entry_2| -> rt::Eval<Entry> {
                             Ok(Entry {
                                 term,
-                                request: rt::needed(&writes)?.at(*i)?.request.clone(),
+                                request: entry_2.request.clone(),
                                 origin,
-                                end: rt::add(
-                                    end.clone()?,
-                                    rt::needed(&writes)?.at(*i)?.end,
-                                )?,
+                                end: rt::add(end.clone()?, entry_2.end)?,
                                 change: rt::Seq::<Configuration>::new(),
                             })
-                        },
-                    )?,
+                        })?,
                 );
                 if !rt::needed(&gets)?.is_empty() {
                     if !leads.clone()? {
@@ -6750,12 +6844,8 @@ mod model {
                                 .constants
                                 .max(self.state.commit, self.state.first),
                             origin,
-                            requests: rt::seq_function(
-                                &rt::range(1, rt::len(rt::needed(&gets)?))?,
-                                |i| -> rt::Eval<Request> {
-                                    Ok(rt::needed(&gets)?.at(*i)?.request.clone())
-                                },
-                            )?,
+                            requests: rt::scan_items(rt::needed(&gets)?)
+                                .seq_function(|i, entry_2| Ok(entry_2.request.clone()))?,
                         });
                 }
                 if !rt::needed(&writes)?.is_empty()
@@ -6817,19 +6907,10 @@ mod model {
                 }
                 if !rt::needed(&redirected)?.is_empty() {
                     let leader = self.leader.read(section, &())?;
-                    let value = rt::seq_function(
-                        &rt::range(1, rt::len(rt::needed(&redirected)?))?,
-                        |i| -> rt::Eval<ReplyRecord> {
-                            Ok(
-                                self
-                                    .constants
-                                    .redirect_for(
-                                        &rt::needed(&redirected)?.at(*i)?.request,
-                                        leader,
-                                    ),
-                            )
-                        },
-                    )?;
+                    let value = rt::scan_items(rt::needed(&redirected)?)
+                        .seq_function(|i, entry_2| Ok(
+                            self.constants.redirect_for(&entry_2.request, leader),
+                        ))?;
                     self.answer.write(section, &(), value)?;
                 }
                 Ok(())
@@ -7533,7 +7614,10 @@ mod model {
                         self.state.again = true;
                         let other = section
                             .pick(
-                                &rt::difference(self.servers.try_get()?, &self.state.tried),
+                                &rt::difference(
+                                    &rt::range(1, self.constants.num_servers)?,
+                                    &self.state.tried,
+                                ),
                             )?;
                         self.state.server = other;
                         self.state.tried = if rt::union(
@@ -7600,23 +7684,21 @@ mod model {
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
                 let from = section
                     .pick(
-                        &rt::filter(
-                            &self.constants.servers()?,
-                            |s| Ok(!variable.at(s)?.is_empty()),
-                        )?,
+                        &rt::scan(
+                                &rt::interval(1, self.constants.num_servers).enumerable()?,
+                            )
+                            .filter(|s| Ok(!variable.at(s)?.is_empty()))?,
                     )?;
                 let link = variable.at(&from)?.clone();
                 let i = section
                     .pick(
-                        &rt::filter(
-                            &rt::range(1, rt::len(&link))?,
-                            |i| rt::for_all(
-                                &rt::range(1, rt::subtract(*i, 1)?)?,
-                                |j| Ok(
-                                    link.at(*j)?.message.kind() == MessageKind::InstallSnapshot,
-                                ),
-                            ),
-                        )?,
+                        &rt::scan(&link)
+                            .filter(|i| {
+                                rt::scan(&rt::interval(1, rt::subtract(*i, 1)?))
+                                    .for_all(|j| Ok(
+                                        link.at(*j)?.message.kind() == MessageKind::InstallSnapshot,
+                                    ))
+                            })?,
                     )?;
                 let new = rt::concat(
                     rt::sub_seq(&link, 1, rt::subtract(i, 1)?)?,
@@ -7683,14 +7765,16 @@ mod model {
                             rt::Set::<rt::Set<i64>>::from([rt::Set::<i64>::new()])
                         },
                     )?;
-                variable = rt::function(
-                    &self.constants.servers()?,
-                    |to| -> rt::Eval<rt::Function<i64, rt::Seq<Envelope>>> {
-                        rt::function(
-                            &self.constants.servers()?,
-                            |from| -> rt::Eval<rt::Seq<Envelope>> {
+                variable = rt::scan(
+                        &rt::interval(1, self.constants.num_servers).enumerable()?,
+                    )
+                    .function(|to| -> rt::Eval<rt::Function<i64, rt::Seq<Envelope>>> {
+                        rt::scan(
+                                &rt::interval(1, self.constants.num_servers).enumerable()?,
+                            )
+                            .function(|from| -> rt::Eval<rt::Seq<Envelope>> {
                                 Ok(
-                                    if rt::difference(&rt::domain(&value_2), &lost).contains(to)
+                                    if value_2.get(to).is_some() && !lost.contains(to)
                                         && *from == *value_2.at(to)?.message.from()
                                         && rt::len(variable.at(to)?.at(from)?)
                                             < self.constants.capacity
@@ -7700,10 +7784,8 @@ mod model {
                                         variable.at(to)?.at(from)?.clone()
                                     },
                                 )
-                            },
-                        )
-                    },
-                )?;
+                            })
+                    })?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }
@@ -7732,16 +7814,12 @@ mod model {
                 section.wait_for(!variable.is_empty())?;
                 let all = variable.clone();
                 variable = rt::Seq::<Request>::new();
-                let result = rt::seq_function(
-                    &rt::range(1, rt::len(&all))?,
-                    |i| -> rt::Eval<Submission> {
-                        Ok(Submission {
-                            request: all.at(*i)?.clone(),
-                            forwards: self.constants.forwarding,
-                            end: *i,
-                        })
-                    },
-                )?;
+                let result = rt::scan_items(&all)
+                    .seq_function(|i, entry_2| Ok(Submission {
+                        request: entry_2.clone(),
+                        forwards: self.constants.forwarding,
+                        end: *i,
+                    }))?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(result)
             }
@@ -7790,27 +7868,38 @@ mod model {
                 let mut variable = self.variable.view(section)?.clone();
                 match section.either_enabled(&[true, self.constants.lossy]) {
                     0 => {
-                        variable = rt::function(
-                            &self.constants.clients()?,
-                            |client| -> rt::Eval<rt::Seq<ReplyRecord>> {
-                                let mine = rt::filter(
-                                    &rt::range(1, rt::len(&value_2))?,
-                                    |i| Ok(*value_2.at(*i)?.client() == *client),
-                                )?;
+                        variable = rt::scan(
+                                &rt::interval(
+                                        rt::add(self.constants.num_servers, 1)?,
+                                        rt::add(
+                                            self.constants.num_servers,
+                                            self.constants.num_clients,
+                                        )?,
+                                    )
+                                    .enumerable()?,
+                            )
+                            .function(|client| -> rt::Eval<rt::Seq<ReplyRecord>> {
                                 Ok(
-                                    if !mine.is_empty()
+                                    if rt::scan_items(&value_2)
+                                        .exists(|element, entry_2| Ok(
+                                            *entry_2.client() == *client,
+                                        ))?
                                         && rt::len(variable.at(client)?) < self.constants.capacity
                                     {
                                         rt::append(
                                             variable.at(client)?,
-                                            value_2.at(rt::greatest(&mine)?)?,
+                                            value_2
+                                                .at(
+                                                    rt::scan(&value_2)
+                                                        .rev()
+                                                        .choose(|i| Ok(*value_2.at(*i)?.client() == *client))?,
+                                                )?,
                                         )
                                     } else {
                                         variable.at(client)?.clone()
                                     },
                                 )
-                            },
-                        )?;
+                            })?;
                     }
                     _ => {
                         section.wait_for(self.constants.lossy)?;
@@ -7957,10 +8046,10 @@ mod model {
                 let servers = section
                     .pick(
                         &rt::power_set(
-                            &rt::filter(
-                                &self.constants.servers()?,
-                                |s| Ok(variable.at(s)?.contains(&process)),
-                            )?,
+                            &rt::scan(
+                                    &rt::interval(1, self.constants.num_servers).enumerable()?,
+                                )
+                                .filter(|s| Ok(variable.at(s)?.contains(&process)))?,
                         )?,
                     )?;
                 Ok(servers.clone())
@@ -8027,7 +8116,8 @@ mod model {
                 section.wait_for(variable > 0)?;
                 variable = rt::subtract(variable, 1)?;
                 let operation = section.pick(&self.constants.operations)?;
-                let server = section.pick(&self.constants.servers()?)?;
+                let server = section
+                    .pick_from(&rt::choices::range(1, self.constants.num_servers)?)?;
                 let result = self.constants.new_order(&operation, server);
                 *self.variable.get_mut(section) = variable;
                 Ok(result)
@@ -8304,14 +8394,9 @@ mod model {
             fn read(&mut self, section: &mut rt::Section, (): &()) -> rt::Step<Command> {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let mut variable = self.variable.view(section)?.clone();
-                let condition = rt::cardinality(
-                    &rt::filter(
-                        &rt::range(1, rt::len(&variable))?,
-                        |i| Ok(
-                            variable.at(*i)?.client == process && variable.at(*i)?.asks,
-                        ),
-                    )?,
-                ) < self.constants.rounds;
+                let condition = rt::scan_items(&variable)
+                    .count(|i, entry_2| Ok(entry_2.client == process && entry_2.asks))?
+                    < self.constants.rounds;
                 section.wait_for(condition)?;
                 let command = section.pick(&self.constants.commands()?)?;
                 variable = rt::append(

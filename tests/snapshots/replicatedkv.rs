@@ -111,27 +111,21 @@ mod model {
                     },
                 )
             };
-            rt::filter(
-                &self.replicas()?,
-                |replica| Ok(
+            rt::scan(&rt::interval(1, self.num_replicas).enumerable()?)
+                .filter(|replica| Ok(
                     !waiting.at(replica)?.is_empty()
-                        && rt::for_all(
-                            &rt::difference(
-                                &self.replicas()?,
-                                &rt::Set::<i64>::from([*replica]),
-                            ),
-                            |other| Ok(
-                                self
-                                    .is_earlier(
-                                        earliest(replica)?,
-                                        *replica,
-                                        earliest(other)?,
-                                        *other,
-                                    ),
-                            ),
-                        )?,
-                ),
-            )
+                        && rt::scan(&rt::interval(1, self.num_replicas))
+                            .for_all(|other| Ok(
+                                *other == *replica
+                                    || self
+                                        .is_earlier(
+                                            earliest(replica)?,
+                                            *replica,
+                                            earliest(other)?,
+                                            *other,
+                                        ),
+                            ))?,
+                ))
         }
 
         /// The total order on timestamps. Ties are broken by replica ID.
@@ -309,7 +303,6 @@ mod model {
         pub struct Replica {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
-            replicas: rt::Memo<Constants, rt::Eval<rt::Set<i64>>>,
             state: State,
             network: rt::Resource<i64, Message>,
             others: rt::Resource<(), rt::Function<i64, Message>>,
@@ -346,7 +339,6 @@ mod model {
                 Ok(Self {
                     id,
                     constants: constants.clone(),
-                    replicas: rt::Memo::new(constants, Constants::replicas),
                     state: State {
                         label: Label::Serve,
                         clocks: rt::function(&constants.replicas()?, |replica| Ok(0))?,
@@ -409,7 +401,7 @@ mod model {
                         *self.state.waiting.at_mut(&self.id)? = value;
                         let value = rt::function(
                             &rt::difference(
-                                self.replicas.try_get()?,
+                                &rt::range(1, self.constants.num_replicas)?,
                                 &rt::Set::<i64>::from([self.id]),
                             ),
                             |other| Ok(Message::Asked {
@@ -447,7 +439,7 @@ mod model {
                             *self.state.clocks.at_mut(&self.id)? = value;
                             let value = rt::function(
                                 &rt::difference(
-                                    self.replicas.try_get()?,
+                                    &rt::range(1, self.constants.num_replicas)?,
                                     &rt::Set::<i64>::from([self.id]),
                                 ),
                                 |other| -> rt::Eval<Message> {
@@ -540,23 +532,22 @@ mod model {
             ) -> rt::Step<Message> {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                let sender = section.pick(&rt::domain(&variable))?;
+                let sender = section.pick_from(&rt::choices::domain(&variable))?;
                 let queue = variable.at(&sender)?.clone();
-                variable = rt::function(
-                    &rt::filter(
-                        &rt::domain(&variable),
-                        |known| Ok(*known != sender || rt::len(&queue) > 1),
-                    )?,
-                    |other| -> rt::Eval<rt::Seq<Message>> {
-                        Ok(
-                            if *other == sender {
-                                rt::tail(&queue)?
-                            } else {
-                                variable.at(other)?.clone()
-                            },
-                        )
-                    },
-                )?;
+                variable = {
+                    let rest = rt::without(
+                        variable.clone(),
+                        &rt::scan_common(&variable, &rt::Set::<i64>::from([sender]))
+                            .filter(|known| Ok(
+                                *known == sender && rt::len(&queue) <= 1,
+                            ))?,
+                    );
+                    if rest.get(&sender).is_some() {
+                        rt::with_entry(sender, rt::tail(&queue)?, rest)
+                    } else {
+                        rest
+                    }
+                };
                 let result = rt::head(&queue)?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(result)
@@ -570,20 +561,15 @@ mod model {
             ) -> rt::Step<()> {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                variable = rt::function(
-                    &rt::union(&rt::domain(&variable), &rt::Set::<i64>::from([process])),
-                    |other| -> rt::Eval<rt::Seq<Message>> {
-                        Ok(
-                            if *other != process {
-                                variable.at(other)?.clone()
-                            } else if variable.get(&process).is_some() {
-                                rt::append(variable.at(other)?, &value)
-                            } else {
-                                rt::Seq::<Message>::from([value.clone()])
-                            },
-                        )
+                variable = rt::with_entry(
+                    process,
+                    if variable.get(&process).is_some() {
+                        rt::append(variable.at(&process)?, &value)
+                    } else {
+                        rt::Seq::<Message>::from([value.clone()])
                     },
-                )?;
+                    variable.clone(),
+                );
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(())
             }
@@ -625,41 +611,37 @@ mod model {
                 let mut variable = self.variable.view(section)?.clone();
                 section
                     .assert(
-                        rt::subset_eq(&rt::domain(&value), &rt::domain(&variable)),
+                        rt::scan(&value)
+                            .for_all(|element| Ok(variable.get(element).is_some()))?,
                         "Broadcast",
                         "replicatedkv.tla:121:20",
                     )?;
-                variable = rt::function(
-                    &rt::domain(&variable),
-                    |receiver| -> rt::Eval<rt::Function<i64, rt::Seq<Message>>> {
-                        Ok(
-                            if !value.get(receiver).is_some() {
-                                variable.at(receiver)?.clone()
-                            } else {
-                                rt::function(
-                                    &rt::union(
-                                        &rt::domain(variable.at(receiver)?),
-                                        &rt::Set::<i64>::from([process]),
-                                    ),
-                                    |other| -> rt::Eval<rt::Seq<Message>> {
-                                        Ok(
-                                            if *other != process {
-                                                variable.at(receiver)?.at(other)?.clone()
-                                            } else if variable.at(receiver)?.get(&process).is_some() {
-                                                rt::append(
-                                                    variable.at(receiver)?.at(other)?,
-                                                    value.at(receiver)?,
-                                                )
-                                            } else {
-                                                rt::Seq::<Message>::from([value.at(receiver)?.clone()])
-                                            },
-                                        )
-                                    },
-                                )?
-                            },
-                        )
-                    },
-                )?;
+                variable = rt::merge(
+                    rt::function(
+                        &rt::common_keys(&variable, &value),
+                        |receiver| -> rt::Eval<rt::Function<i64, rt::Seq<Message>>> {
+                            Ok(
+                                if !value.get(receiver).is_some() {
+                                    variable.at(receiver)?.clone()
+                                } else {
+                                    rt::with_entry(
+                                        process,
+                                        if variable.at(receiver)?.get(&process).is_some() {
+                                            rt::append(
+                                                variable.at(receiver)?.at(&process)?,
+                                                value.at(receiver)?,
+                                            )
+                                        } else {
+                                            rt::Seq::<Message>::from([value.at(receiver)?.clone()])
+                                        },
+                                        variable.at(receiver)?.clone(),
+                                    )
+                                },
+                            )
+                        },
+                    )?,
+                    &variable,
+                );
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }

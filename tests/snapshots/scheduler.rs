@@ -143,22 +143,20 @@ mod model {
             queues: &rt::Function<i64, Log>,
             writer: i64,
         ) -> rt::Eval<rt::Function<i64, Log>> {
-            rt::function(
-                &rt::domain(queues),
-                |replica| -> rt::Eval<Log> {
+            rt::scan_entries(queues)
+                .function(|replica, entry_2| -> rt::Eval<Log> {
                     Ok(Log {
                         pending: if *replica == writer {
                             rt::tail(&queues.at(&writer)?.pending)?
                         } else {
-                            queues.at(replica)?.pending.clone()
+                            entry_2.pending.clone()
                         },
                         unread: rt::append(
-                            &queues.at(replica)?.unread,
+                            &entry_2.unread,
                             &rt::head(&queues.at(&writer)?.pending)?,
                         ),
                     })
-                },
-            )
+                })
         }
 
         /// `LogAdvance(queues, reader) == [queues EXCEPT ![reader].unread = Tail(@)]`, ReplicatedLog.tla:20
@@ -265,14 +263,14 @@ mod model {
             reports: &rt::Function<i64, rt::Function<i64, rt::Seq<Message>>>,
         ) -> rt::Eval<bool> {
             Ok(
-                *log == self.empty_log(&self.coordinators()?)?
-                    && rt::for_all(
-                        &self.coordinators()?,
-                        |c| rt::equal(
-                            &rt::Data::to_value(reports.at(c)?),
-                            &rt::Data::to_value(&rt::Seq::<rt::Value>::new()),
-                        ),
-                    )?,
+                *log
+                    == rt::scan(&rt::interval(1, self.num_coordinators).enumerable()?)
+                        .function(|replica| Ok(Log {
+                            pending: rt::Seq::<Entry>::new(),
+                            unread: rt::Seq::<Entry>::new(),
+                        }))?
+                    && rt::scan(&rt::interval(1, self.num_coordinators))
+                        .for_all(|c| Ok(reports.at(c)?.is_empty()))?,
             )
         }
     }
@@ -716,7 +714,12 @@ mod model {
             fn serve_branch_3(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let state = self.state_resource.read(section, &self.id)?;
                 let running = state.running.clone();
-                let w = section.pick(&rt::domain(&running))?;
+                let w = section
+                    .pick_ready(
+                        0,
+                        &rt::choices::domain(&running),
+                        &|w, subscriber| Ok(self.overdue.is_pending(subscriber, w)),
+                    )?;
                 let overdue = self.overdue.read(section, &w)?;
                 section.guard(overdue, "overdue[w]", "scheduler.tla:68:19")?;
                 // propose([kind |-> "expire", origin |-> self, worker |-> w, token |-> running[w].token])
@@ -984,10 +987,8 @@ mod model {
                 if variable.at(&process)?.unread.is_empty() {
                     let writer = section
                         .pick(
-                            &rt::filter(
-                                &rt::domain(&variable),
-                                |replica| Ok(!variable.at(replica)?.pending.is_empty()),
-                            )?,
+                            &rt::scan_entries(&variable)
+                                .filter(|replica, entry_2| Ok(!entry_2.pending.is_empty()))?,
                         )?;
                     variable = self.constants.log_commit(&variable, writer)?;
                 }
@@ -1030,23 +1031,22 @@ mod model {
             ) -> rt::Step<Message> {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                let sender = section.pick(&rt::domain(&variable))?;
+                let sender = section.pick_from(&rt::choices::domain(&variable))?;
                 let queue = variable.at(&sender)?.clone();
-                variable = rt::function(
-                    &rt::filter(
-                        &rt::domain(&variable),
-                        |known| Ok(*known != sender || rt::len(&queue) > 1),
-                    )?,
-                    |other| -> rt::Eval<rt::Seq<Message>> {
-                        Ok(
-                            if *other == sender {
-                                rt::tail(&queue)?
-                            } else {
-                                variable.at(other)?.clone()
-                            },
-                        )
-                    },
-                )?;
+                variable = {
+                    let rest = rt::without(
+                        variable.clone(),
+                        &rt::scan_common(&variable, &rt::Set::<i64>::from([sender]))
+                            .filter(|known| Ok(
+                                *known == sender && rt::len(&queue) <= 1,
+                            ))?,
+                    );
+                    if rest.get(&sender).is_some() {
+                        rt::with_entry(sender, rt::tail(&queue)?, rest)
+                    } else {
+                        rest
+                    }
+                };
                 let result = rt::head(&queue)?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(result)
@@ -1062,23 +1062,15 @@ mod model {
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
                 match section.either(2) {
                     0 => {
-                        variable = rt::function(
-                            &rt::union(
-                                &rt::domain(&variable),
-                                &rt::Set::<i64>::from([process]),
-                            ),
-                            |other| -> rt::Eval<rt::Seq<Message>> {
-                                Ok(
-                                    if *other != process {
-                                        variable.at(other)?.clone()
-                                    } else if variable.get(&process).is_some() {
-                                        rt::append(variable.at(other)?, &value)
-                                    } else {
-                                        rt::Seq::<Message>::from([value.clone()])
-                                    },
-                                )
+                        variable = rt::with_entry(
+                            process,
+                            if variable.get(&process).is_some() {
+                                rt::append(variable.at(&process)?, &value)
+                            } else {
+                                rt::Seq::<Message>::from([value.clone()])
                             },
-                        )?;
+                            variable.clone(),
+                        );
                     }
                     _ => {
                         let faults_read = self.global_faults.view(section)?.clone();
@@ -1132,23 +1124,22 @@ mod model {
             ) -> rt::Step<Grant> {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                let sender = section.pick(&rt::domain(&variable))?;
+                let sender = section.pick_from(&rt::choices::domain(&variable))?;
                 let queue = variable.at(&sender)?.clone();
-                variable = rt::function(
-                    &rt::filter(
-                        &rt::domain(&variable),
-                        |known| Ok(*known != sender || rt::len(&queue) > 1),
-                    )?,
-                    |other| -> rt::Eval<rt::Seq<Grant>> {
-                        Ok(
-                            if *other == sender {
-                                rt::tail(&queue)?
-                            } else {
-                                variable.at(other)?.clone()
-                            },
-                        )
-                    },
-                )?;
+                variable = {
+                    let rest = rt::without(
+                        variable.clone(),
+                        &rt::scan_common(&variable, &rt::Set::<i64>::from([sender]))
+                            .filter(|known| Ok(
+                                *known == sender && rt::len(&queue) <= 1,
+                            ))?,
+                    );
+                    if rest.get(&sender).is_some() {
+                        rt::with_entry(sender, rt::tail(&queue)?, rest)
+                    } else {
+                        rest
+                    }
+                };
                 let result = rt::head(&queue)?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(result)
@@ -1164,23 +1155,15 @@ mod model {
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
                 match section.either(2) {
                     0 => {
-                        variable = rt::function(
-                            &rt::union(
-                                &rt::domain(&variable),
-                                &rt::Set::<i64>::from([process]),
-                            ),
-                            |other| -> rt::Eval<rt::Seq<Grant>> {
-                                Ok(
-                                    if *other != process {
-                                        variable.at(other)?.clone()
-                                    } else if variable.get(&process).is_some() {
-                                        rt::append(variable.at(other)?, &value)
-                                    } else {
-                                        rt::Seq::<Grant>::from([value.clone()])
-                                    },
-                                )
+                        variable = rt::with_entry(
+                            process,
+                            if variable.get(&process).is_some() {
+                                rt::append(variable.at(&process)?, &value)
+                            } else {
+                                rt::Seq::<Grant>::from([value.clone()])
                             },
-                        )?;
+                            variable.clone(),
+                        );
                     }
                     _ => {
                         let faults_read = self.global_faults.view(section)?.clone();
@@ -1256,10 +1239,7 @@ mod model {
                             |w| Ok(
                                 *global_pc.at(w)? == rt::Str::literal("Done")
                                     || (*global_pc.at(w)? == rt::Str::literal("idle")
-                                        && rt::equal(
-                                            &rt::Data::to_value(grants_read.at(w)?),
-                                            &rt::Data::to_value(&rt::Seq::<rt::Value>::new()),
-                                        )?),
+                                        && grants_read.at(w)?.is_empty()),
                             ),
                         )?,
                 ));
@@ -1555,15 +1535,10 @@ mod model {
                 match section.either(2) {
                     0 => {
                         let result_2 = section.pick(&results)?;
-                        variable = rt::function(
-                            &rt::difference(
-                                &rt::domain(&variable),
-                                &rt::Set::<i64>::from([process]),
-                            ),
-                            |caller| -> rt::Eval<Grant> {
-                                Ok(variable.at(caller)?.clone())
-                            },
-                        )?;
+                        variable = rt::without(
+                            variable.clone(),
+                            &rt::Set::<i64>::from([process]),
+                        );
                         result = Some(ResultRecord::Ok {
                             value: result_2,
                         });
@@ -1576,27 +1551,17 @@ mod model {
                         *self.global_faults.get_mut(section) = new;
                         match section.either(2) {
                             0 => {
-                                variable = rt::function(
-                                    &rt::difference(
-                                        &rt::domain(&variable),
-                                        &rt::Set::<i64>::from([process]),
-                                    ),
-                                    |caller| -> rt::Eval<Grant> {
-                                        Ok(variable.at(caller)?.clone())
-                                    },
-                                )?;
+                                variable = rt::without(
+                                    variable.clone(),
+                                    &rt::Set::<i64>::from([process]),
+                                );
                                 result = Some(ResultRecord::Failed);
                             }
                             _ => {
-                                variable = rt::function(
-                                    &rt::difference(
-                                        &rt::domain(&variable),
-                                        &rt::Set::<i64>::from([process]),
-                                    ),
-                                    |caller| -> rt::Eval<Grant> {
-                                        Ok(variable.at(caller)?.clone())
-                                    },
-                                )?;
+                                variable = rt::without(
+                                    variable.clone(),
+                                    &rt::Set::<i64>::from([process]),
+                                );
                                 result = Some(ResultRecord::Timeout);
                             }
                         }
@@ -1614,18 +1579,7 @@ mod model {
             ) -> rt::Step<()> {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let mut variable = self.variable.view(section)?.clone();
-                variable = rt::function(
-                    &rt::union(&rt::domain(&variable), &rt::Set::<i64>::from([process])),
-                    |caller| -> rt::Eval<Grant> {
-                        Ok(
-                            if *caller == process {
-                                value.clone()
-                            } else {
-                                variable.at(caller)?.clone()
-                            },
-                        )
-                    },
-                )?;
+                variable = rt::with_entry(process, value.clone(), variable.clone());
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }

@@ -80,7 +80,7 @@ mod model {
 
         /// `Smallest(nodes) == CHOOSE node \in nodes : \A other \in nodes : node <= other`, shcounter.tla:35
         pub fn smallest(&self, nodes: &rt::Set<i64>) -> rt::Eval<i64> {
-            rt::least(nodes)
+            rt::choose(nodes, |node| Ok(true))
         }
     }
     rt::identity!(Constants);
@@ -183,7 +183,6 @@ mod model {
         pub struct Member {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
-            nodes: rt::Memo<Constants, rt::Eval<rt::Set<i64>>>,
             state: State,
             network: rt::Resource<i64, Message>,
             others: rt::Resource<(), rt::Function<i64, Message>>,
@@ -217,7 +216,6 @@ mod model {
                 Ok(Self {
                     id,
                     constants: constants.clone(),
-                    nodes: rt::Memo::new(constants, Constants::nodes),
                     state: State {
                         label: Label::Serve,
                         ticket: NOTHING,
@@ -350,7 +348,7 @@ mod model {
                         // Tell(IF agreed THEN Commit ELSE Abort)
                         let value = rt::function(
                             &rt::difference(
-                                self.nodes.try_get()?,
+                                &rt::range(1, self.constants.num_nodes)?,
                                 &rt::Set::<i64>::from([self.id]),
                             ),
                             |other| Ok(Message {
@@ -381,7 +379,7 @@ mod model {
             fn tell(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let value = rt::function(
                     &rt::difference(
-                        self.nodes.try_get()?,
+                        &rt::range(1, self.constants.num_nodes)?,
                         &rt::Set::<i64>::from([self.id]),
                     ),
                     |other| Ok(Message {
@@ -457,23 +455,22 @@ mod model {
             ) -> rt::Step<Message> {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                let sender = section.pick(&rt::domain(&variable))?;
+                let sender = section.pick_from(&rt::choices::domain(&variable))?;
                 let queue = variable.at(&sender)?.clone();
-                variable = rt::function(
-                    &rt::filter(
-                        &rt::domain(&variable),
-                        |known| Ok(*known != sender || rt::len(&queue) > 1),
-                    )?,
-                    |other| -> rt::Eval<rt::Seq<Message>> {
-                        Ok(
-                            if *other == sender {
-                                rt::tail(&queue)?
-                            } else {
-                                variable.at(other)?.clone()
-                            },
-                        )
-                    },
-                )?;
+                variable = {
+                    let rest = rt::without(
+                        variable.clone(),
+                        &rt::scan_common(&variable, &rt::Set::<i64>::from([sender]))
+                            .filter(|known| Ok(
+                                *known == sender && rt::len(&queue) <= 1,
+                            ))?,
+                    );
+                    if rest.get(&sender).is_some() {
+                        rt::with_entry(sender, rt::tail(&queue)?, rest)
+                    } else {
+                        rest
+                    }
+                };
                 let result = rt::head(&queue)?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(result)
@@ -487,20 +484,15 @@ mod model {
             ) -> rt::Step<()> {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                variable = rt::function(
-                    &rt::union(&rt::domain(&variable), &rt::Set::<i64>::from([process])),
-                    |other| -> rt::Eval<rt::Seq<Message>> {
-                        Ok(
-                            if *other != process {
-                                variable.at(other)?.clone()
-                            } else if variable.get(&process).is_some() {
-                                rt::append(variable.at(other)?, &value)
-                            } else {
-                                rt::Seq::<Message>::from([value.clone()])
-                            },
-                        )
+                variable = rt::with_entry(
+                    process,
+                    if variable.get(&process).is_some() {
+                        rt::append(variable.at(&process)?, &value)
+                    } else {
+                        rt::Seq::<Message>::from([value.clone()])
                     },
-                )?;
+                    variable.clone(),
+                );
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(())
             }
@@ -542,41 +534,37 @@ mod model {
                 let mut variable = self.variable.view(section)?.clone();
                 section
                     .assert(
-                        rt::subset_eq(&rt::domain(&value), &rt::domain(&variable)),
+                        rt::scan(&value)
+                            .for_all(|element| Ok(variable.get(element).is_some()))?,
                         "Broadcast",
                         "shcounter.tla:138:20",
                     )?;
-                variable = rt::function(
-                    &rt::domain(&variable),
-                    |receiver| -> rt::Eval<rt::Function<i64, rt::Seq<Message>>> {
-                        Ok(
-                            if !value.get(receiver).is_some() {
-                                variable.at(receiver)?.clone()
-                            } else {
-                                rt::function(
-                                    &rt::union(
-                                        &rt::domain(variable.at(receiver)?),
-                                        &rt::Set::<i64>::from([process]),
-                                    ),
-                                    |other| -> rt::Eval<rt::Seq<Message>> {
-                                        Ok(
-                                            if *other != process {
-                                                variable.at(receiver)?.at(other)?.clone()
-                                            } else if variable.at(receiver)?.get(&process).is_some() {
-                                                rt::append(
-                                                    variable.at(receiver)?.at(other)?,
-                                                    value.at(receiver)?,
-                                                )
-                                            } else {
-                                                rt::Seq::<Message>::from([value.at(receiver)?.clone()])
-                                            },
-                                        )
-                                    },
-                                )?
-                            },
-                        )
-                    },
-                )?;
+                variable = rt::merge(
+                    rt::function(
+                        &rt::common_keys(&variable, &value),
+                        |receiver| -> rt::Eval<rt::Function<i64, rt::Seq<Message>>> {
+                            Ok(
+                                if !value.get(receiver).is_some() {
+                                    variable.at(receiver)?.clone()
+                                } else {
+                                    rt::with_entry(
+                                        process,
+                                        if variable.at(receiver)?.get(&process).is_some() {
+                                            rt::append(
+                                                variable.at(receiver)?.at(&process)?,
+                                                value.at(receiver)?,
+                                            )
+                                        } else {
+                                            rt::Seq::<Message>::from([value.at(receiver)?.clone()])
+                                        },
+                                        variable.at(receiver)?.clone(),
+                                    )
+                                },
+                            )
+                        },
+                    )?,
+                    &variable,
+                );
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }

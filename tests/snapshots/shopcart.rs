@@ -95,7 +95,8 @@ mod model {
         pub fn empty(&self) -> rt::Eval<Replica> {
             Ok(Replica {
                 holds: rt::Set::<Addition>::new(),
-                heard: rt::function(&self.nodes()?, |node| Ok(0))?,
+                heard: rt::scan(&rt::interval(1, self.num_nodes).enumerable()?)
+                    .function(|node| Ok(0))?,
             })
         }
 
@@ -124,7 +125,10 @@ mod model {
                 rt::add(*replica.heard.at(&node)?, 1)
             });
             let added = rt::map(
-                &rt::difference(content, &self.content(replica)?),
+                &rt::difference(
+                    content,
+                    &rt::map(&replica.holds, |addition| Ok(addition.item.clone()))?,
+                ),
                 |item| -> rt::Eval<Addition> {
                     Ok(Addition {
                         item: item.clone(),
@@ -133,19 +137,24 @@ mod model {
                     })
                 },
             )?;
-            let dropped = rt::lazy(|| -> rt::Eval<rt::Set<Addition>> {
-                rt::filter(
-                    &replica.holds,
-                    |addition| Ok(!content.contains(&addition.item)),
-                )
-            });
             Ok(
-                if added.is_empty() && rt::needed(&dropped)?.is_empty() {
+                if added.is_empty()
+                    && !rt::exists(
+                        &replica.holds,
+                        |element| Ok(!content.contains(&element.item)),
+                    )?
+                {
                     replica.clone()
                 } else {
                     Replica {
                         holds: rt::union(
-                            &rt::difference(&replica.holds, rt::needed(&dropped)?),
+                            &rt::difference(
+                                &replica.holds,
+                                &rt::filter(
+                                    &replica.holds,
+                                    |addition| Ok(!content.contains(&addition.item)),
+                                )?,
+                            ),
                             &added,
                         ),
                         heard: {
@@ -186,12 +195,10 @@ mod model {
                     ),
                     &self.unseen(ours, &theirs.holds)?,
                 ),
-                heard: rt::function(
-                    &self.nodes()?,
-                    |node| -> rt::Eval<i64> {
+                heard: rt::scan(&rt::interval(1, self.num_nodes).enumerable()?)
+                    .function(|node| -> rt::Eval<i64> {
                         Ok(self.max(*ours.heard.at(node)?, *theirs.heard.at(node)?))
-                    },
-                )?,
+                    })?,
             })
         }
 
@@ -482,7 +489,6 @@ mod model {
         pub struct Hearing {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
-            nodes: rt::Memo<Constants, rt::Eval<rt::Set<i64>>>,
             state: State,
             carts: rt::Resource<(), rt::Function<i64, rt::Seq<Replica>>>,
         }
@@ -507,7 +513,6 @@ mod model {
                 Ok(Self {
                     id,
                     constants: constants.clone(),
-                    nodes: rt::Memo::new(constants, Constants::nodes),
                     state: State { label: Label::Hear },
                     carts: rt::Resource::of("carts", parameters.carts),
                 })
@@ -525,9 +530,10 @@ mod model {
             //   };
             fn hear(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 let node: rt::Eval<i64> = rt::deferred(|| rt::negate(self.id));
-                let other = section.pick(self.nodes.try_get()?)?;
+                let other = section
+                    .pick_from(&rt::choices::range(1, self.constants.num_nodes)?)?;
                 let carts = self.carts.read(section, &())?;
-                let at = section.pick(&rt::range(1, rt::len(carts.at(&other)?))?)?;
+                let at = section.pick_from(&rt::choices::indices(carts.at(&other)?))?;
                 let after = self
                     .constants
                     .merged(

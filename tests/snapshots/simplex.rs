@@ -141,7 +141,7 @@ mod model {
 
         /// `Honest == Nodes \ Liars`, simplex.tla:28
         pub fn honest(&self) -> rt::Eval<rt::Set<i64>> {
-            Ok(rt::difference(&self.nodes()?, &self.liars))
+            Ok(rt::difference(&rt::range(1, self.num_nodes)?, &self.liars))
         }
 
         /// `Nodes == 1..NumNodes`, simplex.tla:27
@@ -182,7 +182,7 @@ mod model {
         ///
         /// `IsCertified(signed) == \E node \in DOMAIN signed : HasQuorum(signed, node)`, simplex.tla:53
         pub fn is_certified(&self, signed: &rt::Function<i64, Block>) -> rt::Eval<bool> {
-            rt::exists(&rt::domain(signed), |node| self.has_quorum(signed, *node))
+            rt::scan(signed).exists(|node| self.has_quorum(signed, *node))
         }
 
         /// TRUE if `node` is honest and a quorum can have signed the same value as `node`. Liars are assumed to sign anything.
@@ -195,15 +195,10 @@ mod model {
         ) -> rt::Eval<bool> {
             Ok(
                 !self.liars.contains(&node)
-                    && rt::cardinality(
-                        &rt::filter(
-                            &rt::domain(signed),
-                            |other| Ok(
-                                self.liars.contains(other)
-                                    || *signed.at(other)? == *signed.at(&node)?,
-                            ),
-                        )?,
-                    ) >= self.quorum()?,
+                    && rt::scan_entries(signed)
+                        .count(|other, entry| Ok(
+                            self.liars.contains(other) || *entry == *signed.at(&node)?,
+                        ))? >= self.quorum()?,
             )
         }
 
@@ -228,10 +223,7 @@ mod model {
             Ok(
                 signed
                     .at(
-                        &rt::choose(
-                            &rt::domain(signed),
-                            |node| self.has_quorum(signed, *node),
-                        )?,
+                        &rt::scan(signed).choose(|node| self.has_quorum(signed, *node))?,
                     )?
                     .clone(),
             )
@@ -249,16 +241,18 @@ mod model {
             start: i64,
             slot: i64,
         ) -> rt::Eval<rt::Seq<i64>> {
-            let _descent = rt::descend("Path")?;
-            Ok(
-                if slot <= start || !blocks.get(&slot).is_some() {
-                    rt::Seq::<i64>::from([slot])
-                } else {
-                    rt::append(
-                        self.path(blocks, start, blocks.at(&slot)?.parent)?,
-                        &slot,
-                    )
-                },
+            rt::recurse(
+                "Path",
+                || Ok(
+                    if slot <= start || !blocks.get(&slot).is_some() {
+                        rt::Seq::<i64>::from([slot])
+                    } else {
+                        rt::append(
+                            self.path(blocks, start, blocks.at(&slot)?.parent)?,
+                            &slot,
+                        )
+                    },
+                ),
             )
         }
     }
@@ -532,13 +526,15 @@ mod model {
                             block_2.parent < slot
                                 && (block_2.parent == 0
                                     || rt::needed(&blocks)?.get(&block_2.parent).is_some())
-                                && rt::for_all(
-                                    &rt::range(
-                                        rt::add(block_2.parent, 1)?,
-                                        rt::subtract(slot, 1)?,
-                                    )?,
-                                    |between| Ok(rt::needed(&skips)?.get(between).is_some()),
-                                )?
+                                && rt::scan(
+                                        &rt::interval(
+                                            rt::add(block_2.parent, 1)?,
+                                            rt::subtract(slot, 1)?,
+                                        ),
+                                    )
+                                    .for_all(|between| Ok(
+                                        rt::needed(&skips)?.get(between).is_some(),
+                                    ))?
                         };
                         section
                             .guard(
@@ -706,7 +702,7 @@ mod model {
                 let certified = self
                     .certified
                     .read(section, &(FINAL.clone(), rt::add(self.state.last, 1)?))?;
-                let slot = section.pick(&rt::domain(&certified))?;
+                let slot = section.pick_from(&rt::choices::domain(&certified))?;
                 let path = self.constants.path(&blocks, self.state.last, slot)?;
                 section
                     .guard(
@@ -721,15 +717,15 @@ mod model {
                         "simplex.tla:170:20",
                     )?;
                 self.state.last = slot;
-                let value = rt::seq_function(
-                    &rt::range(1, rt::subtract(rt::len(&path), 1)?)?,
-                    |i| -> rt::Eval<Entry> {
+                let value = rt::scan(
+                        &rt::interval(1, rt::subtract(rt::len(&path), 1)?).enumerable()?,
+                    )
+                    .seq_function(|i| -> rt::Eval<Entry> {
                         Ok(Entry {
                             slot: *path.at(rt::add(*i, 1)?)?,
                             value: blocks.at(path.at(rt::add(*i, 1)?)?)?.value.clone(),
                         })
-                    },
-                )?;
+                    })?;
                 self.log.write(section, &self.id, value)?;
                 Ok(Label::Read)
             }
@@ -851,15 +847,17 @@ mod model {
                 let arrived = section
                     .pick(
                         &rt::power_set(
-                            &rt::filter(
-                                &self.constants.slots()?,
-                                |slot| Ok(
+                            &rt::scan_within(
+                                    &rt::interval(1, self.constants.num_slots),
+                                    |slot| *slot,
+                                    Ok((variable.first, i64::MAX)),
+                                )
+                                .filter(|slot| Ok(
                                     *slot >= variable.first
                                         && self
                                             .constants
                                             .is_certified(rt::needed(&signed)?.at(slot)?)?,
-                                ),
-                            )?,
+                                ))?,
                         )?,
                     )?;
                 let result = rt::function(
@@ -1090,13 +1088,14 @@ mod model {
                         rt::Str,
                     >::from([VOTE.clone(), SKIP.clone(), FINAL.clone()]),
                     |kind| -> rt::Eval<rt::Function<i64, CertifiedRecord>> {
-                        rt::function(
-                            &rt::range(0, rt::add(constants.num_slots, 1)?)?,
-                            |first| Ok(CertifiedRecord {
+                        rt::scan(
+                                &rt::interval(0, rt::add(constants.num_slots, 1)?)
+                                    .enumerable()?,
+                            )
+                            .function(|first| Ok(CertifiedRecord {
                                 kind: kind.clone(),
                                 first: *first,
-                            }),
-                        )
+                            }))
                     },
                 )?;
                 let late = rt::function(&constants.honest()?, |node| Ok(1))?;
@@ -1368,13 +1367,14 @@ mod model {
                         rt::Str,
                     >::from([VOTE.clone(), SKIP.clone(), FINAL.clone()]),
                     |kind| -> rt::Eval<rt::Function<i64, CertifiedRecord>> {
-                        rt::function(
-                            &rt::range(0, rt::add(constants.num_slots, 1)?)?,
-                            |first| Ok(CertifiedRecord {
+                        rt::scan(
+                                &rt::interval(0, rt::add(constants.num_slots, 1)?)
+                                    .enumerable()?,
+                            )
+                            .function(|first| Ok(CertifiedRecord {
                                 kind: kind.clone(),
                                 first: *first,
-                            }),
-                        )
+                            }))
                     },
                 ),
             )?;

@@ -90,19 +90,20 @@ mod model {
         ///
         /// `Newest`, store.tla:40
         pub fn newest(&self, clients: &rt::Function<i64, Clients>) -> rt::Eval<i64> {
-            let told = rt::big_union(
-                &rt::map(
-                    &self.clients()?,
-                    |c| -> rt::Eval<rt::Set<i64>> {
-                        Ok(
-                            rt::Set::<
-                                i64,
-                            >::from([clients.at(c)?.version, clients.at(c)?.known]),
-                        )
-                    },
-                )?,
-            );
-            rt::greatest(&told)
+            rt::scan(
+                    &rt::big_union(
+                        &rt::scan(&rt::interval(1, self.num_clients).enumerable()?)
+                            .map(|c| -> rt::Eval<rt::Set<i64>> {
+                                Ok(
+                                    rt::Set::<
+                                        i64,
+                                    >::from([clients.at(c)?.version, clients.at(c)?.known]),
+                                )
+                            })?,
+                    ),
+                )
+                .rev()
+                .choose(|newest| Ok(true))
         }
 
         /// In model checking, each client alternates between a put and a get.
@@ -399,6 +400,8 @@ mod model {
         pub struct Replica {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
+            no_entries: rt::Memo<Constants, rt::Eval<rt::Function<rt::Str, Entry>>>,
+            no_sessions: rt::Memo<Constants, rt::Eval<rt::Function<i64, Session>>>,
             state: State,
             wish: rt::Resource<(), Command>,
             answer: rt::Resource<(), AnswerRecord>,
@@ -438,6 +441,8 @@ mod model {
                 Ok(Self {
                     id,
                     constants: constants.clone(),
+                    no_entries: rt::Memo::new(constants, Constants::no_entries),
+                    no_sessions: rt::Memo::new(constants, Constants::no_sessions),
                     state: State {
                         label: Label::Serve,
                         applied: 0,
@@ -533,8 +538,8 @@ mod model {
                         let crash = self.crash.read(section, &())?;
                         section.guard(crash, "crash", "store.tla:111:17")?;
                         self.state.applied = 0;
-                        self.state.entries = self.constants.no_entries()?;
-                        self.state.sessions = self.constants.no_sessions()?;
+                        self.state.entries = self.no_entries.try_get()?.clone();
+                        self.state.sessions = self.no_sessions.try_get()?.clone();
                         Ok(Label::Serve)
                     }
                 }
@@ -615,7 +620,30 @@ mod model {
                 let word = section
                     .pick(
                         &rt::difference(
-                            &self.constants.decided(&agreement)?,
+                            &rt::filter(
+                                &{
+                                    let set1 = rt::range(1, self.constants.places)?;
+                                    let set2 = agreement.asked.clone();
+                                    rt::enumerable(&[set1.len(), set2.len()])?;
+                                    let mut all = Vec::new();
+                                    for item1 in set1.iter() {
+                                        for item2 in set2.iter() {
+                                            all.push(Decision {
+                                                place: *item1,
+                                                command: item2.clone(),
+                                            });
+                                        }
+                                    }
+                                    all.into_iter().collect::<rt::Set<Decision>>()
+                                },
+                                |decision| rt::for_all(
+                                    &agreement.decided,
+                                    |other| Ok(
+                                        !(other.place == decision.place)
+                                            || other.command == decision.command,
+                                    ),
+                                ),
+                            )?,
                             &agreement.decided,
                         ),
                     )?;
@@ -665,13 +693,13 @@ mod model {
                     0 => {
                         let client = section
                             .pick(
-                                &rt::filter(
-                                    &self.constants.clients()?,
-                                    |c| Ok(
+                                &rt::scan(
+                                        &rt::interval(1, self.constants.num_clients).enumerable()?,
+                                    )
+                                    .filter(|c| Ok(
                                         !variable.at(c)?.waits
                                             && variable.at(c)?.number < self.constants.rounds,
-                                    ),
-                                )?,
+                                    ))?,
                             )?;
                         let new = Clients {
                             number: rt::add(variable.at(&client)?.number, 1)?,
@@ -689,10 +717,10 @@ mod model {
                     _ => {
                         let client = section
                             .pick(
-                                &rt::filter(
-                                    &self.constants.clients()?,
-                                    |c| Ok(variable.at(c)?.waits),
-                                )?,
+                                &rt::scan(
+                                        &rt::interval(1, self.constants.num_clients).enumerable()?,
+                                    )
+                                    .filter(|c| Ok(variable.at(c)?.waits))?,
                             )?;
                         result = Some(
                             self
