@@ -89,7 +89,7 @@ fn defect_table_names_existing_tests() {
 fn runtime_guarantee_table_names_existing_tests() {
     assert_eq!(
         check_test_table("mpcal-runtime/README.md", "## What is promised"),
-        23
+        24
     );
 }
 
