@@ -21,7 +21,9 @@ pub fn bag_to_set<T: Data>(b: &Bag<T>) -> Set<T> {
 /// Evaluates `SetToBag(s)`: the bag with one copy of each element of the set.
 #[must_use]
 pub fn set_to_bag<T: Data>(s: &Set<T>) -> Bag<T> {
-    s.iter().map(|x| (x.clone(), 1)).collect()
+    let mut bag: Bag<T> = s.iter().map(|x| (x.clone(), 1)).collect();
+    bag.assume_positive();
+    bag
 }
 
 /// Evaluates `CopiesIn(x, b)`: the number of copies of `x` in the bag.
@@ -40,6 +42,11 @@ pub fn bag_in<T: Data>(x: &T, b: &Bag<T>) -> bool {
 pub fn bag_plus<T: Data>(a: &Bag<T>, b: &Bag<T>) -> Eval<Bag<T>> {
     let (small, large) = if a.len() < b.len() { (a, b) } else { (b, a) };
     let mut sum = large.clone();
+
+    // A bag that grows from nothing tracks its counts, so that its first subtraction need not scan them.
+    if sum.len() <= 1 && is_a_bag(&sum) {
+        sum.assume_positive();
+    }
     for (x, n) in small.iter() {
         sum.insert(x.clone(), add(copies_in(&x, large), *n)?);
     }

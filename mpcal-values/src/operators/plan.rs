@@ -5,6 +5,7 @@
 mod indices;
 mod keyed;
 mod library;
+mod memo;
 mod recursion;
 mod scan;
 
@@ -12,6 +13,7 @@ pub use crate::persistent::visits::visit_count;
 pub use indices::*;
 pub use keyed::*;
 pub use library::*;
+pub use memo::*;
 pub use recursion::*;
 pub use scan::*;
 pub use std::cmp::Reverse;

@@ -1,4 +1,4 @@
-//! Native operators of the community modules, and updates of sequences.
+//! Native operators of the community modules, and updates of collections.
 
 use crate::operators::{no_choice, MAX_ELEMENTS};
 use crate::{fail, Data, Eval, Function, Seq, Set};
@@ -25,6 +25,7 @@ pub fn to_bag<'s, T: Data>(items: impl Iterator<Item = &'s T>) -> Function<T, i6
             None => bag.insert(item.clone(), 1),
         }
     }
+    bag.assume_positive();
     bag
 }
 
@@ -83,6 +84,21 @@ pub fn from_pairs<K: Data, V: Data>(pairs: &Set<(K, V)>) -> Eval<Function<K, V>>
         return no_choice();
     }
     Ok(function)
+}
+
+/// Evaluates `set \ {element}`.
+#[must_use]
+pub fn without_element<T: Data>(set: &Set<T>, element: &T) -> Set<T> {
+    let mut rest = set.clone();
+    rest.remove(element);
+    rest
+}
+
+/// Returns `function` without its entry at `key`.
+#[must_use]
+pub fn without_key<K: Data, V: Data>(mut function: Function<K, V>, key: &K) -> Function<K, V> {
+    function.remove(key);
+    function
 }
 
 /// Replaces the items of `sequence` at the indices that `items` defines.

@@ -40,6 +40,35 @@ pub fn scan_within<C: Keyed, P: Ord + 'static>(
     Scan(keys, PhantomData)
 }
 
+/// Returns a loop over at least the keys whose `prefix` is a key of `wanted`. `prefix` must be monotonic.
+pub fn scan_among<'c, C: Keyed, W: Keyed>(
+    collection: &'c C,
+    prefix: fn(&C::Key) -> W::Key,
+    wanted: &'c W,
+) -> Scan<C::Key, impl DoubleEndedIterator<Item = C::Key> + 'c> {
+    // If there are more prefixes than keys, one pass is cheaper than a search for each prefix.
+    let is_selective = wanted.key_count() <= collection.key_count();
+    let prefixes = is_selective
+        .then(|| wanted.all_keys())
+        .into_iter()
+        .flatten();
+    let searches = prefixes
+        .map(|value| Some(Borrow::<W::Key>::borrow(&value).clone()))
+        .chain((!is_selective).then_some(None));
+
+    let keys = searches.flat_map(move |low| {
+        let high = low.clone();
+        collection.keys_between(
+            move |key| low.as_ref().is_some_and(|low| prefix(key) < *low),
+            move |key| high.as_ref().is_some_and(|high| prefix(key) > *high),
+        )
+    });
+    Scan(
+        keys.map(|key| Borrow::<C::Key>::borrow(&key).clone()),
+        PhantomData,
+    )
+}
+
 /// Returns a loop over the keys that both collections have.
 pub fn scan_common<'c, A: Keyed, B: Keyed>(
     first: &'c A,
