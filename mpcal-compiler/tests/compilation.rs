@@ -2,6 +2,8 @@
 //!
 //! They are integration tests because unit tests would compile the whole compiler a second time.
 
+#[path = "compilation/costs.rs"]
+mod costs;
 #[path = "compilation/readable_rust.rs"]
 mod readable_rust;
 #[path = "compilation/translations.rs"]

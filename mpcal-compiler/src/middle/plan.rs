@@ -32,8 +32,10 @@ mod membership;
 mod orders;
 mod queries;
 mod ranges;
+pub(crate) mod recursion;
 mod sets;
 mod simplify;
+mod small;
 mod statements;
 pub(crate) mod terms;
 mod updates;
@@ -49,6 +51,7 @@ use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, OperatorId, VariableId
 use crate::middle::infer::{TypedModel, Types};
 
 pub(crate) use intrinsic::Intrinsic;
+pub(crate) use small::SmallNames;
 
 /// The number of nodes that inlining may add to one expression, which keeps the output linear in the model.
 const INLINING_BUDGET: usize = 1_500;
@@ -73,6 +76,7 @@ pub(crate) fn plan(
         model: RefCell::new(written.model.clone()),
         types: RefCell::new(written.types.clone()),
         fixed_domains: updates::fixed_domains(written),
+        small: SmallNames::new(sources),
         operators: RefCell::default(),
         local_operators: RefCell::default(),
         summaries: RefCell::default(),
@@ -147,6 +151,7 @@ struct Planner<'m> {
     types: RefCell<Types>,
     /// The local functions whose domain is always the same constant set.
     fixed_domains: HashMap<VariableId, &'m Expr>,
+    small: SmallNames<'m>,
     /// The operators after the first phase. `None` marks one that is in that phase, or that takes an operator.
     operators: RefCell<HashMap<OperatorId, Option<Rc<Callee>>>>,
     /// The `LET` operators that have come into scope.

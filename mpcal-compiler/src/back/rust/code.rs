@@ -14,7 +14,7 @@ use super::expression::{rust, Rust};
 use super::methods::Members;
 use super::outline::Function;
 use super::procedure::{ProcedureInstance, RefTarget};
-use super::recursion::TailLoop;
+use super::recursion::SelfCalls;
 use super::variants::{Scrutinee, VariantBindings};
 use crate::base::symbol::Symbol;
 use crate::ir::regions::RegionId;
@@ -77,8 +77,8 @@ pub(super) struct Scope {
     pub(super) entered: Vec<RegionId>,
     /// The source statement that was generated last. Its comment, and those around it, have been emitted.
     pub(super) region: Option<RegionId>,
-    /// The loop of the recursive operator being generated.
-    pub(super) tail_loop: Option<Rc<TailLoop>>,
+    /// The planned calls of the recursive operator being generated.
+    pub(super) self_calls: Option<Rc<SelfCalls>>,
 }
 
 /// The Rust names and types of `$variable` and `$value` inside a mapping macro.
@@ -283,7 +283,7 @@ impl Scope {
             locals: Vec::new(),
             entered: Vec::new(),
             region: None,
-            tail_loop: None,
+            self_calls: None,
         }
     }
 }

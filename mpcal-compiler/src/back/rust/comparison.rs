@@ -180,7 +180,7 @@ impl Emitter<'_> {
                     {
                         let f = f.into_receiver();
                         let x = self.by_ref(x, &ty, s);
-                        return rust!(#f.get(#x).is_some());
+                        return rust!(#f.get(#x)).present();
                     }
                     if f.ty == Type::Value {
                         let f = f.into_ref();
@@ -214,6 +214,19 @@ impl Emitter<'_> {
                     .iter()
                     .map(|i| self.equality(x, i, false, s))
                     .collect();
+
+                // A match must not hide the failure of a later item.
+                let can_fail = |item: &Expr| {
+                    let code = self.code(item, None, s);
+                    code.slot.is_none() && code.into_ref().fails()
+                };
+                if !self.is_for_signatures
+                    && tests.iter().skip(1).any(TemplatePart::fails)
+                    && items.iter().skip(1).any(can_fail)
+                    && !self.may_contain_unassigned(set, s)
+                {
+                    return self.keyed_membership(x, set, s);
+                }
                 return if tests.is_empty() {
                     rust!(false)
                 } else {

@@ -79,8 +79,49 @@ impl Emitter<'_> {
             return None;
         }
         let f = self.owned(f, ty, s);
-        let keys = self.by_ref(keys, &Type::Set(k.clone()), s);
-        Some(Code::owned(rust!(rt::without(#f, #keys)), ty.clone()))
+        Some(Code::owned(self.without_keys(&f, keys, k, s), ty.clone()))
+    }
+
+    /// Generates the removal of the set `keys` from the owned `function`.
+    pub(super) fn without_keys(
+        &self,
+        function: &Rust,
+        keys: &Expr,
+        key_type: &Type,
+        s: &Scope,
+    ) -> Rust {
+        if let Some(key) = self.only_element(keys, key_type, s) {
+            return rust!(rt::without_key(#function, #key));
+        }
+        let keys = self.by_ref(keys, &Type::Set(key_type.clone().into()), s);
+        rust!(rt::without(#function, #keys))
+    }
+
+    /// Generates `set \ {element}`, whose type is `ty`. Returns `None` for any other operation.
+    pub(super) fn without_element(
+        &self,
+        op: Op,
+        operands: &[Expr],
+        ty: &Type,
+        s: &Scope,
+    ) -> Option<Code> {
+        let (Op::Difference, [set, removed], Type::Set(element)) = (op, operands, ty) else {
+            return None;
+        };
+        let element = self.only_element(removed, element, s)?;
+        let set = self.by_ref(set, ty, s);
+        Some(Code::owned(
+            rust!(rt::without_element(#set, #element)),
+            ty.clone(),
+        ))
+    }
+
+    /// Generates a reference to `x` as a `ty`, if `set` is `{x}`.
+    fn only_element(&self, set: &Expr, ty: &Type, s: &Scope) -> Option<Rust> {
+        let ExprKind::Set(items) = &set.kind else {
+            return None;
+        };
+        (items.len() == 1 && !self.is_for_signatures).then(|| self.by_ref(&items[0], ty, s))
     }
 
     /// Generates `IF key \in DOMAIN f THEN f[key] ELSE

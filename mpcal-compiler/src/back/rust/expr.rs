@@ -278,7 +278,7 @@ impl Emitter<'_> {
             ExprKind::Call(id, args) => {
                 let known = self
                     .named_tag(*id, e, want)
-                    .or_else(|| self.tail_call(e, want, s))
+                    .or_else(|| self.self_call(e, want, s))
                     .or_else(|| self.constant_set(*id, s));
                 known.unwrap_or_else(|| self.call(*id, args, s))
             }

@@ -80,6 +80,8 @@ enum ExprShape {
     Branch,
     /// A block, `{ statements value }`, with its statements and its value.
     Block(Box<(Rust, Rust)>),
+    /// A test `x.is_some()`, with its receiver.
+    Presence(Box<Rust>),
     Other,
 }
 
@@ -246,8 +248,22 @@ impl Rust {
         rust!(#e.clone())
     }
 
+    /// Returns `self.is_some()`.
+    pub(super) fn present(self) -> Self {
+        let option = self.receiver();
+        let test = rust!(#option.is_some());
+        Self {
+            shape: ExprShape::Presence(Box::new(option)),
+            ..test
+        }
+    }
+
     /// Returns the negation `!self`.
     pub(super) fn negated(self) -> Self {
+        if let ExprShape::Presence(option) = &self.shape {
+            let option = (**option).clone();
+            return rust!(#option.is_none());
+        }
         let e = self.within(Precedence::Unary);
         rust!(!#e).at(Precedence::Unary)
     }

@@ -64,7 +64,7 @@ impl Emitter<'_> {
                 let second = self.keyed(&operands[1], scope).collection.into_ref();
                 return Code::owned(rust!(rt::common_keys(#first, #second)), ty);
             }
-            Intrinsic::Within => {
+            Intrinsic::Within | Intrinsic::Among => {
                 let scan = self.scan(e, &key, true, scope);
                 rust!(#scan.filter(|_| Ok(true))).tried()
             }
@@ -87,8 +87,7 @@ impl Emitter<'_> {
             }
             Intrinsic::Without => {
                 let function = self.owned(&operands[0], &ty, scope);
-                let keys = self.by_ref(&operands[1], &Type::Set(key), scope);
-                rust!(rt::without(#function, #keys))
+                self.without_keys(&function, &operands[1], &key, scope)
             }
             Intrinsic::Patch => {
                 let sequence = self.owned(&operands[0], &ty, scope);

@@ -110,25 +110,16 @@ impl Emitter<'_> {
                 let scan = self.scan(ascending, element, is_exhaustive, scope);
                 rust!(#scan.rev())
             }
-            Some((
-                Intrinsic::Within,
-                [whole, Expr {
-                    kind: ExprKind::Lambda(names, key),
-                    ..
-                }, low, high, _],
-            )) => {
+            Some((Intrinsic::Within, [whole, prefix, low, high, _])) => {
                 let collection = self.scanned(whole, element, false, scope);
-                let ty = self.type_of(key);
-                let mut inner = scope.clone();
-                let name = self.pattern(names[0], &mut inner);
-                let key = self.owned(key, &ty, &inner);
+                let (prefix, ty) = self.sort_prefix(prefix, scope);
 
                 let [low, high] = [low, high].map(|limit| self.owned(limit, &ty, scope));
                 let mut limits = rust!(Ok((#low, #high)));
                 if limits.fails() {
                     limits = rust!(rt::deferred(|| #limits));
                 }
-                rust!(rt::scan_within(#collection, |#name| #key, #limits))
+                rust!(rt::scan_within(#collection, #prefix, #limits))
             }
             _ => self.common_scan(set, element, scope).unwrap_or_else(|| {
                 let collection = self.scanned(set, element, is_exhaustive, scope);
@@ -137,7 +128,20 @@ impl Emitter<'_> {
         }
     }
 
-    /// Generates an intersection as a lazy scan, so that a search stops at its first match.
+    /// Generates the closure for the `LAMBDA` that selects a prefix of the sort order, with the type of that prefix.
+    fn sort_prefix(&self, prefix: &Expr, scope: &Scope) -> (Rust, Type) {
+        let ExprKind::Lambda(names, key) = &prefix.kind else {
+            unreachable!("the key of a range is a `LAMBDA`")
+        };
+        let ty = self.type_of(key);
+
+        let mut inner = scope.clone();
+        let name = self.pattern(names[0], &mut inner);
+        let key = self.owned(key, &ty, &inner);
+        (rust!(|#name| #key), ty)
+    }
+
+    /// Generates an intersection, or a list of ranges, as a lazy scan, so that a search stops at its first match.
     fn common_scan(&self, set: &Expr, element: &Type, scope: &Scope) -> Option<Rust> {
         match Intrinsic::of(set)? {
             (Intrinsic::Try, [plan, _]) => self
@@ -147,6 +151,12 @@ impl Emitter<'_> {
                 let first = self.scanned(first, element, false, scope);
                 let second = self.keyed(second, scope).collection.into_ref();
                 Some(rust!(rt::scan_common(#first, #second)))
+            }
+            (Intrinsic::Among, [whole, prefix, wanted]) => {
+                let collection = self.scanned(whole, element, false, scope);
+                let (prefix, ty) = self.sort_prefix(prefix, scope);
+                let wanted = self.scanned(wanted, &ty, false, scope);
+                Some(rust!(rt::scan_among(#collection, #prefix, #wanted)))
             }
             _ => None,
         }
@@ -340,6 +350,12 @@ impl Emitter<'_> {
         let Some((first, later)) = bindings.split_first() else {
             return self.condition(predicate, scope);
         };
+        if quantifier == Quantifier::ForAll && later.is_empty() {
+            if let Some(test) = self.literal_inclusion(first, predicate, scope) {
+                return test;
+            }
+        }
+
         let mut first = first.clone();
         let mut later = later.to_vec();
         if !first.tuple && first.names.len() > 1 {
@@ -364,6 +380,41 @@ impl Emitter<'_> {
             Quantifier::Exists => "exists",
         };
         self.loop_call(name, &[first], predicate, &closure, scope)
+    }
+
+    /// Generates `\A x \in {a, b} : x \in S` as a loop over an array, if no failure can reveal the order of the tests.
+    fn literal_inclusion(
+        &self,
+        binding: &Binding,
+        predicate: &Expr,
+        scope: &Scope,
+    ) -> Option<Rust> {
+        let (ExprKind::Set(items), [name], (Op::In, [element, set])) =
+            (&binding.set.kind, &binding.names[..], builtin(predicate)?)
+        else {
+            return None;
+        };
+        let is_stored = is_path(set)
+            || matches!(builtin(set), Some((Op::Domain, [function])) if is_path(function));
+        if self.is_for_signatures
+            || binding.tuple
+            || items.is_empty()
+            || !is_name(element, *name)
+            || !is_stored
+        {
+            return None;
+        }
+
+        let mut inner = scope.clone();
+        let name = self.pattern(*name, &mut inner);
+        let test = Some(self.condition(predicate, &inner)).filter(|test| !test.fails())?;
+
+        let ty = self.element_type(binding);
+        let items: Vec<_> = items
+            .iter()
+            .map(|item| self.by_ref(item, &ty, scope))
+            .collect();
+        Some(rust!([#(#items),*].iter().all(|&#name| #test)))
     }
 
     /// Generates [`Intrinsic::Fold`].

@@ -336,7 +336,10 @@ impl Emitter<'_> {
                 || matches!(
                     Intrinsic::of(e),
                     Some((
-                        Intrinsic::Within | Intrinsic::Reversed | Intrinsic::Descending,
+                        Intrinsic::Within
+                            | Intrinsic::Among
+                            | Intrinsic::Reversed
+                            | Intrinsic::Descending,
                         _
                     ))
                 )

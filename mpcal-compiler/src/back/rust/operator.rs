@@ -341,6 +341,7 @@ impl Emitter<'_> {
                 if let Some(code) = (op.id == Op::Merge)
                     .then(|| self.with_entry(&args[0], &args[1], &types.1, s))
                     .flatten()
+                    .or_else(|| self.without_element(op.id, args, &types.1, s))
                 {
                     return code;
                 }

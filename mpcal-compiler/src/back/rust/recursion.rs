@@ -1,6 +1,7 @@
 //! Code generation for recursive operators.
 //!
-//! A tail call becomes the next round of a loop. Any other recursion runs under `rt::recurse`, which supplies stack.
+//! A recursion that branches is memoized. Otherwise, a tail call becomes the next round of a loop, and any other call
+//! runs under `rt::recurse`, which supplies stack.
 
 use std::collections::HashSet;
 use std::rc::Rc;
@@ -13,15 +14,22 @@ use super::Emitter;
 use crate::ir::production;
 use crate::ir::resolved::{BoundId, Expr, ExprId, ExprKind, OperatorId};
 use crate::ir::types::Type;
+use crate::middle::plan::recursion::{is_memoized, self_calls};
 use crate::middle::plan::terms::{children, is_name};
 
-/// The loop that replaces the tail calls of an operator.
-pub(super) struct TailLoop {
+/// The calls of an operator in its own body that a loop or a memo table replaces.
+pub(super) struct SelfCalls {
     calls: HashSet<ExprId>,
-    /// The parameters that a tail call changes, with their positions.
+    /// The parameters that a call changes, with their positions.
     changed: Vec<(usize, BoundId)>,
-    /// The local that holds their next values.
-    arguments: Ident,
+    target: Target,
+}
+
+enum Target {
+    /// The local that holds the arguments of the loop's next round.
+    Loop(Ident),
+    /// The local that holds the memo table, and the type of its results.
+    Table(Ident, Type),
 }
 
 /// Returns the calls of `id` whose value is the value of `e`.
@@ -48,6 +56,10 @@ impl Emitter<'_> {
     pub(super) fn recursive_body(&self, id: OperatorId, ty: &Type, scope: &Scope) -> Rust {
         let definition = &self.model.operators[id.index()];
         let name = &*definition.name;
+        if !self.unoptimized && is_memoized(self.model, id) {
+            return self.memoized(id, ty, scope);
+        }
+
         let calls = if self.unoptimized {
             Vec::new()
         } else {
@@ -71,7 +83,14 @@ impl Emitter<'_> {
         }
     }
 
-    fn tail_loop(&self, id: OperatorId, calls: &[&Expr], ty: &Type, scope: &Scope) -> Rust {
+    /// Returns the scope in which `calls` go to `target`, and the pattern and first value of the arguments that change.
+    fn redirected(
+        &self,
+        id: OperatorId,
+        calls: &[&Expr],
+        target: Target,
+        scope: &Scope,
+    ) -> (Scope, Rust, Rust) {
         let definition = &self.model.operators[id.index()];
         let is_changed = |(position, parameter): &(usize, BoundId)| {
             calls
@@ -86,7 +105,10 @@ impl Emitter<'_> {
             .filter(is_changed)
             .collect();
 
+        // Every round needs the parameters that do not change.
         let mut inner = scope.clone();
+        inner.movable.clear();
+
         let mut names = Vec::new();
         let mut initial = Vec::new();
         for (_, parameter) in &changed {
@@ -102,20 +124,43 @@ impl Emitter<'_> {
             initial.push(argument.into_owned());
         }
 
-        let arguments = self.fresh_temporary("arguments", scope);
-        inner.tail_loop = Some(Rc::new(TailLoop {
+        inner.self_calls = Some(Rc::new(SelfCalls {
             calls: calls.iter().map(|call| call.id).collect(),
             changed,
-            arguments: arguments.clone(),
+            target,
         }));
+        (inner, rust!((#(#names,)*)), rust!((#(#initial,)*)))
+    }
+
+    fn memoized(&self, id: OperatorId, ty: &Type, scope: &Scope) -> Rust {
+        let definition = &self.model.operators[id.index()];
+        let table = self.fresh_temporary("recursion", scope);
+        let target = Target::Table(table.clone(), ty.clone());
+        let (inner, names, initial) =
+            self.redirected(id, &self_calls(self.model, id), target, scope);
+
+        let name = &*definition.name;
+        let result = self.rust_type(ty);
+        let body = self
+            .owned(&definition.body, ty, &inner)
+            .closure(&rust!(#table, #names), &result);
+        rust!(rt::memoized::<_, #result>(#name, #initial, #body))
+    }
+
+    fn tail_loop(&self, id: OperatorId, calls: &[&Expr], ty: &Type, scope: &Scope) -> Rust {
+        let definition = &self.model.operators[id.index()];
+        let arguments = self.fresh_temporary("arguments", scope);
+        let (inner, names, initial) =
+            self.redirected(id, calls, Target::Loop(arguments.clone()), scope);
+
         let result = self.fresh_temporary("returned", scope);
         let body = self.owned(&definition.body, ty, &inner);
         let name = &*definition.name;
 
         let rounds = rust! {
-            let mut #arguments = (#(#initial,)*);
+            let mut #arguments = #initial;
             for _ in 0..rt::MAX_TAIL_CALLS {
-                let (#(#names,)*) = #arguments;
+                let #names = #arguments;
                 let #result = #body;
                 return Ok(#result);
             }
@@ -123,17 +168,17 @@ impl Emitter<'_> {
         Rust::block(&[rounds], rust!(Err(rt::endless_recursion(#name))))
     }
 
-    /// Generates `call` as a jump, if it is a tail call. The jump has whichever type its context wants.
-    pub(super) fn tail_call(
+    /// Generates `call` as a jump or a lookup, if it is one of the [`SelfCalls`]. A jump has the type that is wanted.
+    pub(super) fn self_call(
         &self,
         call: &Expr,
         want: Option<&Type>,
         scope: &Scope,
     ) -> Option<Code> {
-        let tail_loop = scope
-            .tail_loop
+        let planned = scope
+            .self_calls
             .as_ref()
-            .filter(|tail_loop| tail_loop.calls.contains(&call.id))?;
+            .filter(|planned| planned.calls.contains(&call.id))?;
         let operands = children(call);
         let value = |(position, parameter): &(usize, BoundId)| {
             self.owned(
@@ -142,10 +187,16 @@ impl Emitter<'_> {
                 scope,
             )
         };
-        let values: Vec<_> = tail_loop.changed.iter().map(value).collect();
+        let values: Vec<_> = planned.changed.iter().map(value).collect();
 
-        let arguments = &tail_loop.arguments;
-        let jump = Rust::block(&[rust!(#arguments = (#(#values,)*);)], rust!(continue));
-        Some(Code::owned(jump, want?.clone()))
+        Some(match &planned.target {
+            Target::Loop(arguments) => {
+                let jump = Rust::block(&[rust!(#arguments = (#(#values,)*);)], rust!(continue));
+                Code::owned(jump, want?.clone())
+            }
+            Target::Table(table, ty) => {
+                Code::owned(rust!(#table.call((#(#values,)*))).tried(), ty.clone())
+            }
+        })
     }
 }

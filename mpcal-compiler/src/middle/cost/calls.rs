@@ -1,14 +1,13 @@
 //! The cost of operator calls.
 //!
-//! An operator is analyzed for the sizes of its arguments. The depth of a recursion is estimated from the conditions
-//! that test a changing parameter: `i > Len(log)` gives `|log|`.
+//! An operator is analyzed for the sizes of its arguments. A recursion is analyzed twice: the first level shows how its
+//! accumulators grow, and the deepest level bounds the cost of each.
 
 use std::collections::HashMap;
 
 use super::{Analysis, Cost, Size};
-use crate::base::operators::Op;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, OperatorId};
-use crate::middle::plan::terms::{as_loop, builtin, children, is_name, mentions};
+use crate::ir::types::Type;
 
 /// The number of operator bodies that are analyzed for one label.
 const MAX_CALLS: usize = 2_000;
@@ -36,35 +35,12 @@ struct ActiveCall {
     result: Size,
 }
 
-/// Returns the largest number of calls of `id` that one evaluation of `e` makes. A loop counts as two rounds.
-fn fan_out(e: &Expr, id: OperatorId) -> usize {
-    let counts: Vec<_> = children(e)
-        .into_iter()
-        .map(|child| fan_out(child, id))
-        .collect();
-    let sum: usize = counts.iter().sum();
-    match e.kind {
-        ExprKind::Call(callee, _) if callee == id => sum + 1,
-        ExprKind::If(..) => counts[0] + counts[1].max(counts[2]),
-        ExprKind::Case(..) => counts.into_iter().max().unwrap_or(0),
-        _ if as_loop(e).is_some() => sum + counts.last().map_or(0, |count| usize::from(*count > 0)),
-        _ => sum,
-    }
-}
-
-/// Returns `true` if `argument` is one step from the parameter `name`, like `i + 1` or `Tail(q)`. The size of any other
-/// argument, such as the next frontier of a search, does not bound the depth.
-fn is_derived(argument: &Expr, name: BoundId) -> bool {
-    is_name(argument, name)
-        || (matches!(
-            argument.kind,
-            ExprKind::Builtin(..) | ExprKind::Call(..) | ExprKind::Filter(..)
-        ) && !matches!(
-            builtin(argument),
-            Some((Op::Union | Op::Concat | Op::Append, _))
-        ) && children(argument)
-            .first()
-            .is_some_and(|first| is_name(first, name)))
+/// Returns `true` if a value of type `ty` has a length.
+pub(super) fn has_length(ty: &Type) -> bool {
+    matches!(
+        ty,
+        Type::Set(_) | Type::Seq(_) | Type::Function(..) | Type::Str
+    )
 }
 
 impl<'p> Analysis<'p> {
@@ -80,7 +56,10 @@ impl<'p> Analysis<'p> {
             ExprKind::Lambda(names, body) => self.body(names, body, &arguments, cost),
             ExprKind::CallBound(name, _) => match self.local_operators.get(name).copied() {
                 Some(local) => self.body(&local.parameters, &local.body, &arguments, cost),
-                None => Size::default(),
+                None => {
+                    cost.add(&Cost::unknown());
+                    Size::of(Cost::unknown())
+                }
             },
             _ => Size::default(),
         }
@@ -163,81 +142,55 @@ impl<'p> Analysis<'p> {
     }
 
     fn first_call(&mut self, id: OperatorId, arguments: &[Size]) -> (Cost, Size) {
-        let (work, result, next) = self.level(id, arguments, Size::default());
+        let types = &self.plan.types;
+        let definition = &self.plan.model.operators[id.index()];
+        let site = definition.body.id.index();
+        let marked = |size: &Size, position, ty| match definition.recursive && has_length(ty) {
+            true => size.clone().marked((site, position)),
+            false => size.clone(),
+        };
+        let parameters = || definition.parameters.iter().zip(arguments).enumerate();
+
+        let first: Vec<_> = parameters()
+            .map(|(position, (name, size))| marked(size, position, &types.bounds[name.index()]))
+            .collect();
+        let assumed = marked(
+            &Size::default(),
+            arguments.len(),
+            types.of(definition.body.id),
+        );
+        let (work, result, next) = self.level(id, &first, assumed);
+        let marker = (site, arguments.len());
+        let is_extended = result.is_extended && !result.count.multiplies(marker);
+        let result = Size {
+            is_extended,
+            ..result
+        }
+        .settled(marker, &definition.name);
         let Some(next) = next else {
-            return (work, result);
+            return (work.unmarked(site), result);
         };
 
         // The deepest level has the largest accumulators, and the outermost has the largest result.
-        let rounds = self.recursive_calls(id);
-        let grown =
-            |(first, next): (&Size, Size)| first.clone().join(next).accumulated(first, &rounds);
-        let largest: Vec<_> = arguments.iter().zip(next).map(grown).collect();
+        let counted = self.call_count(id).map(|count| count.unmarked(site));
+        let rounds = counted
+            .clone()
+            .unwrap_or_else(|| self.uncounted_calls(id, arguments));
+        let largest: Vec<_> = parameters()
+            .zip(next)
+            .map(|((position, (name, first)), next)| {
+                let next = next.settled((site, position), &self.plan.model.bound(*name).name);
+                first.clone().join(next).accumulated(first, &rounds)
+            })
+            .collect();
         let (work, result, _) =
             self.level(id, &largest, result.accumulated(&Size::default(), &rounds));
-        (self.repeated(&rounds, &work), result)
-    }
 
-    /// Estimates the number of calls in a recursion of `id`, whose first level has just been analyzed.
-    fn recursive_calls(&mut self, id: OperatorId) -> Cost {
-        let definition = &self.plan.model.operators[id.index()];
-        let mut nodes = vec![&definition.body];
-        let mut changed = Vec::new();
-        let mut replaced = Vec::new();
-        let mut conditions = Vec::new();
-        while let Some(e) = nodes.pop() {
-            nodes.extend(children(e));
-            match &e.kind {
-                ExprKind::Call(callee, arguments) if *callee == id => {
-                    for (name, argument) in definition.parameters.iter().zip(arguments) {
-                        if !is_name(argument, *name) {
-                            changed.push(*name);
-                            replaced.extend((!is_derived(argument, *name)).then_some(*name));
-                        }
-                    }
-                }
-                ExprKind::If(condition, ..) => conditions.push(&**condition),
-                ExprKind::Case(arms, _) => conditions.extend(arms.iter().map(|(guard, _)| guard)),
-                _ => {}
-            }
+        let total = self.repeated(&rounds, &work);
+        self.report(&rounds);
+        if counted.is_none() {
+            self.report_overlap(id, &total);
         }
-
-        let is_measure = |e: &Expr| {
-            let whole = match builtin(e) {
-                Some((Op::Len | Op::Cardinality | Op::Domain, [whole])) => whole,
-                _ => e,
-            };
-            changed
-                .iter()
-                .any(|name| is_name(whole, *name) && !replaced.contains(name))
-        };
-        let mut depth = None;
-        while let Some(condition) = conditions.pop() {
-            let operands = children(condition);
-            if matches!(condition.kind, ExprKind::And(_) | ExprKind::Or(_)) {
-                conditions.extend(operands);
-                continue;
-            }
-
-            // `i > Len(log)` bounds the recursion, but `next[i] = i` does not.
-            let is_limit =
-                |e: &&Expr| is_measure(e) || !changed.iter().any(|name| mentions(e, *name));
-            let is_counted = |e: &&Expr| is_measure(e) && self.is_countable(e);
-            if builtin(condition).is_some()
-                && operands.iter().all(is_limit)
-                && operands.iter().any(is_counted)
-                && fan_out(condition, id) == 0
-            {
-                for operand in operands {
-                    let size = self.source(operand, &mut Cost::default());
-                    depth.get_or_insert_with(Cost::default).add(&size.count);
-                }
-            }
-        }
-
-        let unknown = || Cost::count(format!("calls({})", definition.name));
-        depth
-            .filter(|_| fan_out(&definition.body, id) <= 1)
-            .unwrap_or_else(unknown)
+        (total, result)
     }
 }

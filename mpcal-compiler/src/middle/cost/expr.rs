@@ -1,24 +1,59 @@
 //! The cost and the size of each kind of expression. The costs mirror the back end and `mpcal-values`.
 
-use super::size::{part_name, ITEM, KEY};
+use super::calls::has_length;
+use super::size::{part_name, position_name, ITEM, KEY};
 use super::{Analysis, Cost, Size};
 use crate::base::operators::Op;
 use crate::ir::resolved::{Binding, Expr, ExprKind, PathStep};
 use crate::ir::types::Type;
 use crate::middle::plan::terms::{as_loop, builtin, children, conjuncts, is_same};
 use crate::middle::plan::Intrinsic;
+use crate::syntax::ast::Quantifier;
 
-/// Returns `e` without the literals that it adds or subtracts.
+/// The magnitude from which a literal is stated in a cost.
+const LARGE: i64 = 1_000;
+
+/// Returns `e` without the small literals that it adds or subtracts.
 fn without_offset(e: &Expr) -> &Expr {
     match builtin(e) {
         Some((
             Op::Plus | Op::Minus,
             [base, Expr {
-                kind: ExprKind::Int(_),
+                kind: ExprKind::Int(..LARGE),
                 ..
             }],
         )) => without_offset(base),
         _ => e,
+    }
+}
+
+/// Returns `true` if the limits of a range leave room for only a few keys.
+fn is_short(low: &Expr, high: &Expr) -> bool {
+    match (&low.kind, &high.kind) {
+        (ExprKind::Let(_, low), _) => is_short(low, high),
+        (ExprKind::Int(low), ExprKind::Int(high)) => high.saturating_sub(*low) < LARGE - 1,
+        _ => is_same(without_offset(low), without_offset(high)),
+    }
+}
+
+/// Returns `true` if a sequence operator may visit all of a value of type `ty`.
+fn is_flat(ty: &Type) -> bool {
+    match ty {
+        Type::Optional(_, payload) => is_flat(payload),
+        Type::Kinds(_, kinds) => kinds.iter().any(is_flat),
+        other => matches!(other, Type::Str | Type::Value),
+    }
+}
+
+/// Returns the number of elements of `set`, if its form shows that there are at most four.
+fn tiny_size(set: &Expr) -> Option<usize> {
+    match (&set.kind, builtin(set)) {
+        (ExprKind::Set(items), _) => Some(items.len()).filter(|count| *count <= 4),
+        (_, Some((Op::Range, [low, high]))) => match (&low.kind, &high.kind) {
+            (ExprKind::Int(1), ExprKind::Int(count @ 0..=4)) => Some(*count as usize),
+            _ => None,
+        },
+        _ => None,
     }
 }
 
@@ -36,12 +71,26 @@ impl<'p> Analysis<'p> {
         self.plan.types.of(e.id)
     }
 
-    /// Returns `true` if `e` is an integer or a collection.
-    pub(super) fn is_countable(&self, e: &Expr) -> bool {
-        matches!(
-            self.type_of(e),
-            Type::Int | Type::Set(_) | Type::Seq(_) | Type::Function(..) | Type::Value
-        )
+    /// Returns `true` if a range on the `LAMBDA` `prefix` fixes a component with many values, so that few elements match.
+    /// `is_last_fixed` is `false` if the last component only has limits.
+    fn is_selective(&self, prefix: &Expr, is_last_fixed: bool) -> bool {
+        let key = children(prefix)[0];
+        let mut fixed = if matches!(key.kind, ExprKind::Tuple(_)) {
+            children(key)
+        } else {
+            vec![key]
+        };
+        if !is_last_fixed {
+            fixed.pop();
+        }
+        fixed
+            .iter()
+            .any(|component| !matches!(self.type_of(component), Type::Bool | Type::Enum(_)))
+    }
+
+    /// Returns the cost of comparing `key`, of type `ty`, with the keys of a tree.
+    fn comparison(&self, key: &Size, ty: &Type) -> Cost {
+        key.total(ty, &self.plan.types.records)
     }
 
     fn total(&self, e: &Expr, size: &Size) -> Cost {
@@ -68,9 +117,7 @@ impl<'p> Analysis<'p> {
         self.location = outer;
 
         match self.type_of(e) {
-            Type::Bool | Type::Str | Type::Atom | Type::Enum(_) | Type::Opaque(_) => {
-                Size::default()
-            }
+            Type::Bool | Type::Atom | Type::Enum(_) | Type::Opaque(_) => Size::default(),
             _ => size,
         }
     }
@@ -90,9 +137,18 @@ impl<'p> Analysis<'p> {
                 Size::collection(whole.count, key)
             }
             (Some((Op::Range, [low, high])), _) => {
-                self.expr(low, cost);
+                let start = self.expr(low, cost);
                 let limit = self.expr(high, cost);
                 let mut magnitude = limit.count;
+                let is_negative = |e: &Expr| match builtin(e) {
+                    Some((Op::Minus, [base, _])) => matches!(base.kind, ExprKind::Int(_)),
+                    other => matches!(other, Some((Op::Negate, _))),
+                };
+                if low.any(&mut |e| is_negative(e)) {
+                    magnitude.add(&start.count);
+                } else if let Some((Op::Minus, [_, width])) = builtin(without_offset(low)) {
+                    magnitude.add(&self.expr(width, cost).count);
+                }
 
                 // The largest of n distinct numbers is at least about n.
                 let owners = limit
@@ -105,11 +161,10 @@ impl<'p> Analysis<'p> {
                     magnitude.add(&Cost::size(owner.to_owned()));
                 }
 
-                let is_short = is_same(without_offset(low), without_offset(high));
-                let count = match high.kind {
-                    ExprKind::Int(limit @ 1_000..) => Cost::count(limit.to_string()),
-                    _ if is_short => Cost::default(),
-                    _ => magnitude.clone(),
+                let count = if is_short(low, high) {
+                    Cost::default()
+                } else {
+                    magnitude.clone()
                 };
                 Size::collection(count, Size::of(magnitude))
             }
@@ -117,16 +172,11 @@ impl<'p> Analysis<'p> {
             (_, Some((Intrinsic::Within, [whole, key, low, high, _]))) => {
                 let mut size = self.source(whole, cost);
                 let is_element = matches!(children(key)[0].kind, ExprKind::Bound(_));
-                let is_open = [low, high].iter().any(|limit| {
-                    matches!(
-                        Intrinsic::of(limit),
-                        Some((Intrinsic::Lowest | Intrinsic::Highest, _))
-                    )
-                });
-                if is_element && is_same(without_offset(low), without_offset(high)) {
+                if is_element && is_short(low, high) {
                     size.count = Cost::default();
-                } else if !size.count.is_constant() && (!is_open || self.loop_depth == 0) {
-                    // Inside another loop, an open range such as `y < x` is half of all pairs.
+                } else if !self.is_selective(key, is_short(low, high)) {
+                    size.count = size.count.share();
+                } else if !size.count.is_constant() {
                     size.count = Cost::count("matches".to_owned());
                 }
                 size
@@ -165,15 +215,37 @@ impl<'p> Analysis<'p> {
             ExprKind::Constant(id) if model.constant_tag(*id).is_none() => {
                 Size::at(model.constants[id.index()].name.to_string())
             }
-            ExprKind::Bound(name) if self.small.contains(&*model.bound(*name).name) => {
-                Size::at(model.bound(*name).name.to_string())
+            ExprKind::Int(value @ LARGE..) => Size::of(Cost::count(value.to_string())),
+            ExprKind::SelfId => Size::at("self".to_owned()),
+            ExprKind::CallConstant(id, _) => {
+                self.operands(e, cost);
+                Size::at(model.constants[id.index()].name.to_string())
             }
-            ExprKind::Bound(name) => self.names.get(name).cloned().unwrap_or_default(),
+            ExprKind::Bound(name) => match self.small.find(model.bound(*name)) {
+                Some(written) => Size::at(written.to_owned()),
+                None => self.names.get(name).cloned().unwrap_or_default(),
+            },
             ExprKind::Builtin(op, operands) => self.builtin(e, op.id, operands, cost),
             ExprKind::Field(record, field) => self
                 .expr(record, cost)
                 .part(&part_name(&PathStep::Field(*field))),
-            ExprKind::Index(..) => self.operands(e, cost)[0].part(ITEM),
+            ExprKind::Index(whole, key) => {
+                let sizes = self.operands(e, cost);
+                cost.add(&self.comparison(&sizes[1], self.type_of(key)));
+
+                let mut entry = match (self.type_of(whole), &key.kind) {
+                    (Type::Tuple(_), ExprKind::Int(position)) => {
+                        sizes[0].part(&position_name(*position))
+                    }
+                    _ => sizes[0].part(ITEM),
+                };
+                if let Type::Record(id) = self.type_of(whole) {
+                    for field in self.plan.types.records[*id].fields.keys() {
+                        entry = entry.join(sizes[0].part(&part_name(&PathStep::Field(*field))));
+                    }
+                }
+                entry
+            }
             ExprKind::Call(_, arguments) | ExprKind::CallBound(_, arguments) => {
                 let is_collection = matches!(
                     self.type_of(e),
@@ -205,8 +277,22 @@ impl<'p> Analysis<'p> {
                             .with_part(&part_name(&PathStep::Field(*field)), self.expr(value, cost))
                     })
             }
-            ExprKind::Tuple(_) | ExprKind::Set(_) => {
-                Size::collection(Cost::default(), self.joined(e, cost))
+            ExprKind::Tuple(items) if matches!(self.type_of(e), Type::Tuple(_)) => (1..)
+                .zip(items)
+                .fold(Size::default(), |tuple, (position, item)| {
+                    tuple.with_part(&position_name(position), self.expr(item, cost))
+                }),
+            ExprKind::Tuple(_) => Size::collection(Cost::default(), self.joined(e, cost)),
+            ExprKind::Set(items) => {
+                let mut element = Size::default();
+                for item in items {
+                    let size = self.expr(item, cost);
+                    let [earlier, later] =
+                        [&element, &size].map(|size| self.comparison(size, self.type_of(item)));
+                    cost.add(&self.smaller(&earlier, &later));
+                    element = element.join(size);
+                }
+                Size::collection(Cost::default(), element)
             }
             ExprKind::Except(base, updates) => {
                 let mut whole = self.expr(base, cost);
@@ -231,14 +317,14 @@ impl<'p> Analysis<'p> {
                 whole
             }
             ExprKind::RecordSet(_) => self.product(e, cost),
-            ExprKind::FunctionSet(..) => {
+            ExprKind::FunctionSet(domain, _) => {
                 let sets = self.operands(e, cost);
                 let function = Size::collection(sets[0].count.clone(), sets[1].part(ITEM));
-                self.enumerated(
-                    sets[0].count.exponential().times(&sets[1].count),
-                    function,
-                    cost,
-                )
+                let count = match tiny_size(domain) {
+                    Some(exponent) => sets[1].count.power(exponent),
+                    None => sets[0].count.times(&sets[1].count).exponential(),
+                };
+                self.enumerated(count, function, cost)
             }
             ExprKind::Lambda(..) => Size::default(),
             _ => self.joined(e, cost),
@@ -270,9 +356,19 @@ impl<'p> Analysis<'p> {
         let count = factors
             .iter()
             .fold(Cost::default(), |count, factor| count.times(&factor.count));
-        let tuple = factors.iter().fold(Size::default(), |tuple, factor| {
-            tuple.with_part(ITEM, factor.part(ITEM))
-        });
+        let tuple =
+            factors
+                .iter()
+                .enumerate()
+                .fold(Size::default(), |tuple, (position, factor)| {
+                    let name = match &e.kind {
+                        ExprKind::RecordSet(fields) => {
+                            part_name(&PathStep::Field(fields[position].0))
+                        }
+                        _ => ITEM.to_owned(),
+                    };
+                    tuple.with_part(&name, factor.part(ITEM))
+                });
         self.enumerated(count, tuple, cost)
     }
 
@@ -302,7 +398,11 @@ impl<'p> Analysis<'p> {
                 }
             }
         }
-        let is_search = matches!(e.kind, ExprKind::Choose(..) | ExprKind::Quantified(..));
+        let is_search = matches!(
+            e.kind,
+            ExprKind::Choose(..) | ExprKind::Quantified(Quantifier::Exists, ..)
+        ) || (matches!(e.kind, ExprKind::Quantified(..))
+            && !conjuncts(body).is_empty());
         if is_search && is_decided_at_once(&bindings[0].set, body) {
             rounds = Cost::default();
         }
@@ -311,6 +411,11 @@ impl<'p> Analysis<'p> {
         self.loop_depth += 1;
         let value = self.expr(body, &mut work);
         self.loop_depth -= 1;
+
+        // Parts of one sequence differ in their lengths, which are compared first.
+        if matches!(e.kind, ExprKind::Map(..)) && !matches!(builtin(body), Some((Op::SubSeq, _))) {
+            work.add(&self.comparison(&value, self.type_of(body)));
+        }
         cost.add(&self.repeated(&rounds, &work));
 
         match e.kind {
@@ -344,11 +449,8 @@ impl<'p> Analysis<'p> {
             Op::Product => return self.product(e, cost),
             Op::In | Op::NotIn => {
                 let element = self.expr(&operands[0], cost);
-                let is_collection = matches!(
-                    self.type_of(&operands[0]),
-                    Type::Set(_) | Type::Seq(_) | Type::Function(..)
-                );
-                if self.tested(&operands[1], cost) || is_collection {
+                cost.add(&self.comparison(&element, self.type_of(&operands[0])));
+                if self.tested(&operands[1], cost) {
                     cost.add(&self.total(&operands[0], &element));
                 }
                 return Size::default();
@@ -375,11 +477,45 @@ impl<'p> Analysis<'p> {
             | Op::BagPlus
             | Op::Intersection
             | Op::Difference
-            | Op::BagMinus
-            | Op::SubsetEq => cost.add(&smaller),
-            Op::SetToBag | Op::IsABag | Op::BagCardinality | Op::BagSubsetEq | Op::BagToSet => {
-                cost.add(&first.count)
+            | Op::SubsetEq => {
+                let visited = if smaller == second.count {
+                    &second
+                } else {
+                    &first
+                };
+                let search = match self.type_of(&operands[0]) {
+                    Type::Set(element) => self.comparison(&visited.part(ITEM), element),
+                    Type::Function(key, _) => self.comparison(&visited.part(KEY), key),
+                    _ => Cost::default(),
+                };
+                cost.add(&smaller.times(&search));
             }
+
+            // A subtraction drops invalid counts. Its result is known to have none, so a stored bag is checked once.
+            Op::BagMinus if self.is_stored && self.loop_depth == 0 && !first.paths.is_empty() => {
+                cost.add(&smaller);
+                for path in &first.paths {
+                    cost.add(&Cost::count(format!("once({path})")));
+                }
+            }
+
+            // A string is one buffer, and a dynamic value is converted.
+            Op::Concat | Op::Len | Op::Tail | Op::SubSeq
+                if operands
+                    .iter()
+                    .any(|operand| is_flat(self.type_of(operand))) =>
+            {
+                cost.add(&first.count);
+                if op == Op::Concat {
+                    cost.add(&second.count);
+                }
+            }
+            Op::BagMinus
+            | Op::SetToBag
+            | Op::IsABag
+            | Op::BagCardinality
+            | Op::BagSubsetEq
+            | Op::BagToSet => cost.add(&first.count),
             Op::ToString | Op::Print | Op::PrintT => cost.add(&self.total(&operands[0], &first)),
             Op::SelectSeq => self.for_items(&first, &first.count, &operands[1], cost),
             Op::BagOfAll => self.for_items(&second, &second.count, &operands[0], cost),
@@ -391,9 +527,23 @@ impl<'p> Analysis<'p> {
         }
 
         match op {
-            Op::Union | Op::Merge | Op::BagPlus | Op::Concat | Op::Plus => {
-                first.join(second).extended()
+            Op::Union | Op::Concat => {
+                let mut both = first;
+                both.count.append(&second.count);
+                both.join(second).extended()
             }
+            Op::Merge | Op::BagPlus | Op::Plus => first.join(second).extended(),
+            Op::Minus if first.count.is_constant() => second,
+            Op::ToString => {
+                let mut length = self.total(&operands[0], &first);
+                if is_flat(self.type_of(&operands[0])) {
+                    length.add(&first.count);
+                }
+                Size::of(length)
+            }
+            Op::SetToBag => Size::of(first.count.clone()).with_part(KEY, first.part(ITEM)),
+            Op::BagToSet => Size::collection(first.count.clone(), first.part(KEY)),
+            Op::BagCardinality => Size::of(first.count.times(&first.part(ITEM).count)),
             Op::Append => first.with_part(ITEM, second).extended(),
             Op::Intersection => Size {
                 count: smaller,
@@ -402,9 +552,12 @@ impl<'p> Analysis<'p> {
             Op::Single => Size::collection(Cost::default(), second).with_part(KEY, first),
             Op::Head => first.part(ITEM),
             Op::CopiesIn => second.part(ITEM),
-            Op::Len | Op::BagCardinality => Size::of(first.count),
+            Op::Len => Size::of(first.count),
             Op::Times => Size::of(first.count.times(&second.count)),
-            Op::Power => Size::of(first.count.times(&second.count.exponential())),
+            Op::Power => Size::of(match operands[1].kind {
+                ExprKind::Int(exponent @ 0..=4) => first.count.power(exponent as usize),
+                _ => first.count.times(&second.count).exponential(),
+            }),
             Op::Mod | Op::Print | Op::BagOfAll => second,
             Op::PowerSet | Op::Permutations | Op::SubBag => {
                 self.enumerated(first.count.exponential(), first, cost)
@@ -416,7 +569,7 @@ impl<'p> Analysis<'p> {
 
     fn flattened(&mut self, parts: &Size, cost: &mut Cost) -> Size {
         let part = parts.part(ITEM);
-        let count = parts.count.times(&part.count);
+        let count = self.repeated(&parts.count, &part.count);
         cost.add(&count);
         Size { count, ..part }
     }
@@ -445,6 +598,19 @@ impl<'p> Analysis<'p> {
                 cost.add(&size.count);
                 size
             }
+            I::Among => {
+                let whole = self.source(&operands[0], cost);
+                let wanted = self.source(&operands[2], cost);
+                let count = if self.smaller(&whole.count, &wanted.count) == whole.count {
+                    whole.count.clone()
+                } else if self.is_selective(&operands[1], true) {
+                    wanted.count.times(&Cost::count("matches".to_owned()))
+                } else {
+                    whole.count.share()
+                };
+                cost.add(&count);
+                Size { count, ..whole }
+            }
             I::Common | I::IsSmaller => {
                 let [first, second] = [0, 1].map(|position| self.source(&operands[position], cost));
                 let count = self.smaller(&first.count, &second.count);
@@ -454,13 +620,21 @@ impl<'p> Analysis<'p> {
             I::Fold => {
                 let set = self.source(&operands[0], cost);
                 let initial = self.expr(&operands[1], cost);
-                let mut work = Cost::default();
-                let once = self.apply(
-                    &operands[2],
-                    vec![set.part(ITEM), initial.clone()],
-                    &mut work,
-                );
+                let marker = (e.id.index(), 0);
+                let first = match has_length(self.type_of(e)) {
+                    true => initial.clone().marked(marker),
+                    false => initial.clone(),
+                };
+                let once = self
+                    .apply(
+                        &operands[2],
+                        vec![set.part(ITEM), first],
+                        &mut Cost::default(),
+                    )
+                    .settled(marker, "accumulator");
                 let largest = once.join(initial.clone()).accumulated(&initial, &set.count);
+
+                let mut work = Cost::default();
                 self.apply(
                     &operands[2],
                     vec![set.part(ITEM), largest.clone()],
@@ -472,14 +646,30 @@ impl<'p> Analysis<'p> {
             I::Without | I::Patch => {
                 let mut sizes = self.operands(e, cost);
                 cost.add(&sizes[1].count);
-                sizes.swap_remove(0)
+                let items = if intrinsic == I::Patch {
+                    sizes[1].part(ITEM)
+                } else {
+                    Size::default()
+                };
+                sizes.swap_remove(0).with_part(ITEM, items)
             }
             I::MergeSort => {
                 let sequence = self.expr(&operands[0], cost);
                 self.for_items(&sequence, &sequence.count, &operands[1], cost);
                 sequence
             }
-            I::SetToSeq | I::ToBag | I::FromPairs => {
+            I::ToBag | I::FromPairs => {
+                let size = self.expr(&operands[0], cost);
+                cost.add(&size.count);
+
+                let item = size.part(ITEM);
+                let (key, value) = match intrinsic == I::ToBag {
+                    true => (item, Size::of(size.count.clone())),
+                    false => (item.part(ITEM), item.part(ITEM)),
+                };
+                Size::collection(size.count, value).with_part(KEY, key)
+            }
+            I::SetToSeq => {
                 let size = self.expr(&operands[0], cost);
                 cost.add(&size.count);
                 size
@@ -491,9 +681,7 @@ impl<'p> Analysis<'p> {
             I::KSubset => {
                 let set = self.operands(e, cost).swap_remove(1);
                 let count = match operands[0].kind {
-                    ExprKind::Int(size @ 0..=4) => {
-                        (0..size).fold(Cost::default(), |count, _| count.times(&set.count))
-                    }
+                    ExprKind::Int(size @ 0..=4) => set.count.power(size as usize),
                     _ => set.count.exponential(),
                 };
                 self.enumerated(count, set, cost)

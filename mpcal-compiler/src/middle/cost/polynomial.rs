@@ -17,7 +17,16 @@ enum Factor {
     Exponential(String),
     /// A count that is described in words.
     Count(String),
+    /// The length of a range that may be any share of the collection at this path.
+    Share(String),
+    /// The number of calls of this operator, which may visit all of the collection at this path.
+    Traversal(String, String),
+    /// A placeholder for the size of an accumulator, which shows how one round changes it.
+    Accumulator(Marker),
 }
+
+/// The identity of an accumulator: the index of its loop's expression, and its position there.
+pub(super) type Marker = (usize, usize);
 
 /// An upper bound. The default is a constant.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -31,6 +40,7 @@ pub(crate) struct Cost {
 pub(super) enum Excess {
     Nested,
     Exponential,
+    Branching,
 }
 
 /// Returns `true` if the factors of `small` are a sub-multiset of those of `large`.
@@ -56,6 +66,77 @@ impl Cost {
 
     pub(super) fn unknown() -> Self {
         Self::count("unknown".to_owned())
+    }
+
+    pub(super) fn traversal(operator: &str, path: &str) -> Self {
+        Self::of(Factor::Traversal(operator.to_owned(), path.to_owned()))
+    }
+
+    pub(super) fn accumulator(marker: Marker) -> Self {
+        Self::of(Factor::Accumulator(marker))
+    }
+
+    /// Replaces or drops each factor.
+    fn mapped(&self, replacement: impl Fn(&Factor) -> Option<Factor>) -> Self {
+        let mut mapped = Self::default();
+        for term in &self.terms {
+            let mut term: Vec<_> = term.iter().filter_map(&replacement).collect();
+            term.sort();
+            if !term.is_empty() {
+                mapped.insert(term);
+            }
+        }
+        mapped
+    }
+
+    /// Returns the length of a wide range in a collection of this size.
+    pub(super) fn share(&self) -> Self {
+        self.mapped(|factor| {
+            Some(if let Factor::Size(path) = factor {
+                Factor::Share(path.clone())
+            } else {
+                factor.clone()
+            })
+        })
+    }
+
+    /// Drops the placeholders of the loop `site`.
+    pub(super) fn unmarked(&self, site: usize) -> Self {
+        self.mapped(|factor| {
+            (!matches!(factor, Factor::Accumulator(marker) if marker.0 == site))
+                .then(|| factor.clone())
+        })
+    }
+
+    /// Returns `true` if this size is a multiple of the accumulator's.
+    pub(super) fn multiplies(&self, marker: Marker) -> bool {
+        self.terms
+            .iter()
+            .any(|term| term.len() > 1 && term.contains(&Factor::Accumulator(marker)))
+    }
+
+    /// Adds the size of another collection. There are no coefficients, so a doubled accumulator is recorded as its square.
+    pub(super) fn append(&mut self, other: &Self) {
+        let shared = other.mapped(|factor| {
+            let is_shared = matches!(factor, Factor::Accumulator(_))
+                && self.terms.iter().any(|term| term.contains(factor));
+            is_shared.then(|| factor.clone())
+        });
+        self.add(other);
+        for term in shared.terms {
+            self.insert(vec![term[0].clone(); 2]);
+        }
+    }
+
+    /// Returns the terms that `other` lacks.
+    pub(super) fn beyond(&self, other: &Self) -> Self {
+        Self {
+            terms: &self.terms - &other.terms,
+        }
+    }
+
+    pub(super) fn power(&self, exponent: usize) -> Self {
+        (0..exponent).fold(Self::default(), |product, _| product.times(self))
     }
 
     pub(super) fn is_constant(&self) -> bool {
@@ -95,9 +176,12 @@ impl Cost {
 
     pub(super) fn exponential(&self) -> Self {
         let raised = |factor: &Factor| match factor {
-            Factor::Size(path) | Factor::Exponential(path) | Factor::Count(path) => {
-                Factor::Exponential(path.clone())
-            }
+            Factor::Size(path)
+            | Factor::Exponential(path)
+            | Factor::Count(path)
+            | Factor::Share(path)
+            | Factor::Traversal(_, path) => Factor::Exponential(path.clone()),
+            Factor::Accumulator(_) => Factor::Exponential("unknown".to_owned()),
         };
         let factors: BTreeSet<_> = self.terms.iter().flatten().map(raised).collect();
         factors
@@ -110,8 +194,11 @@ impl Cost {
     /// Returns `true` if the cost depends on the size at a path that passes `test`.
     pub(super) fn mentions(&self, test: &dyn Fn(&str) -> bool) -> bool {
         self.terms.iter().flatten().any(|factor| match factor {
-            Factor::Size(path) | Factor::Exponential(path) => test(path),
-            Factor::Count(_) => false,
+            Factor::Size(path)
+            | Factor::Exponential(path)
+            | Factor::Share(path)
+            | Factor::Traversal(_, path) => test(path),
+            Factor::Count(_) | Factor::Accumulator(_) => false,
         })
     }
 
@@ -120,21 +207,23 @@ impl Cost {
         let is_exponential =
             |factor: &Factor| matches!(factor, Factor::Exponential(path) if growing.contains(path));
 
-        // A scan of each item of a collection is still one pass over the whole. The factors are sorted, so a
+        // A scan of each item of a collection is still one pass over the whole. The paths are sorted, so a
         // collection precedes its items.
         let is_nested = |term: &Vec<Factor>| {
             let paths = term.iter().filter_map(|factor| match factor {
-                Factor::Size(path) => growing.get(path),
-                Factor::Exponential(_) | Factor::Count(_) => None,
+                Factor::Size(path) | Factor::Share(path) | Factor::Traversal(_, path) => {
+                    growing.get(path)
+                }
+                Factor::Exponential(_) | Factor::Count(_) | Factor::Accumulator(_) => None,
             });
+            let mut paths: Vec<_> = paths.collect();
+            paths.sort();
+
             let is_item = |whole: &String, part: &String| {
                 part.strip_prefix(whole)
                     .is_some_and(|rest| rest.starts_with(ITEM))
             };
-            paths
-                .clone()
-                .zip(paths.skip(1))
-                .any(|(whole, part)| !is_item(whole, part))
+            paths.windows(2).any(|pair| !is_item(pair[0], pair[1]))
         };
         self.terms.iter().find_map(|term| {
             let excess = match term.iter().any(is_exponential) {
@@ -153,6 +242,11 @@ impl fmt::Display for Cost {
             (Factor::Size(path), 1) => format!("|{path}|"),
             (Factor::Size(path), exponent) => format!("|{path}|^{exponent}"),
             (Factor::Exponential(path), _) => format!("exp(|{path}|)"),
+            (Factor::Traversal(operator, _), 1) => format!("calls({operator})"),
+            (Factor::Traversal(operator, _), exponent) => format!("calls({operator})^{exponent}"),
+            (Factor::Share(path), 1) => format!("matches({path})"),
+            (Factor::Share(path), exponent) => format!("matches({path})^{exponent}"),
+            (Factor::Accumulator(_), _) => "unknown".to_owned(),
             (Factor::Count(text), 1) => text.clone(),
             (Factor::Count(text), exponent) => format!("{text}^{exponent}"),
         };

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::polynomial::Marker;
 use super::Cost;
 use crate::ir::resolved::PathStep;
 use crate::ir::types::{Record, Type};
@@ -22,10 +23,24 @@ pub(super) fn part_name(step: &PathStep) -> String {
     }
 }
 
+/// Returns the name of the item of a computed tuple at the 1-based `position`.
+pub(super) fn position_name(position: i64) -> String {
+    format!("#{position}")
+}
+
+/// Returns the name of a part in a path of the state, where the items of a tuple are not told apart.
+pub(super) fn stored_name(name: &str) -> &str {
+    if name.starts_with('#') {
+        ITEM
+    } else {
+        name
+    }
+}
+
 /// A bound on the size of a value and of its parts. The default is that of a literal.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Size {
-    /// The number of elements of a collection, or the magnitude of an integer.
+    /// The number of elements of a collection, the length of a string, or the magnitude of an integer.
     pub(super) count: Cost,
     /// `true` if the value can be larger than the one from which it was computed.
     pub(super) is_extended: bool,
@@ -57,9 +72,14 @@ impl Size {
     }
 
     pub(super) fn part(&self, name: &str) -> Self {
-        let computed = self.parts.get(name).cloned().unwrap_or_default();
+        let stored = stored_name(name);
+        let parts = self
+            .parts
+            .iter()
+            .filter(|(known, _)| *known == name || *known == stored || stored_name(known) == name);
+        let computed = parts.fold(Self::default(), |all, (_, part)| all.join(part.clone()));
         self.paths.iter().fold(computed, |part, path| {
-            part.join(Self::at(format!("{path}{name}")))
+            part.join(Self::at(format!("{path}{stored}")))
         })
     }
 
@@ -75,7 +95,11 @@ impl Size {
     fn prune(&mut self, depth: usize) {
         match depth.checked_sub(1) {
             Some(rest) => self.parts.values_mut().for_each(|part| part.prune(rest)),
-            None => self.parts.clear(),
+            None if self.parts.is_empty() => {}
+            None => {
+                self.parts.clear();
+                self.paths.insert("unknown".to_owned());
+            }
         }
     }
 
@@ -98,14 +122,30 @@ impl Size {
         }
     }
 
+    /// Marks this value as an accumulator, before its first round.
+    pub(super) fn marked(mut self, marker: Marker) -> Self {
+        self.count.add(&Cost::accumulator(marker));
+        self
+    }
+
+    /// Removes the marks after that round. If it has multiplied the accumulator, only the accumulator's `name` bounds it.
+    pub(super) fn settled(mut self, marker: Marker, name: &str) -> Self {
+        if self.count.multiplies(marker) {
+            self.count = Cost::size(name.to_owned());
+        }
+        self.unmark(marker.0);
+        self
+    }
+
+    fn unmark(&mut self, site: usize) {
+        self.count = self.count.unmarked(site);
+        self.parts.values_mut().for_each(|part| part.unmark(site));
+    }
+
     /// Returns a bound for an accumulator after `rounds` rounds, if this is its size after one round from `initial`.
     pub(super) fn accumulated(mut self, initial: &Self, rounds: &Cost) -> Self {
         if self.is_extended {
-            let added = if self.count == initial.count {
-                Cost::default()
-            } else {
-                self.count.clone()
-            };
+            let added = self.count.beyond(&initial.count);
             self.count.add(&rounds.times(&added));
         }
         for (name, part) in &mut self.parts {
@@ -128,13 +168,18 @@ impl Size {
         };
         match ty {
             Type::Set(item) | Type::Seq(item) | Type::Function(_, item) => {
+                if let Type::Function(key, _) = ty {
+                    visit(&self.part(KEY), key);
+                }
                 visit(&self.part(ITEM), item);
                 return self.count.times(&total);
             }
             Type::Value => return self.count.clone(),
             Type::Optional(_, payload) => visit(self, payload),
             Type::Kinds(_, kinds) => kinds.iter().for_each(|kind| visit(self, kind)),
-            Type::Tuple(items) => items.iter().for_each(|item| visit(&self.part(ITEM), item)),
+            Type::Tuple(items) => (1..)
+                .zip(items)
+                .for_each(|(position, item)| visit(&self.part(&position_name(position)), item)),
             Type::Record(id) => {
                 for (field, ty) in &records[*id].fields {
                     visit(&self.part(&format!(".{field}")), ty);

@@ -46,7 +46,7 @@ pub(super) fn reaches(model: &Model, e: &Expr, test: &dyn Fn(&Expr) -> bool) -> 
 }
 
 /// Returns `true` if the node prints, asserts or calls the program's code.
-fn has_effect(e: &Expr) -> bool {
+pub(super) fn has_effect(e: &Expr) -> bool {
     matches!(e.kind, ExprKind::CallConstant(..))
         || matches!(builtin(e), Some((Op::Print | Op::PrintT | Op::Assert, _)))
 }

@@ -97,7 +97,9 @@ impl Planner<'_> {
             relation = self.or(vec![exemption, relation]);
         }
 
-        let is_typed = self.element_type(set) == Some(self.bound_type(x));
+        let is_typed = self
+            .element_type(set)
+            .is_none_or(|element| element == self.bound_type(x));
         if !is_typed || !self.is_pure(set) || !self.is_pure(predicate) {
             return None;
         }

@@ -8,6 +8,7 @@
 //! Sum(S)      == IF S = {} THEN 0   ELSE LET x == CHOOSE x \in S : TRUE IN x + Sum(S \ {x})
 //! ```
 
+use super::recursion::is_call_of;
 use super::terms::{
     as_emptiness_test, as_loop, as_simple_loop, builtin, children, is_name, mentions,
 };
@@ -15,10 +16,6 @@ use super::{Intrinsic, Planner};
 use crate::base::operators::Op;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, OperatorId};
 use crate::ir::types::Type;
-
-fn is_call_of(e: &Expr, id: OperatorId) -> bool {
-    matches!(e.kind, ExprKind::Call(callee, _) if callee == id)
-}
 
 /// Returns `true` if `e` is `set \ {element}`.
 fn is_removal(e: &Expr, set: BoundId, element: BoundId) -> bool {

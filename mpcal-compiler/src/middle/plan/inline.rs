@@ -135,6 +135,10 @@ impl Planner<'_> {
         }
     }
 
+    pub(super) fn is_small(&self, name: BoundId) -> bool {
+        self.small.find(self.model.borrow().bound(name)).is_some()
+    }
+
     /// Returns `true` if evaluating `set` at each of `uses` is better than building it once.
     pub(super) fn should_substitute(&self, set: &Expr, uses: &[Use]) -> bool {
         let Some(form) = self.symbolic_form(set, MAX_CALL_DEPTH) else {
@@ -259,7 +263,7 @@ impl Planner<'_> {
                     &mut uses,
                 );
             }
-            self.should_substitute(argument, &uses)
+            !self.is_small(*parameter) && self.should_substitute(argument, &uses)
         };
 
         let reaches_cache = self.is_in_process.get()
@@ -294,7 +298,13 @@ impl Planner<'_> {
                 }
                 _ => argument.clone(),
             };
-            let value = if is_path(&argument) {
+            let value = if self.is_small(*parameter) {
+                let name = self.copy_name(*parameter);
+                self.types.borrow_mut().bounds[name.index()] = self.ty(&argument);
+                self.note_definition(name, &argument);
+                definitions.push(self.definition(name, argument));
+                self.name(name)
+            } else if is_path(&argument) {
                 argument
             } else {
                 let spelling = self.model.borrow().bound(*parameter).name;
@@ -326,6 +336,7 @@ impl Planner<'_> {
                 && !self.eager.borrow().contains(&definition.bound);
             let mut uses = Vec::new();
             if is_lazy
+                && !self.is_small(definition.bound)
                 && self
                     .symbolic_form(&definition.body, MAX_CALL_DEPTH)
                     .is_some()

@@ -34,6 +34,9 @@ intrinsics! {
     /// `Within(keyed, LAMBDA x : key, low, high, is_exact)`: the elements whose key is in `low..high`, or all elements
     /// if a limit fails. The key is a prefix of the sort order. `is_exact` says that the loop tests nothing else.
     Within(5),
+    /// `Among(keyed, LAMBDA x : key, wanted)`: at least the elements whose key is in the keyed set `wanted`. The key is
+    /// the first component of the sort order.
+    Among(3),
     /// The lower limit of a range that has none.
     Lowest(0),
     /// The upper limit of a range that has none.

@@ -1,5 +1,6 @@
 //! The last phase: selects an index for each loop, and a representation for each operation on stored collections.
 
+use super::build::set_of;
 use super::membership::Mismatch;
 use super::sets::is_composite;
 use super::terms::{as_filter, as_image, as_loop_mut, as_simple_loop, builtin, is_path};
@@ -149,14 +150,32 @@ impl Planner<'_> {
         if let (ExprKind::Filter(..), Some((Intrinsic::Try, [listed, _]))) =
             (&e.kind, Intrinsic::of(&source))
         {
-            if builtin(predicate).is_some_and(|(op, _)| matches!(op, Op::Equal | Op::In)) {
+            let is_exact = matches!(Intrinsic::of(listed), Some((Intrinsic::Common, _)));
+            if builtin(predicate).is_some_and(|(op, _)| matches!(op, Op::Equal | Op::In))
+                && is_exact
+            {
                 return Some(self.or_else(listed.clone(), e.clone()));
             }
         }
 
         let mut narrowed = e.clone();
         *as_loop_mut(&mut narrowed)?.0[0].set = source;
-        Some(narrowed)
+
+        let conditions = self.preconditions(name, set, &deciding);
+        let vacuous = match e.kind {
+            _ if conditions.is_empty() => return Some(narrowed),
+            ExprKind::Quantified(quantifier, ..) => self.boolean(quantifier == Quantifier::ForAll),
+            ExprKind::Filter(..) => {
+                self.node(ExprKind::Set(Vec::new()), set_of(self.bound_type(name)))
+            }
+            _ => return Some(narrowed),
+        };
+
+        // The set is evaluated even if no element can match. A condition that fails is left to the loop.
+        let mut definitions = Vec::new();
+        self.pin(&mut self.copy(set), &mut definitions);
+        let may_match = self.or_else(self.and(conditions), self.boolean(true));
+        Some(self.branch(may_match, narrowed, self.let_in(definitions, vacuous)))
     }
 
     /// Lowers an intersection or difference whose operands are views or differ in type.

@@ -24,6 +24,8 @@ impl Planner<'_> {
         let mut definitions = Vec::new();
         self.expose(&mut set, &mut definitions);
 
+        self.pin_failures(&mut set, &mut definitions);
+
         let mut element = element.clone();
         let is_split =
             is_composite(&set) || matches!(set.kind, ExprKind::Filter(..) | ExprKind::If(..));
@@ -32,12 +34,8 @@ impl Planner<'_> {
             self.pin_value(&mut element, "element", &mut definitions);
         }
 
-        if let (Type::Optional(id, payload), true) = (self.ty(&element), is_unwrapped) {
-            let mut tests = Vec::new();
-            for (tag, _) in &self.written.types.enums[id].tags {
-                let placeholder = self.node(ExprKind::ModelValue(*tag.text()), self.ty(&element));
-                tests.push(self.test(element.clone(), Op::NotEqual, placeholder));
-            }
+        if let (Type::Optional(_, payload), true) = (self.ty(&element), is_unwrapped) {
+            let mut tests = self.presence_tests(&element);
             tests.push(self.member(&self.cast(element, &payload), set, mismatch));
             return self.let_in(definitions, self.and(tests));
         }
@@ -49,6 +47,40 @@ impl Planner<'_> {
                 self.lookup(element, set, mismatch)
             });
         self.let_in(definitions, test)
+    }
+
+    /// Returns the tests that `value` is none of the placeholders of its type, such as `Nil`.
+    pub(super) fn presence_tests(&self, value: &Expr) -> Vec<Expr> {
+        let Type::Optional(id, _) = self.ty(value) else {
+            return Vec::new();
+        };
+        let tags = self.written.types.enums[id].tags.iter();
+        tags.map(|(tag, _)| {
+            let placeholder = self.node(ExprKind::ModelValue(*tag.text()), self.ty(value));
+            self.test(value.clone(), Op::NotEqual, placeholder)
+        })
+        .collect()
+    }
+
+    /// Pins the operands of `set` that can fail. The checker evaluates them all, even if one decides the test.
+    fn pin_failures(&self, set: &mut Expr, definitions: &mut Vec<LetDefinition>) {
+        if !is_composite(set) {
+            return;
+        }
+        set.each_child_mut(&mut |operand| {
+            if self.is_total(operand) {
+                return;
+            }
+            self.expose(operand, definitions);
+            if is_composite(operand) {
+                self.pin_failures(operand, definitions);
+            } else if let ExprKind::If(condition, ..) = &mut operand.kind {
+                // A branch may be infinite, so the conditional cannot be built.
+                self.pin_value(condition, "condition", definitions);
+            } else {
+                self.pin(operand, definitions);
+            }
+        });
     }
 
     /// Returns `true` if `element` may be a placeholder, and the form of `set` shows that it has no model value.

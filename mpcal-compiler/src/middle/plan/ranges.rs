@@ -5,10 +5,10 @@
 //! a range only has to contain every match.
 
 use super::build::set_of;
-use super::terms::{builtin, conjuncts, is_name, is_same, mentions, mirrored};
+use super::terms::{builtin, children, conjuncts, is_name, is_same, mentions, mirrored};
 use super::{Intrinsic, Planner};
 use crate::base::operators::Op;
-use crate::ir::resolved::{BoundId, Expr, ExprKind};
+use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition};
 use crate::ir::types::{Type, MAX_TUPLE};
 
 /// A comparison of a component with a value that does not depend on the element.
@@ -91,12 +91,104 @@ impl Planner<'_> {
 
         self.listed_candidates(name, set, &usable)
             .or_else(|| self.range(name, set, &usable, tests.len()))
+            .or_else(|| self.listed_ranges(name, set, &usable))
+    }
+
+    /// Returns `index`, preceded by the operands of `tests` that can fail for every `name`.
+    ///
+    /// A skipped element might have reached such a failure. If `index` fails, the loop visits every element and finds out.
+    fn after_operands(&self, name: BoundId, tests: &[&Expr], index: Expr) -> Expr {
+        let mut definitions = Vec::new();
+        for test in tests {
+            self.pin_invariants(name, test, &mut definitions);
+        }
+        self.let_in(definitions, index)
+    }
+
+    fn pin_invariants(&self, name: BoundId, e: &Expr, definitions: &mut Vec<LetDefinition>) {
+        if self.is_total(e) {
+            return;
+        }
+        if !mentions(e, name) {
+            return match self.ty(e) {
+                Type::Set(_) => self.pin(&mut self.copy(e), definitions),
+                _ => self.pin_value(&mut self.copy(e), "operand", definitions),
+            };
+        }
+
+        // Any other node of a usable test is total inside the loop.
+        if builtin(e).is_some() {
+            for operand in children(e) {
+                self.pin_invariants(name, operand, definitions);
+            }
+        }
+    }
+
+    /// Returns the conditions without which `predicate` neither holds nor fails for any `name`, if they protect an
+    /// operand. In `k \in DOMAIN f /\ x = f[k]`, the index has no value for an absent `k`, and the loop would scan.
+    pub(super) fn preconditions(&self, name: BoundId, set: &Expr, predicate: &Expr) -> Vec<Expr> {
+        let mut conditions = Vec::new();
+        let mut needed_count = 0;
+        for test in conjuncts(predicate) {
+            if !mentions(test, name) && self.is_cheap(test) {
+                conditions.push(test.clone());
+                continue;
+            }
+
+            // A placeholder equals no component that cannot be one.
+            let limits = limits_of(test, name, 0);
+            let optional = limits.iter().find(|limit| {
+limit.op == Op::Equal
+&& !is_name(limit.component, name)
+&& matches!(self.ty(limit.value), Type::Optional(_, payload) if *payload == self.ty(limit.component))
+&& self.is_total_in(limit.component, &[(name, set)])
+&& self.is_cheap(limit.value)
+});
+            if let Some(limit) = optional {
+                conditions.extend(self.presence_tests(limit.value));
+                needed_count = conditions.len();
+            } else if !self.is_total_in(test, &[(name, set)]) {
+                return conditions;
+            }
+        }
+        conditions.truncate(needed_count);
+        conditions
+    }
+
+    /// Returns the candidates for a test of the first component, such as `x[1] \in T` or `x[1] = a \/ x[1] = b`.
+    fn listed_ranges(&self, name: BoundId, set: &Expr, tests: &[&Expr]) -> Option<Expr> {
+        let first = self.components(&self.name(name)).into_iter().next()?;
+        let wanted = self.shortest_list(name, &first, tests)?;
+        if self.ty(&wanted) != set_of(self.ty(&first))
+            || !self.is_comparable(&self.ty(&first))
+            || !self.is_cheap(set)
+        {
+            return None;
+        }
+
+        let operands = vec![
+            set.clone(),
+            self.copy(&self.lambda(vec![name], first)),
+            wanted,
+        ];
+        let ranges = self.intrinsic(Intrinsic::Among, operands, set_of(self.bound_type(name)));
+        Some(self.or_else(ranges, set.clone()))
+    }
+
+    /// Returns a set that has every value of `subject` for which `tests` hold. It prefers a literal.
+    fn shortest_list(&self, name: BoundId, subject: &Expr, tests: &[&Expr]) -> Option<Expr> {
+        let lists = tests
+            .iter()
+            .enumerate()
+            .filter_map(|(position, test)| Some((position, self.listed(name, subject, test)?)));
+        let (position, list) =
+            lists.min_by_key(|(_, list)| !matches!(list.kind, ExprKind::Set(_)))?;
+        Some(self.after_operands(name, &tests[..position], list))
     }
 
     /// Returns the candidates for a test such as `x = a \/ x = b` or `x \in T`.
     fn listed_candidates(&self, name: BoundId, set: &Expr, tests: &[&Expr]) -> Option<Expr> {
-        let lists = tests.iter().filter_map(|test| self.listed(name, test));
-        let listed = lists.min_by_key(|list| !matches!(list.kind, ExprKind::Set(_)))?;
+        let listed = self.shortest_list(name, &self.name(name), tests)?;
         let ty = set_of(self.bound_type(name));
 
         // The list is evaluated even if the written loop would never reach it, and any lazy name in it can fail. The
@@ -106,14 +198,12 @@ impl Planner<'_> {
             .then(|| self.or_else(common, set.clone()))
     }
 
-    /// Returns a set that has every `name` for which `test` holds.
-    fn listed(&self, name: BoundId, test: &Expr) -> Option<Expr> {
-        let ty = set_of(self.bound_type(name));
+    /// Returns a set that has every value of `subject`, which is `name` or a component of it, for which `test` holds.
+    fn listed(&self, name: BoundId, subject: &Expr, test: &Expr) -> Option<Expr> {
+        let ty = set_of(self.ty(subject));
         let is_invariant = |e: &Expr| !mentions(e, name) && self.is_cheap(e);
         let literal = |items: Vec<Expr>| {
-            let fits = items
-                .iter()
-                .all(|item| self.fits(item, &self.bound_type(name)));
+            let fits = items.iter().all(|item| self.fits(item, &self.ty(subject)));
             let ty = match &items[..] {
                 _ if fits => ty.clone(),
                 [only] => set_of(self.ty(only)),
@@ -125,12 +215,12 @@ impl Planner<'_> {
         if let ExprKind::And(operands) = &test.kind {
             return operands
                 .iter()
-                .find_map(|operand| self.listed(name, operand));
+                .find_map(|operand| self.listed(name, subject, operand));
         }
         if let ExprKind::Or(operands) = &test.kind {
             let mut items = Vec::new();
             for operand in operands {
-                let ExprKind::Set(more) = self.listed(name, operand)?.kind else {
+                let ExprKind::Set(more) = self.listed(name, subject, operand)?.kind else {
                     return None;
                 };
                 items.extend(more);
@@ -142,11 +232,11 @@ impl Planner<'_> {
         match builtin(test)? {
             (Op::Equal, [left, right]) => [(left, right), (right, left)]
                 .into_iter()
-                .find(|(element, value)| is_name(element, name) && is_invariant(value))
+                .find(|(element, value)| is_same(element, subject) && is_invariant(value))
                 .and_then(|(_, value)| literal(vec![value.clone()])),
             (op, [element, set]) if op == Op::In || is_lookup => {
                 let is_range = matches!(builtin(set), Some((Op::Range, _)));
-                (is_name(element, name) && is_invariant(set) && self.is_keyed(set) && !is_range)
+                (is_same(element, subject) && is_invariant(set) && self.is_keyed(set) && !is_range)
                     .then(|| set.clone())
             }
             _ => None,
@@ -214,6 +304,10 @@ impl Planner<'_> {
             1 => parts.remove(0),
             _ => self.tuple(parts),
         });
+        let skipped = (0..*used.iter().max()?).filter(|position| !used.contains(position));
+        let skipped: Vec<_> = skipped.map(|position| tests[position]).collect();
+        let low = self.after_operands(name, &skipped, low);
+
         let is_exact = (0..test_count).all(|position| used.contains(&position));
         let operands = vec![
             set.clone(),

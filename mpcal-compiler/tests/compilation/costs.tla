@@ -1,0 +1,65 @@
+---- MODULE costs ----
+\* Each statement that is followed by a cost must be stated so. `!` marks a warning.
+EXTENDS Integers, Sequences, FiniteSets, TLC, Bags, SequencesExt
+\* @small: few, brief;
+
+Limit == 50000
+Clash(brief) == \E x, y \in brief : x * y = 6
+fib[i \in Nat] == IF i < 2 THEN i ELSE fib[i - 1] + fib[i - 2]
+
+RECURSIVE Join(_), Ping(_), Pong(_), Subsets(_), Probe(_, _), Walk(_, _)
+Join(list) == IF list = <<>> THEN "" ELSE ToString(Head(list) > 0) \o Join(Tail(list))
+Ping(i) == IF i < 2 THEN i ELSE Pong(i - 1) + Pong(i - 2)
+Pong(i) == Ping(i)
+Subsets(i) == IF i = 0 THEN {{}} ELSE LET rest == Subsets(i - 1) IN rest \cup {x \cup {i} : x \in rest}
+Probe(list, i) == IF i = 0 \/ list[i] = 0 THEN i ELSE Probe(list, i + 1)
+Walk(edges, at) == IF \E e \in edges : e[2] = at THEN Walk(edges, at * at - 1) ELSE at
+
+(* --mpcal costs {
+  procedure Search(items) variables found = FALSE;
+  {
+    argument: found := \E x, y \in items : x * y = 6; \* O(|items|^2) !
+    leave: return;
+  }
+
+  archetype Reader(ref view) variables seen = FALSE;
+  {
+    alias: seen := \E x, y \in view : x * y = 6; \* O(|view|^2) !
+  }
+
+  archetype Writer(ref shared)
+  variables k = 1; n = 0; b = FALSE; s = {}; q = <<>>; pairs = {}; text = ""; bag = EmptyBag;
+            box = [items |-> {}]; copy = [items |-> {}];
+  {
+    grow: s := s \cup {k}; q := Append(q, k); pairs := pairs \cup {<<k, k>>}; shared := s;
+          box.items := s; copy := box; bag := bag (+) SetToBag({k}); call Search(s);
+
+    copied: b := \E x, y \in copy.items : x * y = 6; \* O(|copy.items|^2) !
+    append: text := text \o "x"; \* O(|text|)
+    join: text := Join(q); \* O(|q|^2) !
+    literal: b := \E x \in 1..Limit : x * x = k; \* O(50000)
+    negative: b := \E x \in -k..0 : x * x = 9; \* O(|k|)
+    triples: n := Cardinality({f \in [1..3 -> s] : f[1] * f[2] = f[3]}); \* O(|s|^3) !
+    wide: b := \E x \in s : x > k /\ \E e \in pairs : e[2] = x; \* O(|pairs| * matches(s)) !
+    listed: n := Cardinality({e \in pairs : e[1] \in {k, 2}}); \* O(matches)
+    subtract: bag := bag (-) SetToBag({k}); \* O(once(bag))
+    discard: n := CopiesIn(k, bag (-) SetToBag({k})); \* O(|bag|)
+    printed: print s; \* O(|s|)
+    retried: b := \E x \in s : x * x = k; with (i \in DOMAIN q) { await q[i] > 5; }; \* O(|q| * |s|) !
+
+    definition: b := LET few == {x \in s : x * x = k} IN \E x \in few, y \in s : x * y = 6; \* O(|few| * |s|)
+    parameter: b := Clash(DOMAIN q); \* O(|brief|^2 + |q|)
+
+    memoized: n := fib[k]; \* O(|k|)
+    mutual: n := Ping(k); \* O(calls(Ping)) !
+    doubled: n := Cardinality(Subsets(k)); \* O(|Subsets| * |k|^2)
+    rising: n := Probe(q, k); \* O(calls(Probe))
+    rescanned: n := Walk(pairs, k); \* O(|pairs| * calls(Walk)) !
+    orders: n := Cardinality(SetToSeqs(s)); \* O(|Orders| * |s| * exp(|s|)) !
+  }
+
+  variables global = {};
+  process (writer = 1) == instance Writer(ref global);
+  process (reader = 2) == instance Reader(ref global);
+} *)
+====
