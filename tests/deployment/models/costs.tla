@@ -1,6 +1,7 @@
 -------------------------------- MODULE costs --------------------------------
 \* One label for each built-in operator or composition, for tests/costs.rs. The
 \* first word of a label says how its cost may grow with `Size`.
+\* @edition: 1;
 EXTENDS Integers, Sequences, FiniteSets, TLC, Bags, BagsExt, FiniteSetsExt, Folds, Functions, SequencesExt
 
 CONSTANTS Size, Nil
@@ -17,6 +18,8 @@ RECURSIVE Total(_), Length(_)
 Total(set) == IF set = {} THEN 0 ELSE LET x == CHOOSE x \in set : TRUE IN x + Total(set \ {x})
 Length(list) == IF list = <<>> THEN 0 ELSE 1 + Length(Tail(list))
 
+fib[i \in Nat] == IF i < 2 THEN i ELSE (fib[i - 1] + fib[i - 2]) % 100
+
 (*
 --mpcal Costs {
   archetype Operations()
@@ -29,7 +32,7 @@ Length(list) == IF list = <<>> THEN 0 ELSE 1 + Length(Tail(list))
     rows = {[id |-> x, owner |-> x + 1] : x \in Keys};
     owners = [x \in Keys |-> Nil];
     names = <<>>;
-    bag = SetToBag(Keys) (-) EmptyBag;
+    bag = SetToBag(Keys);
     nested = [i \in {1, 2} |-> [items |-> Items, table |-> [x \in Keys |-> x]]];
   {
     scan_fill: if ("1" \notin DOMAIN names) { names := [x \in {ToString(i) : i \in Keys} |-> 0] @@ names; };
@@ -54,6 +57,9 @@ Length(list) == IF list = <<>> THEN 0 ELSE 1 + Length(Tail(list))
     point_range: n := SumSet({x \in s : k <= x /\ x < k + 6});
     point_leading_item: b := \E <<from, to>> \in pairs : from = k /\ to > 0;
     point_leading_field: n := (CHOOSE row \in rows : row.id = k).owner;
+    point_listed_items: n := Cardinality({x \in pairs : x[1] \in {k, k + 2}});
+    point_guarded_key: n := Cardinality({row \in rows : 1 \in DOMAIN f /\ row.id = f[1]});
+    point_absent_key: b := \E row \in rows : row.id = owners[2];
     point_path: b := \E x, y \in pairs : x[1] = k /\ y[1] = x[2];
     point_universal: b := \A row \in rows : row.id = k => row.owner > 0;
     point_least_pair: n := (CHOOSE x \in pairs : \A y \in pairs : x[1] <= y[1])[2];
@@ -104,6 +110,7 @@ Length(list) == IF list = <<>> THEN 0 ELSE 1 + Length(Tail(list))
     scan_sequence_folds: n := FoldLeft(Plus, 0, q) + FoldRight(Plus, q, 0) + FoldSeq(Plus, 0, q);
     scan_index_folds: n := FoldLeftDomain(Plus, 0, q) + FoldRightDomain(Plus, q, 0);
     scan_recursion: n := Total(s) + Length(q);
+    scan_memoized: n := fib[k];
     scan_quantify: n := Quantify(s, LAMBDA x : x % 3 = 0) + ChooseUnique(s, LAMBDA x : f[x] = 3);
     scan_singletons: n := Cardinality(kSubset(1, s));
     scan_restrictions: b := IsRestriction(RestrictValues(f, LAMBDA x : x % 3 = 0), f);
@@ -127,6 +134,7 @@ Length(list) == IF list = <<>> THEN 0 ELSE 1 + Length(Tail(list))
 
     \* A scan for each element.
     pairs_nested: b := \E x, y \in t : x * y = 1;
+    pairs_text: n := Len(FoldLeft(LAMBDA text, x : text \o ToString(x), "", q));
   }
 
   process (operations = 1) == instance Operations();

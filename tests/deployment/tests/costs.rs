@@ -1,8 +1,8 @@
 //! A judge for the costs that the compiler states.
 //!
-//! Each label of `models/costs.tla` runs at two sizes, as a durable archetype. The test counts element visits, allocated
-//! bytes and logged bytes, and requires that none grows faster than the label's stated cost. It has its own process, so
-//! that no other test allocates.
+//! Each label of `models/costs.tla` runs at two sizes and in both editions, as a durable archetype. The test counts
+//! element visits, allocated bytes and logged bytes, and requires that none grows faster than the label's stated cost.
+//! It has its own process, so that no other test allocates.
 
 use std::alloc::System;
 use std::io;
@@ -12,11 +12,15 @@ use std::sync::Arc;
 use mpcal_compiler::{Compilation, Options, Source};
 use mpcal_runtime::generated::visit_count;
 use mpcal_runtime::wal::{Storage, Wal};
-use mpcal_runtime::{Outcome, Stepper};
+use mpcal_runtime::{Archetype, Outcome, Stepper};
 use stats_alloc::{StatsAlloc, INSTRUMENTED_SYSTEM};
 
-mod model {
+mod first {
     mpcal_runtime::include_model!("costs");
+}
+
+mod second {
+    mpcal_runtime::include_model!("costs_next");
 }
 
 #[global_allocator]
@@ -56,9 +60,7 @@ impl Storage for CountingStorage {
 }
 
 /// Returns the measures of each label.
-fn measure(size: usize, labels: &[&str]) -> Vec<[usize; 3]> {
-    let constants = Arc::new(model::Constants { size: size as i64 });
-    let archetype = model::Operations::new(1, &constants).unwrap();
+fn measure<A: Archetype>(archetype: A, labels: &[&str]) -> Vec<[usize; 3]> {
     let logged = Arc::new(AtomicUsize::new(0));
     let wal = Wal::on(CountingStorage(logged.clone()));
     let mut stepper = Stepper::durable(archetype, &wal, "state").unwrap();
@@ -83,10 +85,11 @@ fn measure(size: usize, labels: &[&str]) -> Vec<[usize; 3]> {
     labels.iter().map(run).collect()
 }
 
-/// Returns the degree of a stated cost in `Size`. The model's ranges have few matches.
+/// Returns the degree of a stated cost in `Size`. The model's ranges have few matches, and its bags are known to
+/// be valid.
 fn degree(cost: &str) -> u32 {
     let exponent = |factor: &str| match factor.rsplit_once('^') {
-        _ if factor == "1" || factor.starts_with("matches") => 0,
+        _ if factor == "1" || factor.starts_with("matches") || factor.starts_with("once") => 0,
         Some((_, exponent)) => exponent.parse().unwrap(),
         None => 1,
     };
@@ -127,6 +130,17 @@ fn assert_all_operators_are_used() {
 #[cfg_attr(not(debug_assertions), ignore = "only a debug build counts visits")]
 fn no_label_costs_more_than_the_compiler_states() {
     assert_all_operators_are_used();
+
+    judge(1, |size| {
+        first::Operations::new(1, &Arc::new(first::Constants { size })).unwrap()
+    });
+    judge(2, |size| {
+        second::Operations::new(1, &Arc::new(second::Constants { size })).unwrap()
+    });
+}
+
+fn judge<A: Archetype>(edition: u32, archetype: fn(i64) -> A) {
+    let text = MODEL.replace("@edition: 1", &format!("@edition: {edition}"));
     let options = Options {
         configuration: Some(Source::new(
             "costs.cfg",
@@ -134,13 +148,13 @@ fn no_label_costs_more_than_the_compiler_states() {
         )),
         ..Options::default()
     };
-    let compilation = Compilation::new(Source::new("costs.tla", MODEL), &|_| None, options);
+    let compilation = Compilation::new(Source::new("costs.tla", text), &|_| None, options);
     let costs = compilation.label_costs();
     let labels: Vec<_> = costs.iter().map(|(name, ..)| *name).collect();
     assert!(!labels.is_empty(), "{}", compilation.report(false));
 
-    let small = measure(SMALL, &labels);
-    let large = measure(SMALL * RATIO, &labels);
+    let small = measure(archetype(SMALL as i64), &labels);
+    let large = measure(archetype((SMALL * RATIO) as i64), &labels);
     let mut faults = Vec::new();
     for (((label, _, cost), small), large) in costs.iter().zip(small).zip(large) {
         let degree = degree(cost);
@@ -167,5 +181,9 @@ fn no_label_costs_more_than_the_compiler_states() {
             ));
         }
     }
-    assert!(faults.is_empty(), "{}", faults.join("\n"));
+    assert!(
+        faults.is_empty(),
+        "edition {edition}:\n{}",
+        faults.join("\n")
+    );
 }

@@ -56,7 +56,8 @@ pub struct Case {
     /// `true` if `docs/differences.md` lets generated code fail where the interpreter does not: in an update outside a
     /// domain, or in an unused argument of a recursive or community operator.
     pub may_stop: bool,
-    /// `true` if that page lets generated code succeed where the interpreter fails, because a lookup skips an operand.
+    /// `true` if that page lets generated code succeed where the interpreter fails, because a lookup tests a filter on
+    /// only one element.
     pub may_skip: bool,
 }
 
