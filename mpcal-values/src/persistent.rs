@@ -1,15 +1,17 @@
 //! Persistent containers that share structure: the storage of sets, functions and sequences.
 //!
-//! A step keeps the previous version of each collection for rollback, so a modification usually copies the path to one
-//! leaf. Versions share everything else, which lets comparisons and deltas skip it.
+//! A step keeps the previous version of each collection for rollback, so a modification copies one leaf, and the path
+//! to it unless [`patches`] defers that. Versions share everything else, which lets comparisons and deltas skip it.
 
 mod chunk;
+pub(crate) mod entries;
 pub(crate) mod iter;
 pub(crate) mod list;
 mod node;
+mod patches;
 pub(crate) mod sharing;
 pub(crate) mod sorted;
-mod tree;
+pub(crate) mod tree;
 pub(crate) mod visits;
 
 pub use self::chunk::Item;

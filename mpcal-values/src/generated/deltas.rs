@@ -27,6 +27,10 @@ macro_rules! __deltas {
             };
             $crate::__deltas!(@apply deltas at index to $(&mut self.$field),*)
         }
+
+        fn apply_deferred_edits(&mut self) {
+            $($crate::Data::apply_deferred_edits(&mut self.$field);)*
+        }
     };
     (wrappers $first:literal { $($variant:ident),* }) => {
         const HAS_NESTED_DELTAS: bool = true;

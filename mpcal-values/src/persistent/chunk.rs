@@ -4,10 +4,17 @@
 //! code that arranges chunks and counts their references is not generic and is compiled once. Only the short functions
 //! that access the items of a chunk are generic.
 
-use std::any::Any;
+use std::any::{Any, TypeId};
 use std::ops::Range;
 use std::slice;
 use std::sync::Arc;
+
+use arrayvec::ArrayVec;
+
+pub(super) const COLUMN_CAPACITY: usize = 16;
+
+/// The items of one type in a chunk that holds both keys and values.
+pub(super) type Column<T> = ArrayVec<T, COLUMN_CAPACITY>;
 
 /// Returns the maximum number of items in a chunk.
 ///
@@ -17,7 +24,7 @@ pub(super) const fn capacity<T>() -> usize {
     match (size_of::<T>(), std::mem::needs_drop::<T>()) {
         (0..=16, false) => 64,
         (17..=32, false) => 32,
-        (0..=64, _) => 16,
+        (0..=96, _) => 16,
         _ => 8,
     }
 }
@@ -29,7 +36,19 @@ impl<T: Clone + Send + Sync + 'static> Item for T {}
 
 /// A reference-counted array of items.
 #[derive(Clone)]
-pub(super) struct Chunk(Arc<dyn Any + Send + Sync>);
+pub(crate) struct Chunk(Arc<dyn Storage>);
+
+/// The allocation of a chunk: [`Items`], or the [`Entries`](super::entries::Entries) of a function.
+pub(super) trait Storage: Any + Send + Sync {
+    /// Returns the [`Items`] or the [`Column`] whose items have the given type.
+    fn column(&self, item_type: TypeId) -> &dyn Any;
+}
+
+impl<T: Item> Storage for Items<T> {
+    fn column(&self, _: TypeId) -> &dyn Any {
+        self
+    }
+}
 
 /// The contents of a chunk. Many collections in a model have exactly one item, which is stored inline to save an
 /// allocation.
@@ -63,6 +82,10 @@ impl<T> Items<T> {
 }
 
 impl Chunk {
+    pub(super) fn of(storage: impl Storage) -> Self {
+        Self(Arc::new(storage))
+    }
+
     pub(super) fn new<T: Item>(mut items: Vec<T>) -> Self {
         if items.len() == 1 {
             if let Some(item) = items.pop() {
@@ -78,16 +101,31 @@ impl Chunk {
 
     #[inline]
     pub(super) fn items<T: Item>(&self) -> &[T] {
-        let items = self.0.downcast_ref::<Items<T>>();
-        match items.expect("a chunk has the item type of its collection") {
-            Items::One(item) => slice::from_ref(item),
-            Items::Several(items) => items,
+        match self.storage().downcast_ref::<Items<T>>() {
+            Some(Items::One(item)) => slice::from_ref(item),
+            Some(Items::Several(items)) => items,
+            None => {
+                let column = self.0.column(TypeId::of::<T>()).downcast_ref::<Column<T>>();
+                column.expect("a chunk has the item type of its collection")
+            }
         }
     }
 
-    /// Reduces the chunk to the items in `used`, and returns them for mutation. Copies them if the chunk is shared.
+    #[inline]
+    fn storage(&self) -> &dyn Any {
+        &*self.0
+    }
+
+    /// Returns the storage of an unshared chunk, which must have the type `S`.
+    pub(super) fn storage_mut<S: Storage>(&mut self) -> &mut S {
+        let storage: &mut dyn Any = Arc::get_mut(&mut self.0).expect("the chunk is unshared");
+        storage.downcast_mut().expect("the chunk has this storage")
+    }
+
+    /// Reduces the chunk to the items in `used`, and returns them for mutation. Copies them if the chunk is shared,
+    /// or has another column.
     pub(super) fn make_mut<T: Item>(&mut self, used: Range<usize>) -> &mut Items<T> {
-        if self.is_shared() {
+        if self.is_shared() || !self.storage().is::<Items<T>>() {
             *self = match &self.items::<T>()[used.clone()] {
                 [one] => Self::one(one.clone()),
                 items => {
@@ -98,9 +136,7 @@ impl Chunk {
             };
         }
 
-        let contents = Arc::get_mut(&mut self.0)
-            .and_then(|unshared| unshared.downcast_mut::<Items<T>>())
-            .expect("the chunk is unshared, and has the item type of its collection");
+        let contents = self.storage_mut::<Items<T>>();
         match contents {
             Items::Several(items) if items.len() > used.len() => {
                 items.truncate(used.end);

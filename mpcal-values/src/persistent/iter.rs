@@ -4,12 +4,12 @@ use std::ops::Range;
 use std::slice;
 
 use super::chunk::Item;
-use super::node::Node;
+use super::tree::Tree;
 
 /// An iterator over consecutive items of a collection.
 #[derive(Clone)]
 pub struct Iter<'c, T> {
-    root: &'c Node,
+    tree: &'c Tree,
     front: slice::Iter<'c, T>,
     /// The positions of the items between `front` and `back`.
     middle: Range<usize>,
@@ -18,9 +18,9 @@ pub struct Iter<'c, T> {
 
 impl<'c, T: Item> Iter<'c, T> {
     #[inline]
-    pub(super) fn new(root: &'c Node, range: Range<usize>) -> Self {
+    pub(super) fn new(tree: &'c Tree, range: Range<usize>) -> Self {
         Self {
-            root,
+            tree,
             front: [].iter(),
             middle: range,
             back: [].iter(),
@@ -28,7 +28,7 @@ impl<'c, T: Item> Iter<'c, T> {
     }
 
     fn next_leaf(&mut self) -> Option<&'c T> {
-        let (leaf, offset) = self.root.leaf_at(self.middle.start);
+        let (leaf, offset) = self.tree.leaf_at(self.middle.start);
         let count = self.middle.len().min(leaf.len() - offset);
 
         super::visits::record(count);
@@ -38,7 +38,7 @@ impl<'c, T: Item> Iter<'c, T> {
     }
 
     fn previous_leaf(&mut self) -> Option<&'c T> {
-        let (leaf, offset) = self.root.leaf_at(self.middle.end - 1);
+        let (leaf, offset) = self.tree.leaf_at(self.middle.end - 1);
         let count = self.middle.len().min(offset + 1);
 
         super::visits::record(count);

@@ -16,7 +16,7 @@ const MAX_COPIED: usize = 4;
 /// A persistent list. Access, insertion and removal at any position, slicing and concatenation take logarithmic time.
 #[derive(Clone)]
 pub struct List<T> {
-    tree: Tree,
+    pub(crate) tree: Tree,
     items: PhantomData<fn() -> T>,
 }
 
@@ -28,10 +28,10 @@ impl<T: Item> List<T> {
     };
 
     pub(crate) fn new() -> Self {
-        Self::of(Tree { root: Node::Empty })
+        Self::of(Tree::EMPTY)
     }
 
-    fn of(tree: Tree) -> Self {
+    pub(crate) fn of(tree: Tree) -> Self {
         Self {
             tree,
             items: PhantomData,
@@ -40,21 +40,17 @@ impl<T: Item> List<T> {
 
     pub(crate) fn unit(item: T) -> Self {
         let root = Node::leaf(Chunk::one(item), 1);
-        Self::of(Tree { root })
-    }
-
-    pub(super) fn root(&self) -> &Node {
-        &self.tree.root
+        Self::of(Tree::Plain(root))
     }
 
     pub(crate) fn len(&self) -> usize {
-        self.tree.root.len()
+        self.tree.len()
     }
 
     /// Returns a key that identifies the list by its location in memory, for use in a [`crate::Address`]. Two live
     /// lists with the same key are equal.
     pub(crate) fn address(&self) -> [usize; 3] {
-        let (address, start) = self.tree.root.address();
+        let (address, start) = self.tree.address();
         [address, start, self.len()]
     }
 
@@ -64,13 +60,12 @@ impl<T: Item> List<T> {
 
     /// Iterates over the items in `range`, which must be within bounds.
     pub(crate) fn range(&self, range: Range<usize>) -> Iter<'_, T> {
-        Iter::new(&self.tree.root, range)
+        self.tree.range(range)
     }
 
     #[inline]
     pub(crate) fn get(&self, at: usize) -> Option<&T> {
-        let (leaf, offset) = self.tree.root.leaf_at(at);
-        leaf.items().get(offset)
+        self.tree.get(at)
     }
 
     /// Returns the item at a position that is within bounds.
@@ -82,7 +77,7 @@ impl<T: Item> List<T> {
         if at >= self.len() {
             return None;
         }
-        let (leaf, offset) = self.tree.root.leaf_at_mut(at);
+        let (leaf, offset) = self.tree.leaf_at_mut(at);
         leaf.items_mut(leaf.len()).as_mut_slice().get_mut(offset)
     }
 
@@ -152,7 +147,7 @@ impl<T: Item> List<T> {
 
     /// Returns runs of items that this list shares in memory with `old`, in the order of this list.
     pub(crate) fn shared_runs(&self, old: &Self) -> Vec<Run> {
-        sharing::shared_runs(old.root(), self.root())
+        sharing::shared_runs(&old.tree, &self.tree)
     }
 }
 
@@ -203,7 +198,7 @@ impl<T: Item + PartialEq> List<T> {
     /// Returns the number of leading positions of `run` at which this list and `old` have equal items. Items that they
     /// share in memory are skipped.
     pub(crate) fn count_equal(&self, old: &Self, run: Run) -> usize {
-        sharing::count_equal(old.root(), self.root(), run, |old, new, run| {
+        sharing::count_equal(&old.tree, &self.tree, run, |old, new, run| {
             let old = &old.items::<T>()[run.old..][..run.len];
             let new = &new.items::<T>()[run.new..][..run.len];
 
@@ -263,7 +258,7 @@ impl<T: Item> FromIterator<T> for List<T> {
             let leaf = Node::of::<T>(items.by_ref().take(capacity::<T>()).collect());
             let is_last = leaf.len() < capacity::<T>();
             if is_last && leaves.is_empty() {
-                return Self::of(Tree { root: leaf });
+                return Self::of(Tree::Plain(leaf));
             }
 
             leaves.push(leaf);
@@ -280,7 +275,7 @@ impl<T: Item> From<Vec<T>> for List<T> {
             return items.into_iter().collect();
         }
         let root = Node::of(items);
-        Self::of(Tree { root })
+        Self::of(Tree::Plain(root))
     }
 }
 
@@ -292,7 +287,7 @@ mod tests {
     fn random_operations_match_vec() {
         // These item sizes give chunk capacities of 64 and 8.
         compare::<1>();
-        compare::<9>();
+        compare::<13>();
     }
 
     #[test]
@@ -354,7 +349,11 @@ mod tests {
 
             assert!(list.iter().eq(&vector), "round {round}");
             if !vector.is_empty() {
-                list.root().pieces().iter().for_each(Node::assert_balanced);
+                list.tree
+                    .root()
+                    .pieces()
+                    .iter()
+                    .for_each(Node::assert_balanced);
             }
 
             let mut found = list.iter();

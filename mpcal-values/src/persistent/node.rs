@@ -20,14 +20,17 @@ const MIN_CHILDREN: usize = MAX_CHILDREN / 3;
 /// The children of a branch. Storing them inline saves an allocation and a cache miss on each level.
 pub(super) type Children = SmallVec<[Node; MAX_CHILDREN + 1]>;
 
+/// The [sort prefix](crate::Data::sort_prefix) of each separator of a branch, padded with `u128::MAX`.
+pub(super) type SortPrefixes = [u128; MAX_CHILDREN - 1];
+
 /// The operations that depend on the type of a tree's items.
 pub(super) struct ItemType {
     /// The maximum number of items in a leaf.
     pub(super) capacity: usize,
     /// Copies two leaves into one.
     pub(super) join: fn(&Node, &Node) -> Node,
-    /// Collects the first item of each node. Only a sorted tree has this function.
-    pub(super) first_items: Option<fn(&[Node]) -> Chunk>,
+    /// Collects the first item of each node, and its sort prefix. Only a sorted tree has this function.
+    pub(super) first_items: Option<fn(&[Node], &mut SortPrefixes) -> Chunk>,
 }
 
 /// A function that modifies a leaf at an offset. If the leaf overflows, the function returns its new right sibling.
@@ -35,7 +38,7 @@ pub(super) type LeafEdit<'e> = &'e mut dyn FnMut(&mut Node, usize) -> Option<Nod
 
 /// A subtree.
 #[derive(Clone, Default)]
-pub(super) enum Node {
+pub(crate) enum Node {
     /// The tree without items. It is never a child.
     #[default]
     Empty,
@@ -49,13 +52,15 @@ pub(super) enum Node {
 }
 
 /// The shared part of an inner node.
-pub(super) struct Branch {
+pub(crate) struct Branch {
     pub(super) children: Children,
     /// In a sorted tree, the first item of each child but the first. Copies of the branch share them.
     pub(super) separators: Option<Chunk>,
+    pub(super) sort_prefixes: SortPrefixes,
 }
 
 impl Clone for Branch {
+    #[inline]
     fn clone(&self) -> Self {
         // Atomic updates wait for their cache misses one by one. Reading all counts first lets the misses overlap.
         for child in &self.children {
@@ -65,6 +70,7 @@ impl Clone for Branch {
         Self {
             children: self.children.clone(),
             separators: self.separators.clone(),
+            sort_prefixes: self.sort_prefixes,
         }
     }
 }
@@ -73,7 +79,7 @@ impl Branch {
     pub(super) fn update_separators(&mut self, item_type: &ItemType) {
         self.separators = item_type
             .first_items
-            .map(|first_items| first_items(&self.children[1..]));
+            .map(|first_items| first_items(&self.children[1..], &mut self.sort_prefixes));
     }
 }
 
@@ -122,6 +128,7 @@ impl Node {
         let mut branch = Branch {
             children,
             separators: None,
+            sort_prefixes: SortPrefixes::default(),
         };
         branch.update_separators(item_type);
         Self::Branch {
@@ -167,7 +174,7 @@ impl Node {
         }
     }
 
-    fn is_shared(&self) -> bool {
+    pub(super) fn is_shared(&self) -> bool {
         match self {
             Self::Empty => false,
             Self::Leaf { chunk, .. } => chunk.is_shared(),
@@ -234,6 +241,19 @@ impl Node {
                 children[index].leaf_at_mut(offset)
             }
         }
+    }
+
+    /// Replaces the leaf at the position `at`, which has `replaced_len` items, without updating any separator.
+    pub(super) fn replace_leaf(&mut self, mut at: usize, replaced_len: usize, leaf: Self) {
+        let mut node = self;
+        while let Self::Branch { branch, len, .. } = node {
+            *len = *len - replaced_len + leaf.len();
+            let children = &mut Arc::make_mut(branch).children;
+            let (index, offset) = locate(children, at);
+            node = &mut children[index];
+            at = offset;
+        }
+        *node = leaf;
     }
 
     /// Applies `edit` to the leaf that holds the position `at`.
@@ -378,7 +398,7 @@ impl Node {
         front.concat(middle, item_type).concat(back, item_type)
     }
 
-    fn is_underfull(&self, item_type: &ItemType) -> bool {
+    pub(super) fn is_underfull(&self, item_type: &ItemType) -> bool {
         match self {
             Self::Empty | Self::Leaf { .. } => self.len() <= item_type.capacity / 4,
             Self::Branch { branch, .. } => branch.children.len() < MIN_CHILDREN,

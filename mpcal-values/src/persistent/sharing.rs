@@ -3,6 +3,7 @@
 use std::slice;
 
 use super::node::{locate, Node};
+use super::tree::Tree;
 
 /// Consecutive positions of an old version of a collection, paired with as many positions of a new version.
 #[derive(Clone, Copy, Debug)]
@@ -33,9 +34,35 @@ impl Run {
     }
 }
 
-/// Returns the number of leading positions of `run` at which both nodes have equal items. `in_leaves` does the same for
+/// Returns the number of leading positions of `run` at which both trees have equal items. `in_leaves` does the same for
 /// two leaves.
 pub(super) fn count_equal(
+    old: &Tree,
+    new: &Tree,
+    run: Run,
+    in_leaves: fn(&Node, &Node, Run) -> usize,
+) -> usize {
+    let mut rest = run;
+    while rest.len > 0 {
+        let old = old.segment(rest.old);
+        let new = new.segment(rest.new);
+        let overlap = Run {
+            old: old.start,
+            new: new.start,
+            len: rest.len.min(old.len).min(new.len),
+        };
+        assert!(overlap.len > 0, "the run is within both trees");
+
+        let equal_count = count_equal_in_nodes(old.node, new.node, overlap, in_leaves);
+        rest = rest.skip(equal_count);
+        if equal_count < overlap.len {
+            break;
+        }
+    }
+    run.len - rest.len
+}
+
+fn count_equal_in_nodes(
     old: &Node,
     new: &Node,
     run: Run,
@@ -61,7 +88,7 @@ pub(super) fn count_equal(
         let new = seek(&mut new_nodes, &mut rest.new);
         let len = rest.len.min(old.len() - rest.old).min(new.len() - rest.new);
 
-        let equal_count = count_equal(old, new, Run { len, ..rest }, in_leaves);
+        let equal_count = count_equal_in_nodes(old, new, Run { len, ..rest }, in_leaves);
         rest = rest.skip(equal_count);
         if equal_count < len {
             break;
@@ -97,7 +124,9 @@ struct Subtree<'n> {
 /// in `new`.
 ///
 /// The search descends both trees level by level, and only into nodes that the other tree lacks.
-pub(super) fn shared_runs(old: &Node, new: &Node) -> Vec<Run> {
+pub(super) fn shared_runs(old: &Tree, new: &Tree) -> Vec<Run> {
+    let old = &*old.root();
+    let new = &*new.root();
     let top = old.height().max(new.height());
     let [mut old_level, mut new_level] = [old, new].map(|node| {
         vec![Subtree {

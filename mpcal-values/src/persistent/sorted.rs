@@ -1,11 +1,16 @@
 //! A persistent sorted list, which holds the elements of a set or the keys of a function.
+//!
+//! A branch stores the [sort prefix](Data::sort_prefix) of each separator inline, like the abbreviated keys of
+//! PostgreSQL. A search reads the separators themselves only to break a tie, which saves two cache misses on each level.
 
 use std::cmp::Ordering;
 use std::ops::Range;
 
 use super::chunk::{Chunk, Item};
 use super::list::List;
-use super::node::{ItemType, Node};
+use super::node::{ItemType, Node, SortPrefixes};
+use super::tree::Tree;
+use crate::Data;
 
 /// A list of keys in ascending order, whose branches hold separators for searching.
 ///
@@ -13,20 +18,11 @@ use super::node::{ItemType, Node};
 #[derive(Clone)]
 pub(crate) struct Sorted<K>(List<(K, ())>);
 
-impl<K: Item + Ord> Sorted<K> {
+impl<K: Data> Sorted<K> {
     const ITEM_TYPE: ItemType = ItemType {
-        first_items: Some(Self::first_keys),
+        first_items: Some(first_keys::<K>),
         ..List::<(K, ())>::ITEM_TYPE
     };
-
-    fn first_keys(nodes: &[Node]) -> Chunk {
-        let mut keys = Vec::with_capacity(nodes.len());
-        for node in nodes {
-            let (leaf, _) = node.leaf_at(0);
-            keys.push(leaf.items::<(K, ())>()[0].clone());
-        }
-        Chunk::new(keys)
-    }
 
     pub(crate) fn new() -> Self {
         Self(List::new())
@@ -36,30 +32,53 @@ impl<K: Item + Ord> Sorted<K> {
         &self.0
     }
 
-    /// Returns `Ok` with the position of a key for which `compare` returns `Equal`, or else `Err` with the number of
-    /// keys for which it returns `Less`.
-    pub(crate) fn search_by(&self, compare: impl Fn(&K) -> Ordering) -> Result<usize, usize> {
-        super::visits::record(1);
-        let mut node = self.0.root();
-        let mut position = 0;
-        while let Node::Branch { branch, .. } = node {
-            let separators = branch.separators.as_ref();
-            let separators = separators.expect("a sorted tree has separators");
-            let index = match binary_search(separators.items(), &compare) {
+    /// Returns the tree for an edit that keeps its order and its separators.
+    pub(crate) fn tree_mut(&mut self) -> &mut Tree {
+        &mut self.0.tree
+    }
+
+    /// Returns `Ok` with the position of `key`, or `Err` with the position at which it belongs.
+    pub(crate) fn search(&self, key: &K) -> Result<usize, usize> {
+        let (leaf, start) = self.leaf_for(key);
+        match binary_search(leaf.items(), |other: &K| other.cmp(key)) {
+            Ok(offset) => Ok(start + offset),
+            Err(offset) => Err(start + offset),
+        }
+    }
+
+    /// Returns the value for `key`, in a tree of [`Entries`](super::entries::Entries).
+    pub(crate) fn value<V: Item>(&self, key: &K) -> Option<&V> {
+        let (leaf, _) = self.leaf_for(key);
+        let offset = binary_search(leaf.items(), |other: &K| other.cmp(key)).ok()?;
+        leaf.items().get(offset)
+    }
+
+    /// Returns the number of keys that satisfy `test`. They must precede all others.
+    pub(crate) fn partition_point(&self, test: &dyn Fn(&K) -> bool) -> usize {
+        let (leaf, start) = descend(&self.0.tree, None, &|separators, tied| {
+            count_leading(&separators.items()[tied], test)
+        });
+        start + count_leading(leaf.items(), test)
+    }
+
+    /// Returns the leaf in which `key` belongs, and its position.
+    #[inline]
+    fn leaf_for(&self, key: &K) -> (&Node, usize) {
+        if let Tree::Plain(leaf @ Node::Leaf { .. }) = &self.0.tree {
+            super::visits::record(1);
+            return (leaf, 0);
+        }
+
+        descend(
+            &self.0.tree,
+            key.sort_prefix(),
+            &|separators, tied| match binary_search(&separators.items()[tied], |other: &K| {
+                other.cmp(key)
+            }) {
                 Ok(index) => index + 1,
                 Err(index) => index,
-            };
-
-            for skipped in &branch.children[..index] {
-                position += skipped.len();
-            }
-            node = &branch.children[index];
-        }
-
-        match binary_search(node.items(), &compare) {
-            Ok(offset) => Ok(position + offset),
-            Err(offset) => Err(position + offset),
-        }
+            },
+        )
     }
 
     /// Inserts a new key at the position that a search has returned for it.
@@ -76,7 +95,66 @@ impl<K: Item + Ord> Sorted<K> {
     }
 }
 
-fn binary_search<K>(keys: &[(K, ())], compare: &impl Fn(&K) -> Ordering) -> Result<usize, usize> {
+pub(super) fn first_keys<K: Data>(nodes: &[Node], sort_prefixes: &mut SortPrefixes) -> Chunk {
+    sort_prefixes.fill(u128::MAX);
+    let mut keys = Vec::with_capacity(nodes.len());
+    for node in nodes {
+        let (leaf, _) = node.leaf_at(0);
+        let (key, ()) = &leaf.items::<(K, ())>()[0];
+        sort_prefixes[keys.len()] = key.sort_prefix().unwrap_or(0);
+        keys.push((key.clone(), ()));
+    }
+    Chunk::new(keys)
+}
+
+/// Returns the leaf in which a key belongs, and its position. `count_passed` returns the number of separators in a
+/// range that do not exceed the key.
+fn descend<'t>(
+    tree: &'t Tree,
+    sort_prefix: Option<u128>,
+    count_passed: &dyn Fn(&Chunk, Range<usize>) -> usize,
+) -> (&'t Node, usize) {
+    super::visits::record(1);
+    let mut node = tree.base();
+    let mut position = 0;
+    while let Node::Branch { branch, .. } = node {
+        let children = &branch.children[..];
+        let mut tied = 0..children.len() - 1;
+        if let Some(wanted) = sort_prefix {
+            let known = &branch.sort_prefixes;
+            tied.start = known.iter().filter(|other| **other < wanted).count();
+            let equal = known[tied.clone()]
+                .iter()
+                .take_while(|other| **other == wanted);
+            tied.end = tied.start + equal.count();
+        }
+
+        let mut index = tied.start;
+        if !tied.is_empty() {
+            let separators = branch.separators.as_ref();
+            index += count_passed(separators.expect("a sorted tree has separators"), tied);
+        }
+        for skipped in &children[..index] {
+            position += skipped.len();
+        }
+        node = &children[index];
+    }
+
+    match tree {
+        Tree::Plain(_) => (node, position),
+        Tree::Patched(tree) => tree.redirect(node, position),
+    }
+}
+
+fn count_leading<K>(keys: &[(K, ())], test: &dyn Fn(&K) -> bool) -> usize {
+    let (Ok(count) | Err(count)) = binary_search(keys, |key| match test(key) {
+        true => Ordering::Less,
+        false => Ordering::Greater,
+    });
+    count
+}
+
+fn binary_search<K>(keys: &[(K, ())], compare: impl Fn(&K) -> Ordering) -> Result<usize, usize> {
     let mut from = 0;
     let mut to = keys.len();
     while from < to {
@@ -98,23 +176,27 @@ mod tests {
     fn searches_match_a_sorted_vec_after_random_edits() {
         let mut rng = fastrand::Rng::with_seed(1);
         // Large keys make the leaves short and the tree high.
-        let mut sorted = Sorted::<[usize; 9]>::new();
-        let mut keys = Vec::<usize>::new();
+        let padding = (0, 0, 0, 0, 0, 0);
+        let item = |key: i64| (key, padding, padding);
+        let mut sorted = Sorted::<(i64, _, _)>::new();
+        let mut keys = Vec::<i64>::new();
         let mut saved = (sorted.clone(), keys.clone());
 
         for _ in 0..3_000 {
-            let first = rng.usize(..4_000);
+            let first = rng.i64(-2_000..2_000);
             let is_insertion = rng.bool();
             for key in (first..).step_by(rng.usize(1..9)).take(rng.usize(..80)) {
-                let found = sorted.search_by(|probe| {
-                    assert!(keys.binary_search(&probe[0]).is_ok(), "a stale separator");
-                    probe[0].cmp(&key)
+                let count = sorted.partition_point(&|probe| {
+                    assert!(keys.binary_search(&probe.0).is_ok(), "a stale separator");
+                    probe.0 < key
                 });
+                let found = sorted.search(&item(key));
+                assert_eq!(count, found.unwrap_or_else(|at| at));
                 assert_eq!(found, keys.binary_search(&key));
 
                 match (found, is_insertion) {
                     (Err(at), true) => {
-                        sorted.insert(at, [key; 9]);
+                        sorted.insert(at, item(key));
                         keys.insert(at, key);
                     }
                     (Ok(at), false) => {
@@ -136,7 +218,7 @@ mod tests {
                 2..=9 => saved = (sorted.clone(), keys.clone()),
                 _ => {}
             }
-            assert!(sorted.list().iter().map(|(key, ())| &key[0]).eq(&keys));
+            assert!(sorted.list().iter().map(|(key, ())| &key.0).eq(&keys));
         }
     }
 }

@@ -117,6 +117,16 @@ pub trait Data:
     /// [`tell`](Self::tell) then reports. Sets and functions need no tracking.
     fn mark(&mut self) {}
 
+    /// Applies in place the edits that large collections have deferred while they were shared. The value stays equal.
+    #[doc(hidden)]
+    fn apply_deferred_edits(&mut self) {}
+
+    /// Returns an integer that never decreases as the value increases. All values of a type have one, or none has.
+    #[doc(hidden)]
+    fn sort_prefix(&self) -> Option<u128> {
+        None
+    }
+
     /// `true` if the type overrides [`write_delta`](Self::write_delta), and writes nothing for an unchanged value.
     #[doc(hidden)]
     const HAS_NESTED_DELTAS: bool = false;
@@ -178,6 +188,14 @@ impl Data for Value {
     }
     fn apply_delta(&mut self, delta: Delta<impl DeltaSource>) -> Option<()> {
         dynamic::apply(self, delta)
+    }
+    fn apply_deferred_edits(&mut self) {
+        match self {
+            Value::Bool(_) | Value::Int(_) | Value::Str(_) | Value::Model(_) => {}
+            Value::Set(set) => set.compact_tree(),
+            Value::Seq(seq) => seq.compact_tree(),
+            Value::Function(function) => function.compact_trees(),
+        }
     }
 }
 
@@ -241,6 +259,10 @@ impl Data for i64 {
     fn at_ordinal(n: i64) -> Option<&'static Self> {
         SMALL.get(usize::try_from(n).ok()?)
     }
+    #[inline]
+    fn sort_prefix(&self) -> Option<u128> {
+        Some(self.abs_diff(i64::MIN).into())
+    }
 }
 
 impl Data for Str {
@@ -256,6 +278,13 @@ impl Data for Str {
         } else {
             expected("a string", value)
         }
+    }
+    #[inline]
+    fn sort_prefix(&self) -> Option<u128> {
+        let mut prefix = [0; 16];
+        let len = self.len().min(prefix.len());
+        prefix[..len].copy_from_slice(&self.as_bytes()[..len]);
+        Some(u128::from_be_bytes(prefix))
     }
 }
 
@@ -325,6 +354,9 @@ impl<T: Data> Data for Seq<T> {
     fn apply_delta(&mut self, delta: Delta<impl DeltaSource>) -> Option<()> {
         collections::apply_to_seq(self, delta)
     }
+    fn apply_deferred_edits(&mut self) {
+        self.compact_tree();
+    }
 }
 
 impl<T: Data> Data for Set<T> {
@@ -373,6 +405,9 @@ impl<T: Data> Data for Set<T> {
     }
     fn apply_delta(&mut self, delta: Delta<impl DeltaSource>) -> Option<()> {
         collections::apply_to_set(self, delta)
+    }
+    fn apply_deferred_edits(&mut self) {
+        self.compact_tree();
     }
 }
 
@@ -430,6 +465,9 @@ impl<K: Data, V: Data> Data for Function<K, V> {
     fn apply_delta(&mut self, delta: Delta<impl DeltaSource>) -> Option<()> {
         collections::apply_to_function(self, delta)
     }
+    fn apply_deferred_edits(&mut self) {
+        self.compact_trees();
+    }
 }
 
 impl<T: Data> Data for Slot<T> {
@@ -485,6 +523,9 @@ macro_rules! tuples {
                     Value::Seq(items) if items.len() == $count => Ok(($($name::from_value(items.at($index + 1)?)?,)+)),
                     _ => expected(concat!("a tuple of length ", $count), value),
                 }
+            }
+            fn sort_prefix(&self) -> Option<u128> {
+                self.0.sort_prefix()
             }
             crate::__deltas!(fields { $($index),+ });
         }

@@ -118,7 +118,7 @@ impl Value {
         let has_index_at =
             |at: usize| function.key_set().get(at) == Some(&Value::Int(at as i64 + 1));
         if function.is_empty() || has_index_at(0) && has_index_at(function.len() - 1) {
-            Value::Seq(function.value_list().clone().into())
+            Value::Seq(function.value_list().into_owned().into())
         } else {
             Value::Function(function)
         }
@@ -188,9 +188,9 @@ impl Value {
             }
             (Value::Function(a), Value::Function(b)) if a.len() == b.len() => {
                 let keys = a.key_set().first_difference(b.key_set());
-                compare_first_unequal(
-                    keys.or_else(|| a.value_list().first_difference(b.value_list())),
-                )
+                let a_values = a.value_list();
+                let b_values = b.value_list();
+                compare_first_unequal(keys.or_else(|| a_values.first_difference(&b_values)))
             }
             (Value::Seq(s), Value::Function(f)) | (Value::Function(f), Value::Seq(s))
                 if s.len() == f.len() =>

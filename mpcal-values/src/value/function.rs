@@ -1,10 +1,11 @@
 //! TLA+ functions with a finite domain, as persistent ordered maps.
 //!
-//! A function is its domain and a list of the values in key order. `DOMAIN f` therefore takes constant time, functions
-//! can share a domain, and updating a value clones no key.
+//! A function is its domain and its values in key order. `DOMAIN f` therefore takes constant time, and functions can
+//! share a domain.
 
 mod counts;
 mod range;
+mod storage;
 
 use std::cmp::Ordering;
 use std::fmt;
@@ -41,7 +42,8 @@ use crate::{Data, Eval, EvalError, Set};
 #[derive(Clone)]
 pub struct Function<K: Data, V: Data> {
     keys: Set<K>,
-    values: List<V>,
+    /// The values, or `None` if they are in the leaves of `keys`.
+    values: Option<List<V>>,
     /// The [ordinal](Data::ordinal) of the first key, if the keys are known to be consecutive, like `1..n`. A lookup
     /// then needs no search. The type is narrow to keep [`Value`](crate::Value) small.
     dense_from: Option<i16>,
@@ -70,7 +72,7 @@ impl<K: Data, V: Data> Function<K, V> {
             dense_from: dense_from(&keys),
             positive_except: None,
             keys,
-            values,
+            values: Some(values),
         }
     }
 
@@ -89,7 +91,7 @@ impl<K: Data, V: Data> Function<K, V> {
     /// Returns the number of keys in the domain.
     #[must_use]
     pub fn len(&self) -> usize {
-        self.values.len()
+        self.keys.len()
     }
 
     /// Returns `true` if the domain is empty.
@@ -101,12 +103,12 @@ impl<K: Data, V: Data> Function<K, V> {
     /// Returns the memory addresses of the function's keys and of its values. [`crate::Address`] uses them to recognize
     /// a function without comparing its entries.
     pub(crate) fn address(&self) -> ([usize; 2], [usize; 3]) {
-        (self.keys.address(), self.values.address())
+        (self.keys.address(), self.value_list().address())
     }
 
     /// Iterates over the keys and their values, in key order.
     pub fn iter(&self) -> Iter<'_, K, V> {
-        Iter::Columns(self.keys.iter(), self.values.iter())
+        Iter::Columns(self.keys.iter(), self.value_tree().range(0..self.len()))
     }
 
     /// Iterates over the domain in ascending order.
@@ -123,13 +125,9 @@ impl<K: Data, V: Data> Function<K, V> {
         &self.keys
     }
 
-    pub(crate) fn value_list(&self) -> &List<V> {
-        &self.values
-    }
-
     /// Iterates over the values in key order.
     pub fn values(&self) -> impl Iterator<Item = &V> + '_ {
-        self.values.iter()
+        self.value_tree().range(0..self.len())
     }
 
     /// Returns `Ok` with the position of `key`, or `Err` with the position at which it belongs.
@@ -145,17 +143,10 @@ impl<K: Data, V: Data> Function<K, V> {
         }
     }
 
-    /// Returns the value for `key`, or `None` if `key` is not in the domain.
-    #[must_use]
-    pub fn get(&self, key: &K) -> Option<&V> {
-        self.values.get(self.search(key).ok()?)
-    }
-
     /// Returns a mutable reference to the value for `key`, or `None` if `key` is not in the domain.
     pub fn get_mut(&mut self, key: &K) -> Option<&mut V> {
         let at = self.search(key).ok()?;
-        self.track_change(at);
-        self.values.get_mut(at)
+        Some(self.value_mut(at))
     }
 
     /// Sets the value for `key`, and adds `key` to the domain if necessary.
@@ -169,24 +160,16 @@ impl<K: Data, V: Data> Function<K, V> {
     }
 
     fn insert_at(&mut self, position: Result<usize, usize>, key: K, value: V) {
-        self.track_change(position.unwrap_or_else(|at| at));
         match position {
-            Ok(at) => *self.values.get_mut(at).expect("each key has a value") = value,
-            Err(at) => {
-                self.keys.insert_at(at, key);
-                self.values.insert(at, value);
-                self.dense_from = dense_from(&self.keys);
-            }
+            Ok(at) => *self.value_mut(at) = value,
+            Err(at) => self.insert_entry(at, key, value),
         }
     }
 
     /// Removes `key` from the domain, if it is present.
     pub fn remove(&mut self, key: &K) {
         if let Ok(at) = self.search(key) {
-            self.track_change(at);
-            self.keys.remove_at(at);
-            self.values.remove(at);
-            self.dense_from = dense_from(&self.keys);
+            self.remove_entry(at);
         }
     }
 
@@ -238,17 +221,19 @@ impl<K: Data, V: Data> Function<K, V> {
         earlier: &Self,
         mut each: impl FnMut(&K, Option<&V>, Option<&V>),
     ) {
+        let values = self.value_list();
+        let earlier_values = earlier.value_list();
         let mut visit = |difference: Difference<'_, K>| match difference {
-            Difference::Added(key, at) => each(key, self.values.get(at), None),
+            Difference::Added(key, at) => each(key, values.get(at), None),
             Difference::Removed(key) => each(key, None, None),
             Difference::Kept(mut run) => loop {
-                run = run.skip(self.values.count_equal(&earlier.values, run));
+                run = run.skip(values.count_equal(&earlier_values, run));
                 if run.len == 0 {
                     break;
                 }
 
                 let key = self.keys.get(run.new).expect("each value has a key");
-                each(key, self.values.get(run.new), earlier.values.get(run.old));
+                each(key, values.get(run.new), earlier_values.get(run.old));
                 run = run.skip(1);
             },
         };
@@ -261,7 +246,7 @@ impl<K: Data, V: Data> Function<K, V> {
         let earlier = earlier.filter(|earlier| earlier.is_empty() || !self.is_empty());
         sink.entries(earlier.is_none());
         let Some(earlier) = earlier else {
-            let entries = self.keys.iter().zip(self.values.iter());
+            let entries = self.keys.iter().zip(self.values());
             return entries.for_each(|(key, value)| sink.entry(key, Some(value)));
         };
 
@@ -352,7 +337,7 @@ impl<K: Data, V: Data> Default for Function<K, V> {
 
 impl<K: Data, V: Data> PartialEq for Function<K, V> {
     fn eq(&self, other: &Self) -> bool {
-        self.keys == other.keys && self.values == other.values
+        self.keys == other.keys && self.value_list() == other.value_list()
     }
 }
 
@@ -366,7 +351,9 @@ impl<K: Data, V: Data> Ord for Function<K, V> {
         }
 
         let (key_order, equal_key_count) = self.keys.compare_elements(&other.keys);
-        let (value_order, _) = self.values.compare_prefix(&other.values, equal_key_count);
+        let (value_order, _) = self
+            .value_list()
+            .compare_prefix(&other.value_list(), equal_key_count);
         value_order.then(key_order)
     }
 }

@@ -309,6 +309,11 @@ impl<'de, T: Debug + Send + Sync + 'static, S: OpaqueSet<T>> Deserialize<'de> fo
 }
 
 impl<T: Debug + Send + Sync + 'static, S: OpaqueSet<T>> Data for Opaque<T, S> {
+    #[inline]
+    fn sort_prefix(&self) -> Option<u128> {
+        Some(self.head.into())
+    }
+
     fn to_value(&self) -> Value {
         readable::encode::<T, S::Codec>(|| self.try_value()).unwrap_or_else(|| {
             match &*self.content {

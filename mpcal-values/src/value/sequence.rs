@@ -180,6 +180,10 @@ impl<T: Data> Seq<T> {
         &mut self.items
     }
 
+    pub(crate) fn compact_tree(&mut self) {
+        self.items.tree.compact();
+    }
+
     /// Iterates over the items in order.
     pub fn iter(&self) -> impl Iterator<Item = &T> + '_ {
         self.items.iter()

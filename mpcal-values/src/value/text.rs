@@ -1,4 +1,4 @@
-//! Immutable strings that are cheap to clone and need no allocation for literals.
+//! Immutable strings that are cheap to clone and need no allocation for literals and short texts.
 
 use std::borrow::Borrow;
 use std::cmp::Ordering;
@@ -6,11 +6,11 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::ops::Deref;
 
-use arcstr::ArcStr;
 use serde::de::Visitor;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use smol_str::SmolStr;
 
-/// An immutable TLA+ string, which is either a static literal or reference-counted.
+/// An immutable TLA+ string, which is a static literal, inline (up to 23 bytes) or reference-counted.
 ///
 /// It is serialized as a string in human-readable serde formats, and as bytes in binary formats.
 ///
@@ -26,31 +26,20 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 /// assert_eq!(GRANT.to_value().to_string(), "\"grant\"");
 /// ```
 #[derive(Clone)]
-pub struct Str(Repr);
-
-/// The storage of a string: either a static literal or a reference-counted allocation. The enum takes only two machine
-/// words, because `ArcStr` is a single pointer.
-#[derive(Clone)]
-enum Repr {
-    Literal(&'static str),
-    Shared(ArcStr),
-}
+pub struct Str(SmolStr);
 
 impl Str {
     /// Creates a string from a static literal, without allocating.
     #[must_use]
     pub const fn literal(text: &'static str) -> Self {
-        Self(Repr::Literal(text))
+        Self(SmolStr::new_static(text))
     }
 
     /// Returns the contents as a string slice.
     #[must_use]
     #[inline]
     pub fn as_str(&self) -> &str {
-        match &self.0 {
-            Repr::Literal(s) => s,
-            Repr::Shared(s) => s,
-        }
+        self.0.as_str()
     }
 }
 
@@ -71,13 +60,13 @@ impl Borrow<str> for Str {
 impl From<&str> for Str {
     #[inline]
     fn from(text: &str) -> Self {
-        Self(Repr::Shared(ArcStr::from(text)))
+        Self(SmolStr::new(text))
     }
 }
 
 impl From<String> for Str {
     fn from(text: String) -> Self {
-        Self(Repr::Shared(ArcStr::from(text)))
+        Self(SmolStr::new(text))
     }
 }
 
@@ -105,10 +94,15 @@ impl PartialOrd for Str {
 impl Ord for Str {
     #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
-        // The first byte tells most field names apart, without a call of `memcmp`.
-        let own = self.as_bytes();
-        let other = other.as_bytes();
-        own.first().cmp(&other.first()).then_with(|| own.cmp(other))
+        let left = self.as_bytes();
+        let right = other.as_bytes();
+
+        // The first bytes decide most comparisons, without a call of `memcmp`.
+        let head_order = match (left.first_chunk(), right.first_chunk()) {
+            (Some(left), Some(right)) => u64::from_be_bytes(*left).cmp(&u64::from_be_bytes(*right)),
+            _ => left.first().cmp(&right.first()),
+        };
+        head_order.then_with(|| left.cmp(right))
     }
 }
 
@@ -177,5 +171,3 @@ impl Visitor<'_> for StrVisitor {
         }
     }
 }
-
-const _: () = assert!(size_of::<Str>() == 2 * size_of::<usize>());

@@ -14,7 +14,7 @@ static INDICES: LazyLock<Mutex<Set<i64>>> = LazyLock::new(Mutex::default);
 pub fn as_sequence<T: Data>(function: &Function<i64, T>) -> Eval<Seq<T>> {
     let keys = function.key_set();
     if keys.iter().next() == Some(&1) && keys.iter().next_back() == Some(&(keys.len() as i64)) {
-        return Ok(function.value_list().clone().into());
+        return Ok(function.value_list().into_owned().into());
     }
     crate::operators::convert(function)
 }

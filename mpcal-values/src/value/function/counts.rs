@@ -13,7 +13,7 @@ impl<K: Data, V: Data> Function<K, V> {
         let Some(exception) = self.positive_except else {
             return false;
         };
-        let value = self.values.get(exception.get() as usize - 1);
+        let value = self.value_tree().get::<V>(exception.get() as usize - 1);
         value.is_none_or(|value| value.ordinal() > Some(0))
     }
 

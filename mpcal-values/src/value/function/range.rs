@@ -45,7 +45,7 @@ impl<K: Data, V: Data> Function<K, V> {
             .positions_between(|key| key < from, |key| key >= to);
         Self::from_columns(
             self.keys.slice(positions.clone()),
-            self.values.slice(positions),
+            self.value_list().slice(positions),
         )
     }
 
@@ -59,6 +59,6 @@ impl<K: Data, V: Data> Function<K, V> {
         let positions = self.keys.positions_between(is_before, is_after);
         self.keys
             .iter_at(positions.clone())
-            .zip(self.values.range(positions))
+            .zip(self.value_tree().range(positions))
     }
 }

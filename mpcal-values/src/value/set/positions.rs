@@ -6,6 +6,7 @@ use std::ops::Range;
 use super::{bit, Bits, Iter, Repr, Set};
 use crate::persistent::sharing::Run;
 use crate::persistent::sorted::Sorted;
+use crate::persistent::tree::Tree;
 use crate::Data;
 
 /// A part of the comparison of two versions of a set.
@@ -18,6 +19,32 @@ pub(crate) enum Difference<'s, T> {
 }
 
 impl<T: Data> Set<T> {
+    pub(crate) fn from_sorted(sorted: Sorted<T>) -> Self {
+        Self(Repr::Sorted(sorted))
+    }
+
+    /// Returns the storage of a set from [`from_sorted`](Self::from_sorted).
+    pub(crate) fn sorted(&self) -> &Sorted<T> {
+        match &self.0 {
+            Repr::Word(_) => unreachable!("a sorted list never becomes a bitset"),
+            Repr::Sorted(sorted) => sorted,
+        }
+    }
+
+    /// Returns the tree of a set from [`from_sorted`](Self::from_sorted).
+    pub(crate) fn tree_mut(&mut self) -> &mut Tree {
+        match &mut self.0 {
+            Repr::Word(_) => unreachable!("a sorted list never becomes a bitset"),
+            Repr::Sorted(sorted) => sorted.tree_mut(),
+        }
+    }
+
+    pub(crate) fn compact_tree(&mut self) {
+        if let Repr::Sorted(sorted) = &mut self.0 {
+            sorted.tree_mut().compact();
+        }
+    }
+
     /// Returns `Ok` with the position of `item`, or `Err` with the position at which it belongs.
     pub(crate) fn search(&self, item: &T) -> Result<usize, usize> {
         match &self.0 {
@@ -26,7 +53,7 @@ impl<T: Data> Set<T> {
                 Some(bit) => Ok((word & (bit - 1)).count_ones() as usize),
                 None => Err(self.partition_point(&|element| element < item)),
             },
-            Repr::Sorted(sorted) => sorted.search_by(|element| element.cmp(item)),
+            Repr::Sorted(sorted) => sorted.search(item),
         }
     }
 
@@ -43,11 +70,7 @@ impl<T: Data> Set<T> {
         let Repr::Sorted(sorted) = &self.0 else {
             return self.iter().take_while(|element| test(element)).count();
         };
-        let (Ok(count) | Err(count)) = sorted.search_by(|element| match test(element) {
-            true => Ordering::Less,
-            false => Ordering::Greater,
-        });
-        count
+        sorted.partition_point(test)
     }
 
     /// Returns the positions of the elements that satisfy neither predicate. `is_before` must hold for a prefix of the

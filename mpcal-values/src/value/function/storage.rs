@@ -1,0 +1,242 @@
+//! The two layouts of a function's values: a list of their own, or the leaves of the domain.
+//!
+//! A constructor shares its domain, and builds only the list. A function that grows by insertion switches to
+//! [`Entries`] at a fixed size, so the switch takes constant time even in a step that is rolled back and repeated.
+
+use std::borrow::Cow;
+
+use super::{dense_from, Function};
+use crate::persistent::entries::Entries;
+use crate::persistent::list::List;
+use crate::persistent::sorted::Sorted;
+use crate::persistent::tree::Tree;
+use crate::{Data, Set};
+
+/// The size at which a growing function moves its values into the leaves of its domain.
+const SWITCH_LEN: usize = 128;
+
+// Each test of `IS_SUITABLE` saves rustc from compiling the second layout for the types that never have it.
+impl<K: Data, V: Data> Function<K, V> {
+    /// Returns the tree that holds the values.
+    #[inline]
+    pub(super) fn value_tree(&self) -> &Tree {
+        match &self.values {
+            Some(values) => &values.tree,
+            None => &self.keys.sorted().list().tree,
+        }
+    }
+
+    pub(crate) fn value_list(&self) -> Cow<'_, List<V>> {
+        match &self.values {
+            Some(values) => Cow::Borrowed(values),
+            None => Cow::Owned(List::of(self.value_tree().clone())),
+        }
+    }
+
+    /// Returns the value for `key`, or `None` if `key` is not in the domain.
+    #[must_use]
+    pub fn get(&self, key: &K) -> Option<&V> {
+        if Entries::<K, V>::IS_SUITABLE && self.values.is_none() {
+            return self.keys.sorted().value(key);
+        }
+        self.value_tree().get(self.search(key).ok()?)
+    }
+
+    /// Returns the value at a position that is within bounds.
+    pub(super) fn value_mut(&mut self, at: usize) -> &mut V {
+        self.track_change(at);
+        if Entries::<K, V>::IS_SUITABLE && self.values.is_none() {
+            return Entries::<K, V>::value_mut(self.keys.tree_mut(), at);
+        }
+        self.list_mut().get_mut(at).expect("each key has a value")
+    }
+
+    /// Inserts a new key at the position that a search has returned for it.
+    pub(super) fn insert_entry(&mut self, at: usize, key: K, value: V) {
+        self.track_change(at);
+        if Entries::<K, V>::IS_SUITABLE {
+            if self.len() == SWITCH_LEN {
+                self.switch_layout();
+            }
+            if self.values.is_none() {
+                return Entries::insert(self.keys.tree_mut(), at, key, value);
+            }
+        }
+
+        self.keys.insert_at(at, key);
+        self.list_mut().insert(at, value);
+        self.dense_from = dense_from(&self.keys);
+    }
+
+    /// Removes the entry at a position that is within bounds.
+    pub(super) fn remove_entry(&mut self, at: usize) {
+        self.track_change(at);
+        if Entries::<K, V>::IS_SUITABLE && self.values.is_none() {
+            return Entries::<K, V>::remove(self.keys.tree_mut(), at);
+        }
+
+        self.keys.remove_at(at);
+        self.list_mut().remove(at);
+        self.dense_from = dense_from(&self.keys);
+    }
+
+    pub(crate) fn compact_trees(&mut self) {
+        self.keys.apply_deferred_edits();
+        if let Some(values) = &mut self.values {
+            values.tree.compact();
+        }
+    }
+
+    fn list_mut(&mut self) -> &mut List<V> {
+        self.values.as_mut().expect("the values have a list")
+    }
+
+    #[cold]
+    fn switch_layout(&mut self) {
+        if self.values.is_none() || !Entries::<K, V>::has_distinct_types() {
+            return;
+        }
+
+        let mut entries = Sorted::new();
+        for (key, value) in self.iter() {
+            let at = entries.list().len();
+            Entries::insert(entries.tree_mut(), at, key, value.clone());
+        }
+
+        self.keys = Set::from_sorted(entries);
+        self.values = None;
+        self.dense_from = None;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
+    use crate::Str;
+
+    #[test]
+    fn large_functions_match_btree_map_across_commits_and_rollbacks() {
+        // The sort prefixes of these keys are distinct, partly tied and all tied.
+        compare(|n| Str::from(n.to_string()), |n| n);
+        compare(|n| (n / 700 - 2, Str::from(n.to_string())), |n| (n, n));
+        compare(|n| Str::from(format!("{n:030}")), |n| n);
+        compare(|n| (n - 2_000, 0, 0, 0, 0), |n| (n, 0, 0, 0, 0));
+    }
+
+    #[test]
+    fn values_of_the_type_of_a_stored_key_stay_distinct_from_the_keys() {
+        let text = |n: i64| Str::from(n.to_string());
+        let function: Function<_, _> = (0..500).map(|n| (text(n), (text(-n), ()))).collect();
+        assert_eq!(function.get(&text(300)), Some(&(text(-300), ())));
+    }
+
+    #[test]
+    fn a_committed_update_copies_no_branch() {
+        let text = |n: i64| Str::from(format!("{n:05}"));
+        let mut function: Function<_, _> = (0..10_000).map(|n| (text(n), n)).collect();
+        let address = function.address();
+
+        let before = function.clone();
+        function.insert(text(5_000), -1);
+        assert_eq!(before.get(&text(5_000)), Some(&5_000));
+        assert_ne!(function.address(), address);
+
+        drop(before);
+        function.apply_deferred_edits();
+        assert_eq!(function.get(&text(5_000)), Some(&-1));
+        assert_eq!(function.address(), address);
+    }
+
+    /// Runs random steps on a function and a `BTreeMap`.
+    fn compare<K: Data, V: Data>(key: fn(i64) -> K, value: fn(i64) -> V) {
+        let mut rng = fastrand::Rng::with_seed(1);
+        let mut map: BTreeMap<_, _> = (0..3_000).map(|n| (key(2 * n), value(n))).collect();
+        let mut function: Function<_, _> = map.clone().into_iter().collect();
+        let mut patched_count = 0;
+
+        for round in 0..3_000 {
+            let before = function.clone();
+            let mut replaced = BTreeMap::new();
+            let spread = [8, 60, 6_000][rng.usize(..3)];
+            let first = rng.i64(0..=6_000 - spread);
+            let removal_share = rng.f32();
+            for _ in 0..rng.usize(..9) {
+                let key = key(first + rng.i64(0..spread));
+                let old = if rng.f32() < removal_share {
+                    function.remove(&key);
+                    map.remove(&key)
+                } else {
+                    function.insert(key.clone(), value(round));
+                    map.insert(key.clone(), value(round))
+                };
+                assert_eq!(function.get(&key), map.get(&key));
+                replaced.entry(key).or_insert(old);
+            }
+            patched_count += usize::from(matches!(function.value_tree(), Tree::Patched(_)));
+
+            replaced.retain(|key, old| old.as_ref() != map.get(key));
+            let mut changed = Vec::new();
+            function.changed_keys(&before, |key| changed.push(key.clone()));
+            assert!(changed.iter().eq(replaced.keys()));
+            assert_eq!(function == before, replaced.is_empty());
+            if round % 40 == 0 {
+                assert_views_match(&function, &map, &key(first), &key(rng.i64(0..6_000)));
+            }
+
+            match rng.usize(..4) {
+                0 => {
+                    function = before;
+                    for (key, old) in replaced {
+                        map.remove(&key);
+                        map.extend(old.map(|old| (key, old)));
+                    }
+                }
+                1 => {}
+                _ => {
+                    drop(before);
+                    function.apply_deferred_edits();
+                }
+            }
+        }
+        assert!(patched_count > 500);
+
+        map.keys().for_each(|key| function.remove(key));
+        function.insert(key(1), value(1));
+        assert_eq!(function, Function::unit(key(1), value(1)));
+    }
+
+    /// Checks a range, and edits of the domain and of the list of values, which must not affect the function.
+    fn assert_views_match<K: Data, V: Data>(
+        function: &Function<K, V>,
+        map: &BTreeMap<K, V>,
+        a: &K,
+        b: &K,
+    ) {
+        let (from, to) = (a.min(b), a.max(b));
+        let inside = map.range(from..to).map(|(key, value)| (key.clone(), value));
+        assert!(function.between(from, to).iter().eq(inside));
+
+        let mut domain = function.domain();
+        let mut keys: std::collections::BTreeSet<_> = map.keys().collect();
+        domain.insert(a.clone());
+        keys.insert(a);
+        domain.remove(b);
+        keys.remove(b);
+        assert!(domain.iter().rev().eq(keys.into_iter().rev()));
+
+        let at = map.range(..a).count();
+        let mut list = function.value_list().into_owned();
+        let mut values: Vec<_> = map.values().collect();
+        list.insert(at, values[0].clone());
+        values.insert(at, values[0]);
+        list.append(&function.value_list());
+        assert!(list.iter().eq(values.into_iter().chain(map.values())));
+
+        assert_eq!(function.len(), map.len());
+        assert!(map
+            .iter()
+            .all(|(key, value)| function.get(key) == Some(value)));
+    }
+}
