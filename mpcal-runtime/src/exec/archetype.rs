@@ -128,6 +128,10 @@ pub trait Archetype: Send + 'static {
         None
     }
 
+    /// Calls [`Data::apply_deferred_edits`] on each variable.
+    #[doc(hidden)]
+    fn apply_deferred_edits(_state: &mut Self::State) {}
+
     /// Returns the archetype's `ref` parameters for inspection. Each is a pair of the parameter's name and the current
     /// [value](crate::MappingMacro::value) of the resource bound to it, if the resource reports one.
     fn parameters(&self) -> Vec<(&'static str, Option<Value>)> {

@@ -94,7 +94,7 @@ pub struct Stepper<A: Archetype> {
     failure: Option<Box<Error>>,
     /// The handle that saves the archetype's local state in the write-ahead log with each step, or `None` if the
     /// archetype is not durable.
-    store: Option<StateStore<A::State>>,
+    store: Option<Box<dyn StateStore<A>>>,
 }
 
 impl<A: Archetype> Stepper<A> {
@@ -285,6 +285,13 @@ impl<A: Archetype> Stepper<A> {
             return self.roll_back(abort);
         }
         (self.before, self.has_run) = (None, false);
+
+        // Without the copy for rollback, the state's collections can be edited in place.
+        let state = self.archetype.state_mut();
+        match &self.store {
+            Some(store) => store.apply_deferred_edits(state),
+            None => A::apply_deferred_edits(state),
+        }
         Outcome::Taken
     }
 
@@ -301,7 +308,7 @@ impl<A: Archetype> Stepper<A> {
         self.archetype.step(&mut self.section)?;
         drop(inside);
         match &self.store {
-            Some(keeper) => keeper.stage(self.archetype.state(), &mut self.section),
+            Some(store) => store.stage(self.archetype.state(), &mut self.section),
             None => Ok(()),
         }
     }

@@ -120,6 +120,10 @@ impl<A: Archetype, T: Data> Archetype for Mirrored<A, T> {
         A::state_schema()
     }
 
+    fn apply_deferred_edits(state: &mut A::State) {
+        A::apply_deferred_edits(state);
+    }
+
     fn write_state_delta(state: &A::State, earlier: &A::State, sink: &mut impl DeltaSink) {
         A::write_state_delta(state, earlier, sink);
     }

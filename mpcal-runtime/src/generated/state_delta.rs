@@ -32,6 +32,10 @@ macro_rules! __state_deltas {
             });)?
         }
 
+        fn apply_deferred_edits(_state: &mut State) {
+            $($crate::generated::Data::apply_deferred_edits(&mut _state.$variable);)*
+        }
+
         #[allow(unused, reason = "there may be no variable")]
         fn apply_state_delta(
             state: &mut State,

@@ -108,6 +108,10 @@ impl<A: Archetype> Archetype for DurableLocals<A> {
         A::state_schema()
     }
 
+    fn apply_deferred_edits(state: &mut A::State) {
+        A::apply_deferred_edits(state);
+    }
+
     fn write_state_delta(state: &A::State, earlier: &A::State, sink: &mut impl DeltaSink) {
         A::write_state_delta(state, earlier, sink);
     }

@@ -17,15 +17,40 @@ use crate::value::delta::Delta;
 use crate::wal::{name_in_use, ChangeEmitter, Entry, LoggedResource, ResourceContent, Wal};
 
 /// The durable store of an archetype's local state. It is a trait object, so that only durable archetypes compile it.
-pub(super) struct StateStore<S>(Box<Stager<S>>);
-
-type Stager<S> = dyn Fn(&S, &mut Section) -> StepResult<()> + Send + Sync;
-
-impl<S> StateStore<S> {
+pub(super) trait StateStore<A: Archetype>: Send + Sync {
     /// Adds the archetype's local state `state` to the pending writes of the critical section `section`. When the
     /// section commits, the state is written to the write-ahead log atomically with the section's other changes.
-    pub(super) fn stage(&self, state: &S, section: &mut Section) -> StepResult<()> {
-        (self.0)(state, section)
+    fn stage(&self, state: &A::State, section: &mut Section) -> StepResult<()>;
+
+    /// Applies the deferred edits of `state`, which must be the state that was committed last.
+    fn apply_deferred_edits(&self, state: &mut A::State);
+}
+
+impl<A: Archetype> StateStore<A> for Arc<StateCell<A::State>> {
+    fn stage(&self, state: &A::State, section: &mut Section) -> StepResult<()> {
+        self.wal.check()?;
+        let entry = match self.last.lock().as_ref().filter(|_| self.has_schema) {
+            Some(last) => {
+                Entry::written_by(&self.name, |sink| A::write_state_delta(state, last, sink))
+            }
+            None => Entry::whole(&self.name, state),
+        };
+        *section.stage(self) = Some((state.clone(), entry));
+        Ok(())
+    }
+
+    fn apply_deferred_edits(&self, state: &mut A::State) {
+        // A state without a schema is usually hand-written, and may be costly to clone.
+        if !self.has_schema {
+            return;
+        }
+
+        // The cell's copy shares the collections, so it is dropped meanwhile. The lock is held throughout, because a
+        // compaction that found no state would leave the archetype out of the log.
+        let mut last = self.last.lock();
+        *last = None;
+        A::apply_deferred_edits(state);
+        *last = Some(state.clone());
     }
 }
 
@@ -35,6 +60,7 @@ struct StateCell<S: Serialize> {
     core: Arc<CellHeader>,
     wal: Wal,
     name: Arc<str>,
+    has_schema: bool,
     /// The state that the log holds, if any. Only the archetype's steps replace it, one at a time, so a staged delta
     /// cannot become stale.
     last: Mutex<Option<S>>,
@@ -134,6 +160,7 @@ impl<A: Archetype> Stepper<A> {
                 core: CellHeader::new(),
                 wal,
                 name,
+                has_schema,
                 last: Mutex::new(last),
             }))
         })?;
@@ -142,19 +169,8 @@ impl<A: Archetype> Stepper<A> {
         }
         archetype.on_recovery().map_err(io::Error::other)?;
 
-        let stage = move |state: &A::State, section: &mut Section| {
-            cell.wal.check()?;
-            let entry = match cell.last.lock().as_ref().filter(|_| has_schema) {
-                Some(last) => {
-                    Entry::written_by(&cell.name, |sink| A::write_state_delta(state, last, sink))
-                }
-                None => Entry::whole(&cell.name, state),
-            };
-            *section.stage(&cell) = Some((state.clone(), entry));
-            Ok(())
-        };
         Ok(Self {
-            store: Some(StateStore(Box::new(stage))),
+            store: Some(Box::new(cell)),
             ..Self::new(archetype)
         })
     }

@@ -124,7 +124,11 @@ impl<T: Data> Cell for VariableCell<T> {
 
     fn commit(&self, staged: &mut VariableStaging<T>) {
         if let (Some(value), true) = (staged.value.take(), staged.changed) {
-            *self.value.lock() = self.replay_changes(value);
+            let value = self.replay_changes(value);
+            let mut current = self.value.lock();
+            *current = value;
+            current.apply_deferred_edits();
+            drop(current);
             self.core.changed();
         }
     }
