@@ -1,5 +1,6 @@
 //! The clock, statistics and keys of both benchmarks.
 
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use mpcal_runtime::value::Value;
@@ -19,9 +20,14 @@ pub fn median(mut samples: Vec<f64>) -> f64 {
 }
 
 /// Returns a distinct string of 16 bytes for each number. Consecutive numbers give strings that sort far apart.
+///
+/// The environment variable `KEY_PREFIX` puts a common text before those bytes.
 pub fn key(number: usize) -> String {
+    static PREFIX: LazyLock<String> =
+        LazyLock::new(|| std::env::var("KEY_PREFIX").unwrap_or_default());
     format!(
-        "{:016x}",
+        "{}{:016x}",
+        *PREFIX,
         (number as u64).wrapping_mul(0x9E37_79B9_7F4A_7C15)
     )
 }
