@@ -12,15 +12,16 @@ use smallvec::{smallvec, SmallVec};
 
 use super::chunk::{Chunk, Item, Items};
 
-/// The maximum number of children of a branch. It is low because copying a branch updates each child's reference count.
-const MAX_CHILDREN: usize = 12;
+/// The maximum number of children of a branch. Wider branches make searches faster, but copying one updates each
+/// child's reference count, and allocators are slower for blocks above 1 KiB.
+const MAX_CHILDREN: usize = 19;
 
 const MIN_CHILDREN: usize = MAX_CHILDREN / 3;
 
 /// The children of a branch. Storing them inline saves an allocation and a cache miss on each level.
 pub(super) type Children = SmallVec<[Node; MAX_CHILDREN + 1]>;
 
-/// The [sort prefix](crate::Data::sort_prefix) of each separator of a branch, padded with `u128::MAX`.
+/// The [sort prefix](crate::Data::sort_prefix) of each separator of a branch.
 pub(super) type SortPrefixes = [u128; MAX_CHILDREN - 1];
 
 /// The operations that depend on the type of a tree's items.

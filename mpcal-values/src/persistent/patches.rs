@@ -1,7 +1,7 @@
 //! Deferred edits of a high tree that is shared.
 //!
 //! A step edits a clone of its state, so that it can be rolled back. Copying the path to a leaf would update the
-//! reference counts of about fifty nodes in a tree of a million items. Instead, the edit copies only the leaf, and
+//! reference counts of about sixty nodes in a tree of a million items. Instead, the edit copies only the leaf, and
 //! keeps it beside the tree as a *patch*. After the commit, the earlier version is gone, and the runtime has the
 //! patches applied in place. Otherwise, an edit that finds no room for another patch applies them by copying paths.
 //!

@@ -96,7 +96,6 @@ impl<K: Data> Sorted<K> {
 }
 
 pub(super) fn first_keys<K: Data>(nodes: &[Node], sort_prefixes: &mut SortPrefixes) -> Chunk {
-    sort_prefixes.fill(u128::MAX);
     let mut keys = Vec::with_capacity(nodes.len());
     for node in nodes {
         let (leaf, _) = node.leaf_at(0);
@@ -115,27 +114,31 @@ fn descend<'t>(
     count_passed: &dyn Fn(&Chunk, Range<usize>) -> usize,
 ) -> (&'t Node, usize) {
     super::visits::record(1);
+    let lowest = sort_prefix.unwrap_or(0);
+    let highest = sort_prefix.unwrap_or(u128::MAX);
+
     let mut node = tree.base();
     let mut position = 0;
     while let Node::Branch { branch, .. } = node {
         let children = &branch.children[..];
-        let mut tied = 0..children.len() - 1;
-        if let Some(wanted) = sort_prefix {
-            let known = &branch.sort_prefixes;
-            tied.start = known.iter().filter(|other| **other < wanted).count();
-            let equal = known[tied.clone()]
-                .iter()
-                .take_while(|other| **other == wanted);
-            tied.end = tied.start + equal.count();
+        let prefixes = &branch.sort_prefixes[..children.len() - 1];
+        let mut index = 0;
+        while index < prefixes.len() && prefixes[index] < lowest {
+            position += children[index].len();
+            index += 1;
         }
 
-        let mut index = tied.start;
-        if !tied.is_empty() {
-            let separators = branch.separators.as_ref();
-            index += count_passed(separators.expect("a sorted tree has separators"), tied);
+        let mut end = index;
+        while end < prefixes.len() && prefixes[end] <= highest {
+            end += 1;
         }
-        for skipped in &children[..index] {
-            position += skipped.len();
+        if end > index {
+            let separators = branch.separators.as_ref();
+            let separators = separators.expect("a sorted tree has separators");
+            for _ in 0..count_passed(separators, index..end) {
+                position += children[index].len();
+                index += 1;
+            }
         }
         node = &children[index];
     }

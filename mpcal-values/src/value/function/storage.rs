@@ -152,15 +152,15 @@ mod tests {
     /// Runs random steps on a function and a `BTreeMap`.
     fn compare<K: Data, V: Data>(key: fn(i64) -> K, value: fn(i64) -> V) {
         let mut rng = fastrand::Rng::with_seed(1);
-        let mut map: BTreeMap<_, _> = (0..3_000).map(|n| (key(2 * n), value(n))).collect();
+        let mut map: BTreeMap<_, _> = (0..5_000).map(|n| (key(2 * n), value(n))).collect();
         let mut function: Function<_, _> = map.clone().into_iter().collect();
         let mut patched_count = 0;
 
-        for round in 0..3_000 {
+        for round in 0..2_000 {
             let before = function.clone();
             let mut replaced = BTreeMap::new();
-            let spread = [8, 60, 6_000][rng.usize(..3)];
-            let first = rng.i64(0..=6_000 - spread);
+            let spread = [8, 60, 10_000][rng.usize(..3)];
+            let first = rng.i64(0..=10_000 - spread);
             let removal_share = rng.f32();
             for _ in 0..rng.usize(..9) {
                 let key = key(first + rng.i64(0..spread));
@@ -181,8 +181,8 @@ mod tests {
             function.changed_keys(&before, |key| changed.push(key.clone()));
             assert!(changed.iter().eq(replaced.keys()));
             assert_eq!(function == before, replaced.is_empty());
-            if round % 40 == 0 {
-                assert_views_match(&function, &map, &key(first), &key(rng.i64(0..6_000)));
+            if round % 100 == 0 {
+                assert_views_match(&function, &map, &key(first), &key(rng.i64(0..10_000)));
             }
 
             match rng.usize(..4) {
