@@ -15,7 +15,10 @@ use serde_json::{json, Value};
 use crate::cluster::{raftkv, text, Cluster, TIMEOUT};
 
 /// The releases whose program was recorded.
-const RELEASES: [&str; 2] = ["b166118", "13e1d832"];
+const RELEASES: [&str; 3] = ["b166118", "13e1d832", "c482939a"];
+
+/// The releases whose recording has users and a backup.
+const RELEASES_WITH_USERS: [&str; 2] = ["13e1d832", "c482939a"];
 
 fn file_of(release: &str, path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -159,45 +162,49 @@ fn assert_recorded_users(cluster: &Cluster) {
 
 #[test]
 fn released_users_keep_their_passwords_and_permissions() {
-    let mut cluster = recorded_cluster("13e1d832");
-    cluster.run_all();
-    cluster.leader();
-    assert_recorded_users(&cluster);
+    for release in RELEASES_WITH_USERS {
+        let mut cluster = recorded_cluster(release);
+        cluster.run_all();
+        cluster.leader();
+        assert_recorded_users(&cluster);
+    }
 }
 
 #[test]
 fn a_released_backup_is_restored_without_loss() {
-    let snapshot = |arguments: &[&str]| {
-        let backup = file_of("13e1d832", "files/raftkv/backup.db");
-        let output = Command::new(raftkv())
-            .arg("snapshot")
-            .args(arguments)
-            .arg(backup)
-            .output()
-            .unwrap();
-        assert!(output.status.success(), "{}", text(&output));
-        String::from_utf8(output.stdout).unwrap()
-    };
-    frozen::assert_has_fields(
-        &snapshot(&["status", "-w", "json"]),
-        &file_of("13e1d832", "files/raftkv/snapshot.json"),
-    );
+    for release in RELEASES_WITH_USERS {
+        let snapshot = |arguments: &[&str]| {
+            let backup = file_of(release, "files/raftkv/backup.db");
+            let output = Command::new(raftkv())
+                .arg("snapshot")
+                .args(arguments)
+                .arg(backup)
+                .output()
+                .unwrap();
+            assert!(output.status.success(), "{}", text(&output));
+            String::from_utf8(output.stdout).unwrap()
+        };
+        frozen::assert_has_fields(
+            &snapshot(&["status", "-w", "json"]),
+            &file_of(release, "files/raftkv/snapshot.json"),
+        );
 
-    let mut cluster = recorded_cluster("13e1d832");
-    fs::remove_dir_all(cluster.path("data")).unwrap();
-    for id in ["1", "2", "3"] {
-        snapshot(&[
-            "restore",
-            "--config",
-            cluster.path("cluster.toml").to_str().unwrap(),
-            "--id",
-            id,
-        ]);
+        let mut cluster = recorded_cluster(release);
+        fs::remove_dir_all(cluster.path("data")).unwrap();
+        for id in ["1", "2", "3"] {
+            snapshot(&[
+                "restore",
+                "--config",
+                cluster.path("cluster.toml").to_str().unwrap(),
+                "--id",
+                id,
+            ]);
+        }
+
+        cluster.run_all();
+        assert_recorded_keys(&cluster);
+        assert_recorded_users(&cluster);
     }
-
-    cluster.run_all();
-    assert_recorded_keys(&cluster);
-    assert_recorded_users(&cluster);
 }
 
 #[test]
