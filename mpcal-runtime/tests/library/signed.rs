@@ -9,7 +9,7 @@ use mpcal_runtime::host::Listener;
 use mpcal_runtime::resource::{
     Certificates, MailboxConfig, Mailboxes, Signed, SigningKey, Statement, VerifyingKey,
 };
-use mpcal_runtime::value::{Data, Function, Seq};
+use mpcal_runtime::value::{Data, Function, Seq, Str};
 use mpcal_runtime::MappingMacro;
 
 type SignedValues = Signed<i64, i64, i64>;
@@ -25,10 +25,8 @@ type ByzantineLinks<T> = Mailboxes<i64, Seq<Statement<i64, T, i64>>>;
 
 type Processes = BTreeMap<i64, (SocketAddr, VerifyingKey)>;
 
-/// Opens two honest processes, and the mailboxes of a third, Byzantine process.
-async fn processes<S, T: Data>(
-    honest: impl Fn(i64, Listener, &Processes) -> S,
-) -> (S, S, ByzantineLinks<T>) {
+/// Binds a port for each of the processes 1 to 3.
+async fn listen() -> (Vec<Listener>, Processes) {
     let mut listeners = Vec::new();
     let mut processes = BTreeMap::new();
     for id in 1..=3 {
@@ -41,6 +39,14 @@ async fn processes<S, T: Data>(
         );
         listeners.push(listener);
     }
+    (listeners, processes)
+}
+
+/// Opens two honest processes, and the mailboxes of a third, Byzantine process.
+async fn processes<S, T: Data>(
+    honest: impl Fn(i64, Listener, &Processes) -> S,
+) -> (S, S, ByzantineLinks<T>) {
+    let (listeners, processes) = listen().await;
     let mut listeners = listeners.into_iter();
     let mut open = |id| honest(id, listeners.next().unwrap(), &processes);
     let one = open(1);
@@ -182,4 +188,64 @@ async fn a_quorum_certificate_reaches_every_honest_process() {
         tokio::time::sleep(Duration::from_millis(1)).await;
     };
     assert_eq!(proven, Function::from_iter([(TOPIC, 5)]));
+}
+
+type SignedTexts = (Signed<i64, (i64, i64), Str>, Certificates<i64, i64, Str>);
+
+/// Opens the processes 1 to 3, of which two are a quorum. Process 3 has the configuration `third`.
+async fn signers_of_texts(third: MailboxConfig) -> [SignedTexts; 3] {
+    let (listeners, processes) = listen().await;
+    let mut listeners = listeners.into_iter();
+    let default = MailboxConfig::default();
+
+    [(1, &default), (2, &default), (3, &third)].map(|(id, config)| {
+        let listener = listeners.next().unwrap();
+        let topics = [(0, 1), (0, 2), (0, 3)];
+        Signed::certified(id, key(id), listener, &processes, topics, 2, config).unwrap()
+    })
+}
+
+/// Lets the processes 1 and 2 sign a text of `size` bytes, and waits for its certificate at the process `reader`.
+async fn assert_certified(signers: &mut [SignedTexts; 3], round: i64, size: usize, reader: usize) {
+    let text = Str::from("x".repeat(size));
+    for (signed, _) in &mut signers[..2] {
+        commit(|section| signed.write(section, &(0, round), text.clone()))
+            .await
+            .unwrap();
+    }
+
+    let (_, certificates) = &mut signers[reader - 1];
+    let certified = async {
+        while commit(|section| certificates.read(section, &0))
+            .await
+            .unwrap()
+            .get(&round)
+            != Some(&text)
+        {
+            tokio::time::sleep(Duration::from_millis(1)).await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(60), certified)
+        .await
+        .unwrap();
+}
+
+#[tokio::test]
+async fn a_statement_may_exceed_a_frame() {
+    let mut signers = signers_of_texts(MailboxConfig::default()).await;
+    assert_certified(&mut signers, 1, 1_100_000, 3).await;
+}
+
+#[tokio::test]
+async fn a_receiver_with_a_small_frame_fails_no_step() {
+    let small = MailboxConfig {
+        max_frame: 4096,
+        ..MailboxConfig::default()
+    };
+    let mut signers = signers_of_texts(small).await;
+
+    // After the first round, a sender knows the limit of process 3.
+    assert_certified(&mut signers, 1, 1, 3).await;
+    assert_certified(&mut signers, 2, 5000, 2).await;
+    assert_certified(&mut signers, 3, 1, 2).await;
 }

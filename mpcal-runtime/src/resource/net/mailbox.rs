@@ -61,7 +61,7 @@
 //!
 //! # Large messages
 //!
-//! With [`MailboxesBuilder::max_message`], a message that does not fit in a frame travels in chunks, and holds up only
+//! Up to [`MailboxesBuilder::max_message`], a message that does not fit in a frame travels in chunks, and holds up only
 //! the later messages to its own mailbox. With [`MailboxesBuilder::bulk`], it does not even hold up those.
 //!
 //! # Different message types
@@ -185,8 +185,9 @@ pub struct MailboxConfig {
     pub max_messages: usize,
     /// The maximum size of a frame in bytes. Default: 1 MiB.
     ///
-    /// Sending a message that exceeds the sender's or the receiver's limit is an error in the sending critical section.
-    /// With relaxed delivery, an oversized message is instead dropped and logged when it is due to be sent.
+    /// With the default on both nodes, a message of up to 1 GiB travels in chunks, and a larger one waits in its outbox
+    /// with a warning. Any other value also limits messages: a larger one is an error in the sending critical section.
+    /// With relaxed delivery, a message that exceeds a frame is instead dropped and logged when it is due to be sent.
     /// [`MailboxesBuilder::max_message`] allows larger messages.
     pub max_frame: usize,
     /// The maximum number of authenticated inbound connections. Default: 1024.
@@ -222,7 +223,7 @@ impl Default for MailboxConfig {
             inbox_capacity: 1024,
             outbox_capacity: 1024,
             max_messages: 1 << 16,
-            max_frame: 1 << 20,
+            max_frame: payload::DEFAULT_FRAME,
             max_connections: 1024,
             handshake_timeout: Duration::from_secs(5),
             heartbeat: Duration::from_secs(5),

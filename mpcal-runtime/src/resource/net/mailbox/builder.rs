@@ -90,13 +90,13 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
     }
 
     /// Allows messages of up to `bytes` bytes, even if they exceed [`MailboxConfig::max_frame`]. Both nodes must allow
-    /// a message's size.
+    /// a message's size. The default is 1 GiB, unless delivery is relaxed or `max_frame` has been changed.
     ///
     /// A message that does not fit in a frame is sent in chunks, which take turns with the messages to other mailboxes.
     /// Each node holds one serialized copy. If the connection breaks, the message starts again from its first chunk or,
     /// with relaxed delivery, is lost. A node of wire version 5 accepts no chunks.
     pub fn max_message(mut self, bytes: usize) -> Self {
-        self.routes.limits.max_message = bytes;
+        self.routes.limits.max_message = Some(bytes);
         self
     }
 
@@ -128,19 +128,25 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
         self
     }
 
+    /// Lets a reliable message wait in its outbox, rather than fail its step, even if it exceeds a configured limit.
+    pub(crate) fn hold_oversized(mut self) -> Self {
+        self.routes.limits.always_holds = true;
+        self
+    }
+
     /// Sets the limits in bytes for a link of a generated node, whose setting `max_message` is `configured` or 0.
     ///
     /// A model can repeat and combine requests that it has acknowledged, so no limit on requests bounds its messages.
     /// A step that failed for a message's size would fail again after each restart.
-    pub(crate) fn link_limits(mut self, configured: usize) -> Self {
+    pub(crate) fn link_limits(self, configured: usize) -> Self {
         // Messages of the configured size can always fill the link's capacity, as they can in the model.
         let usual_size = configured.max(self.config.max_frame);
         let queue_bytes = usual_size
             .saturating_mul(self.config.outbox_capacity)
             .max(MAX_MESSAGE);
 
-        self.routes.limits.holds_oversized = true;
-        self.max_message(configured.max(MAX_MESSAGE))
+        self.hold_oversized()
+            .max_message(configured.max(MAX_MESSAGE))
             .max_queued_bytes(queue_bytes)
             .max_unread_bytes(queue_bytes)
     }
@@ -358,8 +364,9 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
             return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
         }
         let mut versions = Versions::new::<K, M>(&config, upgrades);
-        if options.limits.max_message > 0 {
-            versions.own.max_message = options.limits.max_message.max(config.max_frame) as u64;
+        let chunked_size = options.limits.chunked_size(&config);
+        if chunked_size > 0 {
+            versions.own.max_message = chunked_size.max(config.max_frame) as u64;
         }
         let unread = UnreadBytes::new(
             options
@@ -494,11 +501,9 @@ mod tests {
     use crate::MappingMacro;
 
     type Texts = Mailboxes<i64, Str>;
+    type Builder = MailboxesBuilder<i64, Str>;
 
-    async fn receiver(
-        builder: MailboxesBuilder<i64, Str>,
-        peers: &Peers<i64>,
-    ) -> io::Result<Texts> {
+    async fn receiver(builder: Builder, peers: &Peers<i64>) -> io::Result<Texts> {
         let listener = Listener::bind(([127, 0, 0, 1], 0).into()).await?;
         peers.insert(1, Address::from(listener.local_addr()?));
         builder.listener(listener).local([1]).open()
@@ -513,13 +518,22 @@ mod tests {
         }
     }
 
-    /// The first receiver accepts no chunks, like a generated node of 0.1.3.
     #[tokio::test]
     async fn a_link_holds_a_large_message_until_its_receiver_is_upgraded() -> io::Result<()> {
+        assert_holds(|builder| builder.link_limits(0)).await
+    }
+
+    #[tokio::test]
+    async fn default_mailboxes_hold_a_large_message_too() -> io::Result<()> {
+        assert_holds(|builder| builder).await
+    }
+
+    /// The first receiver accepts no chunks, like a node of 0.1.3.
+    async fn assert_holds(configure: fn(Builder) -> Builder) -> io::Result<()> {
         let builder = || Texts::builder(&MailboxConfig::default());
         let peers = Peers::new();
-        let mut old = receiver(builder(), &peers).await?;
-        let mut sender = builder().link_limits(0).peers(&peers).open()?;
+        let mut old = receiver(builder().max_message(0), &peers).await?;
+        let mut sender = configure(builder()).peers(&peers).open()?;
         let mut send = async |size| {
             let text = Str::from("x".repeat(size));
             let step = commit(|section| sender.write(section, &1, text.clone()));
@@ -534,7 +548,7 @@ mod tests {
             drop(old);
 
             // The first message comes again if its acknowledgement was lost.
-            let mut new = receiver(builder().link_limits(0), &peers).await?;
+            let mut new = receiver(configure(builder()), &peers).await?;
             while next_size(&mut new).await != 2_000_000 {}
             assert_eq!(next_size(&mut new).await, 2_000_001);
             Ok(())

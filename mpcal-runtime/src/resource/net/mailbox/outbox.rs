@@ -16,7 +16,9 @@ pub(crate) use self::draining::DrainGoal;
 use self::messages::Messages;
 pub(super) use self::sending::{SendStatus, Target};
 use super::notify::MailboxNotify;
-use super::payload::{encoder, BulkStage, ByteLimits, Payload, Transfer, LARGE};
+use super::payload::{
+    encoder, is_configured, BulkStage, ByteLimits, OversizePolicy, Payload, Transfer, LARGE,
+};
 use super::persistence::{
     MailboxStore, RecoveredMailbox, StoredMessages, Watermarks, LOCAL_SENDER,
 };
@@ -24,10 +26,14 @@ use super::wire;
 use super::{Delivery, MailboxConfig, Message};
 use crate::base::encoding::encoded_size;
 use crate::base::error::{Abort, Error, StepResult};
+use crate::host::log_warning;
 use crate::measure::Gauge;
 use crate::resource::local::waiters::Waiters;
 use crate::txn::cell::{Cell, CellHeader};
 use crate::wal::{ChangeEmitter, Entry, FlushBarrier, LoggedResource, Wal};
+
+const OVERSIZE_REMEDY: &str =
+    "upgrade the receiver if it runs 0.1.3 or earlier, or else raise `max_frame` or `max_message` on both nodes";
 
 /// The queue of outgoing messages for one remote mailbox.
 pub(super) struct Outbox {
@@ -36,7 +42,15 @@ pub(super) struct Outbox {
     capacity: usize,
     /// This node's maximum frame size in bytes.
     max_frame: usize,
-    limits: ByteLimits,
+    /// This node's limit in bytes on a message in chunks, or 0 if it sends no chunks.
+    chunked_size: usize,
+    /// The size in bytes of the queued messages at which the outbox is full.
+    max_queued: Option<usize>,
+    policy: OversizePolicy,
+    /// `true` if the receiver reported a configured limit on messages in its latest handshake.
+    is_receiver_limited: AtomicBool,
+    /// `true` if [`post`](Self::post) has warned of an oversized message since that handshake.
+    has_warned: AtomicBool,
     /// The size in bytes of the largest message that this outbox can send. It must satisfy the limits of both this node
     /// and the receiving node. The receiving node reports its limit when a connection is established.
     max_message: AtomicUsize,
@@ -117,6 +131,7 @@ impl Outbox {
 
         // Any recovered message may have been sent before the restart, so its acknowledgement must be accepted.
         let next = taken + 1 + messages.len() as u64;
+        let chunked_size = limits.chunked_size(config);
         Self {
             core: CellHeader::new(),
             queue: Mutex::new(SendQueue {
@@ -133,12 +148,16 @@ impl Outbox {
             }),
             capacity: config.outbox_capacity.max(1),
             max_frame: config.max_frame,
-            limits,
+            chunked_size,
+            max_queued: limits.max_queued,
+            policy: limits.policy(config),
+            is_receiver_limited: AtomicBool::new(false),
+            has_warned: AtomicBool::new(false),
             max_message: AtomicUsize::new(
                 config
                     .max_frame
                     .saturating_sub(wire::OVERHEAD)
-                    .max(limits.max_message),
+                    .max(chunked_size),
             ),
             length,
             name,
@@ -168,7 +187,7 @@ impl Outbox {
             let queue = self.queue.lock();
             (queue.messages.len(), queue.oversized, self.is_heavy(&queue))
         };
-        if let Some(size) = oversized.filter(|_| !self.limits.holds_oversized) {
+        if let Some(size) = oversized.filter(|_| !self.holds_oversized()) {
             return Err(self.too_large(size));
         }
         if length + staged.messages.len() >= self.capacity.min(bound) || is_heavy {
@@ -199,7 +218,7 @@ impl Outbox {
         };
 
         let is_oversized = encoded.len() > self.max_message.load(Ordering::Relaxed);
-        if is_oversized && !self.limits.holds_oversized {
+        if is_oversized && !self.holds_oversized() {
             return Err(self.too_large(encoded.len()));
         }
         Ok(Payload::Ready(encoded.into()))
@@ -211,7 +230,7 @@ impl Outbox {
         }
 
         // Measuring takes a pass over the message, which only a limit in bytes justifies.
-        let size = self.limits.max_queued.and_then(|_| encoded_size(message));
+        let size = self.max_queued.and_then(|_| encoded_size(message));
         Payload::Large(encoder(message), size.unwrap_or(LARGE))
     }
 
@@ -224,6 +243,15 @@ impl Outbox {
     pub(super) fn next_sequence(&self) -> u64 {
         let queue = self.queue.lock();
         queue.first + queue.messages.len() as u64
+    }
+
+    /// Returns `true` if a reliable message that is too large waits, and `false` if it fails its critical section.
+    fn holds_oversized(&self) -> bool {
+        match self.policy {
+            OversizePolicy::Fail => false,
+            OversizePolicy::Hold => true,
+            OversizePolicy::FollowReceiver => !self.is_receiver_limited.load(Ordering::Relaxed),
+        }
     }
 
     fn too_large(&self, size: usize) -> Abort {
@@ -239,17 +267,30 @@ impl Outbox {
     /// Returns `true` if the messages in `queue` exceed the limit in bytes.
     fn is_heavy(&self, queue: &SendQueue) -> bool {
         let queued = queue.messages.byte_count();
-        self.limits.max_queued.is_some_and(|most| queued > most)
+        self.max_queued.is_some_and(|most| queued > most)
     }
 
     /// Queues a message, or returns `false` if the message is too large or the outbox is full. This method is for code
     /// that runs outside critical sections.
     pub(super) fn post(&self, message: &impl Message, marks: &FlushBarrier) -> bool {
         let encoded = wire::encode(message);
+        let size = encoded.len();
+        let most = self.max_message.load(Ordering::Relaxed);
+        if size > most {
+            // A protocol that retransmits would otherwise wait forever without a sign.
+            if !self.has_warned.swap(true, Ordering::Relaxed) {
+                let name = &self.name;
+                log_warning(&format!(
+                    "dropped a message of {size} bytes to mailbox {name}, because the connection carries at most \
+                     {most}: {OVERSIZE_REMEDY}"
+                ));
+            }
+            return false;
+        }
+
         {
             let mut queue = self.queue.lock();
-            let is_full = queue.messages.len() >= self.capacity || self.is_heavy(&queue);
-            if is_full || encoded.len() > self.max_message.load(Ordering::Relaxed) {
+            if queue.messages.len() >= self.capacity || self.is_heavy(&queue) {
                 return false;
             }
             queue
@@ -297,9 +338,13 @@ impl Outbox {
     pub(super) fn resume(&self, known: wire::ResumePoint, max_frame: usize, max_message: usize) {
         let max_payload = self.max_frame.min(max_frame).saturating_sub(wire::OVERHEAD);
         self.max_message.store(
-            max_payload.max(max_message.min(self.limits.max_message)),
+            max_payload.max(max_message.min(self.chunked_size)),
             Ordering::Relaxed,
         );
+        self.is_receiver_limited
+            .store(is_configured(max_frame, max_message), Ordering::Relaxed);
+        self.has_warned.store(false, Ordering::Relaxed);
+
         self.record_connection(known.arrived);
         let sent = self.queue.lock().next - 1;
         self.acknowledge(known.taken.min(sent));

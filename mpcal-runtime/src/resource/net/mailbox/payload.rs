@@ -3,7 +3,7 @@
 use bytes::{Bytes, BytesMut};
 
 use super::wire::{self, Frame};
-use super::Message;
+use super::{MailboxConfig, Message};
 use crate::base::encoding::encode_exact;
 
 /// The size in bytes above which a message is encoded in the background if delivery is relaxed. A message of this size
@@ -13,7 +13,10 @@ pub(super) const LARGE: usize = 1 << 20;
 /// The largest number of a message's bytes in one chunk. Other messages wait for at most one chunk of each transfer.
 const CHUNK: usize = 1 << 16;
 
-/// The size in bytes of the largest message between generated nodes or between replicas, unless a setting raises it.
+/// The default of [`MailboxConfig::max_frame`].
+pub(super) const DEFAULT_FRAME: usize = 1 << 20;
+
+/// The size in bytes of the largest message in chunks, unless a setting gives another.
 pub(super) const MAX_MESSAGE: usize = 1 << 30;
 
 /// The size in bytes of the queued messages at which a protocol that retransmits loses further ones.
@@ -22,14 +25,57 @@ pub(super) const MAX_RETRANSMITTED: usize = 64 << 20;
 /// The limits in bytes that a [`MailboxesBuilder`](super::MailboxesBuilder) adds to the configuration.
 #[derive(Clone, Copy, Default)]
 pub(super) struct ByteLimits {
-    /// The size of the largest message that may travel in chunks, or 0 if none may.
-    pub(super) max_message: usize,
+    /// The size of the largest message that may travel in chunks, if the builder has set one.
+    pub(super) max_message: Option<usize>,
     /// The size of the queued messages at which an outbox is full.
     pub(super) max_queued: Option<usize>,
     /// The size of the unread messages at which a relaxed receiver drops large messages.
     pub(super) max_unread: Option<usize>,
-    /// `true` if a reliable message that is too large waits in its outbox, and `false` if it fails its critical section.
-    pub(super) holds_oversized: bool,
+    /// `true` if a message's size never fails a critical section, whatever limits the nodes have configured.
+    pub(super) always_holds: bool,
+}
+
+/// The treatment of a reliable message that its connection cannot carry.
+#[derive(Clone, Copy)]
+pub(super) enum OversizePolicy {
+    /// The message fails its critical section.
+    Fail,
+    /// The message waits in its outbox.
+    Hold,
+    /// The message waits, unless the receiver has configured a limit.
+    FollowReceiver,
+}
+
+impl ByteLimits {
+    /// Returns the size of the largest message that may travel in chunks, or 0 if none may.
+    pub(super) fn chunked_size(&self, config: &MailboxConfig) -> usize {
+        if self.is_default(config) && config.delivery.is_reliable() {
+            MAX_MESSAGE
+        } else {
+            self.max_message.unwrap_or(0)
+        }
+    }
+
+    /// Returns the policy for oversized messages. A durable process repeats a failed step after each restart, so only
+    /// a limit that the program has chosen may fail one.
+    pub(super) fn policy(&self, config: &MailboxConfig) -> OversizePolicy {
+        if self.always_holds {
+            OversizePolicy::Hold
+        } else if self.is_default(config) {
+            OversizePolicy::FollowReceiver
+        } else {
+            OversizePolicy::Fail
+        }
+    }
+
+    fn is_default(&self, config: &MailboxConfig) -> bool {
+        self.max_message.is_none() && config.max_frame == DEFAULT_FRAME
+    }
+}
+
+/// Returns `true` if the limits in a peer's handshake are not the defaults. Up to 0.1.3, the default was no chunks.
+pub(super) fn is_configured(max_frame: usize, max_message: usize) -> bool {
+    max_frame != DEFAULT_FRAME || ![0, MAX_MESSAGE].contains(&max_message)
 }
 
 /// A closure that serializes a message. It runs when the message is due to be sent, so that the critical section does

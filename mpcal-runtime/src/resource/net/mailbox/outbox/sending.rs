@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
 
-use super::{Outbox, SendQueue};
+use super::{Outbox, SendQueue, OVERSIZE_REMEDY};
 use crate::host::{log_warning, run_apart};
 use crate::resource::net::mailbox::payload::{BulkStage, Encoder, Payload, Transfer};
 use crate::resource::net::mailbox::schema::Translator;
@@ -169,7 +169,7 @@ impl Outbox {
             Some(bytes) if bytes.len() <= most => bytes,
             Some(bytes) if self.delivery.is_reliable() => {
                 let is_new = queue.oversized.replace(bytes.len()).is_none();
-                if is_new && self.limits.holds_oversized {
+                if is_new && self.holds_oversized() {
                     self.warn_oversized(bytes.len(), most);
                 }
                 return None;
@@ -213,7 +213,7 @@ impl Outbox {
         let name = &self.name;
         log_warning(&format!(
             "messages to mailbox {name} wait, because the next has {size} bytes and the connection carries at most \
-             {most}: upgrade the receiver if it runs 0.1.3 or earlier, or else raise `max_message` on both nodes"
+             {most}: {OVERSIZE_REMEDY}"
         ));
     }
 
