@@ -28,7 +28,7 @@ pub use crdt::{
 pub use durable::files::Files;
 pub use durable::{Durable, DurableLog};
 pub use local::batched::Batched;
-pub(crate) use local::channel::backlog::Backlog;
+pub(crate) use local::channel::{backlog::Backlog, SizeLimit};
 pub use local::channel::{input, link, output, Input, InputSender, Output, OutputReceiver};
 pub use local::client::{AnswerError, Client};
 pub use local::dummy::{Dummy, Placeholder};

@@ -23,12 +23,15 @@ use crate::host::{self, Address, Boxed, Channels, Listener, Members};
 use crate::resource::{
     self, Delivery, FailureDetector, Input, MailboxConfig, Mailboxes, Message, Output, Peers,
 };
-use crate::resource::{DrainGoal, Tunnels};
+use crate::resource::{DrainGoal, SizeLimit, Tunnels};
 use crate::value::{Data, Value};
 use crate::wal::Wal;
 
 /// The channel of a node's port on which it serves heartbeats. No variable has this name.
 pub(super) const HEARTBEATS: &str = "mpcal.heartbeats";
+
+/// The size in bytes of the largest request, unless a setting gives another.
+const MAX_REQUEST: usize = 64 << 20;
 
 /// The name under which a process's final state is among the handles of its parameters.
 pub(super) const FINAL_STATE: &str = "final state";
@@ -623,6 +626,25 @@ impl Target {
             .cloned()
             .unwrap_or_default()
     }
+
+    /// Returns the size in bytes of the largest request. Unless the parameter has a limit, a request may be as large as
+    /// the messages for which any link is configured, because it could travel on any of them.
+    pub(super) fn request_limit(&self, core: &NodeCore) -> SizeLimit {
+        let settings = &core.cluster.settings;
+        let link_limit = |variable: &&str| {
+            let link = settings
+                .resources
+                .get(*variable)
+                .cloned()
+                .unwrap_or_default();
+            let max_frame = link.max_frame.unwrap_or(settings.mailboxes.max_frame);
+            link.max_message.unwrap_or(MAX_REQUEST).max(max_frame)
+        };
+
+        let of_links = core.plan.links.keys().map(link_limit).max();
+        let of_parameter = self.settings(core).max_message;
+        SizeLimit(Some(of_parameter.or(of_links).unwrap_or(MAX_REQUEST)))
+    }
 }
 
 /// The argument of a `bind_` method's closure: the [`Process`] whose parameter is being bound, and the means to build a
@@ -664,7 +686,7 @@ impl<C: Any + Send + Sync, I: Data> BindContext<C, I> {
     /// Never fails. The result has the type that a `bind_` method expects, as in `.bind_wish(BindContext::input)`.
     pub fn input<T: Data>(&self) -> Result<Input<T>, BoxError> {
         let (sender, queue) = resource::input(self.settings().capacity.unwrap_or(CAPACITY));
-        self.provide(sender);
+        self.provide(sender.with_limit(self.target.request_limit(self.core())));
         Ok(queue)
     }
 

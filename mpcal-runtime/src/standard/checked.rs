@@ -1,11 +1,10 @@
-//! The handles of a parameter that is mapped via `Requests(Choices, Accepted)`. They refuse all other requests.
+//! The handles that return the reason for refusing a request: its size, or the set in `Requests(Choices, Accepted)`.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use super::ClientHandle;
-use crate::base::encoding::encoded_size;
-use crate::resource::{AnswerError, InputSender};
+use crate::resource::{AnswerError, InputSender, SizeLimit};
 use crate::value::opaque::readable;
 use crate::value::{Data, Eval, EvalError};
 
@@ -58,16 +57,14 @@ pub(crate) struct AcceptedSet<T> {
 /// The tests that a request must pass before a process can read it.
 #[derive(Clone)]
 pub(crate) struct RequestFilter<T> {
-    /// The size in bytes of the largest request.
-    pub(crate) limit: usize,
+    pub(crate) limit: SizeLimit,
     pub(crate) accepted: Option<AcceptedSet<T>>,
 }
 
 impl<T: Data> RequestFilter<T> {
     /// Fails unless `request` is known to pass all tests.
     pub(crate) fn check(&self, request: &T) -> Result<(), RequestError> {
-        let limit = self.limit;
-        if let Some(size) = encoded_size(request).filter(|size| *size > limit) {
+        if let Some((size, limit)) = self.limit.excess(request) {
             return Err(RequestError::TooLarge { size, limit });
         }
 
@@ -95,6 +92,20 @@ impl<T: Data> RequestFilter<T> {
 pub struct CheckedClient<Request: Data, Reply: Data> {
     pub(crate) client: ClientHandle<Request, Reply>,
     pub(crate) filter: RequestFilter<Request>,
+}
+
+impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
+    /// Returns a handle to the same queues that reports an oversized request as [`RequestError::TooLarge`].
+    #[must_use]
+    pub fn checked(&self) -> CheckedClient<Request, Reply> {
+        CheckedClient {
+            client: self.with_limit(SizeLimit::NONE),
+            filter: RequestFilter {
+                limit: self.limit,
+                accepted: None,
+            },
+        }
+    }
 }
 
 impl<Request: Data, Reply: Data> CheckedClient<Request, Reply> {
@@ -134,6 +145,20 @@ impl<Request: Data, Reply: Data> CheckedClient<Request, Reply> {
 pub struct CheckedSender<Request: Data> {
     pub(crate) sender: InputSender<Request>,
     pub(crate) filter: RequestFilter<Request>,
+}
+
+impl<Request: Data> InputSender<Request> {
+    /// Returns a sender to the same channel that reports an oversized request as [`RequestError::TooLarge`].
+    #[must_use]
+    pub fn checked(&self) -> CheckedSender<Request> {
+        CheckedSender {
+            sender: self.with_limit(SizeLimit::NONE),
+            filter: RequestFilter {
+                limit: self.limit,
+                accepted: None,
+            },
+        }
+    }
 }
 
 impl<Request: Data> CheckedSender<Request> {

@@ -16,7 +16,9 @@ use parking_lot::Mutex;
 use self::pairing::{Pairing, NO_KEY};
 use crate::base::error::{Error, StepResult};
 use crate::host;
-use crate::resource::{input, AnswerError, Backlog, Client, Durable, Input, InputSender};
+use crate::resource::{
+    input, AnswerError, Backlog, Client, Durable, Input, InputSender, SizeLimit,
+};
 use crate::txn::mapping::{Durability, MappingMacro};
 use crate::txn::section::Section;
 use crate::value::{Data, Schema, Str, Value};
@@ -35,6 +37,9 @@ const ID_FIELD: &str = "requestId";
 ///   requests can overlap is treated more strictly: a reply that could answer several calls is logged and dropped.
 ///
 /// A reply is delivered once its step is durable. It is dropped if no call waits for it.
+///
+/// The handle that a generated node provides refuses a request above the setting `max_message`, and logs a warning.
+/// Use [`checked`](Self::checked) to get an error with that reason instead.
 ///
 /// # Examples
 /// ```
@@ -67,7 +72,10 @@ const ID_FIELD: &str = "requestId";
 /// # }
 /// ```
 #[derive(Clone)]
-pub struct ClientHandle<Request: Data, Reply: Data>(Arc<HandleState<Request, Reply>>);
+pub struct ClientHandle<Request: Data, Reply: Data> {
+    state: Arc<HandleState<Request, Reply>>,
+    pub(super) limit: SizeLimit,
+}
 
 struct HandleState<Request: Data, Reply: Data> {
     client: Client<Value, (Value, Request), (Value, Reply)>,
@@ -135,7 +143,7 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
         );
         // A random start keeps keys apart from those of other nodes and earlier runs. JSON numbers hold 53 bits.
         let first_key = host::unique().map_or(0, |random| (random >> 12) as i64) + 1;
-        Self(Arc::new(HandleState {
+        let state = Arc::new(HandleState {
             client,
             sender,
             requests,
@@ -143,14 +151,26 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
             may_have_id: may_have_id::<Request>(),
             next_key: AtomicI64::new(first_key),
             pairings: Mutex::default(),
-        }))
+        });
+        Self {
+            state,
+            limit: SizeLimit::NONE,
+        }
+    }
+
+    /// Returns a handle to the same queues that has another limit.
+    pub(crate) fn with_limit(&self, limit: SizeLimit) -> Self {
+        Self {
+            state: self.state.clone(),
+            limit,
+        }
     }
 
     /// Returns a resource for a parameter that is mapped via `Requests`.
     #[must_use]
     pub fn requests(&self) -> RequestQueue<Request> {
         RequestQueue {
-            queue: self.0.requests.clone(),
+            queue: self.state.requests.clone(),
             pairing: self.pairing(),
         }
     }
@@ -159,7 +179,7 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
     #[must_use]
     pub fn replies(&self) -> ReplyQueue<Reply> {
         ReplyQueue {
-            queue: self.0.replies.clone(),
+            queue: self.state.replies.clone(),
             pairing: self.pairing(),
         }
     }
@@ -168,32 +188,42 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
     ///
     /// # Errors
     /// Returns [`AnswerError::TimedOut`] if no reply arrives in time, in which case the request may still be executed.
-    /// Returns [`AnswerError::KeyInUse`] if an unanswered request has the same `requestId`.
+    /// Returns [`AnswerError::KeyInUse`] if the request was not submitted, because it is too large or an unanswered
+    /// request has the same `requestId`.
     ///
     /// # Cancel safety
     /// Dropping the future has the same effect as a time-out.
     pub async fn call(&self, request: Request, limit: Duration) -> Result<Reply, AnswerError> {
         let (key, request) = self.with_key(request);
-        self.0
+
+        // `AnswerError` is exhaustive. Callers retry after `TimedOut`, and only this variant means "not submitted".
+        if !self.limit.admits(&request) {
+            return Err(AnswerError::KeyInUse);
+        }
+
+        self.state
             .client
             .call(key.clone(), (key, request), limit)
             .await
             .map(|(_, reply)| reply)
     }
 
-    /// Submits `request` without waiting for a reply. Waits while the queue is full.
+    /// Submits `request` without waiting for a reply. Waits while the queue is full. A request that is too large is
+    /// logged and dropped.
     ///
     /// # Cancel safety
     /// This method is cancel safe. If the future is dropped, the request was not submitted.
     pub async fn send(&self, request: Request) {
         let (_, request) = self.with_key(request);
-        self.0.sender.send((NO_KEY, request)).await;
+        if self.limit.admits(&request) {
+            self.state.sender.send((NO_KEY, request)).await;
+        }
     }
 
     /// Declares that `process` may read a request before it has answered the previous one. `open_count` stores the
     /// number of its unanswered calls, if it still answers them after a crash.
     pub(crate) fn expect_overlap(&self, process: Value, open_count: Option<Durable<i64>>) {
-        self.0
+        self.state
             .pairings
             .lock()
             .insert(process, Pairing::overlapping(open_count));
@@ -201,15 +231,15 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
 
     fn pairing(&self) -> PairingCache {
         PairingCache {
-            handle: self.0.clone(),
+            handle: self.state.clone(),
             cached: None,
         }
     }
 
     /// Chooses the correlation key of `request`, and stores the key in the request if its `requestId` is 0.
     pub(super) fn with_key(&self, request: Request) -> (Value, Request) {
-        let key = Value::Int(self.0.next_key.fetch_add(1, Ordering::Relaxed));
-        let Some(Value::Function(mut fields)) = self.0.may_have_id.then(|| request.to_value())
+        let key = Value::Int(self.state.next_key.fetch_add(1, Ordering::Relaxed));
+        let Some(Value::Function(mut fields)) = self.state.may_have_id.then(|| request.to_value())
         else {
             return (key, request);
         };

@@ -19,9 +19,6 @@ use crate::value::{Data, Eval, Value};
 /// The name under which a process's [`ClientHandle`] is among the handles of its parameters.
 const CLIENT: &str = "client handle";
 
-/// The size in bytes of the largest request, unless a setting gives another.
-const MAX_REQUEST: usize = 64 << 20;
-
 const REQUEST_SETTINGS: &[&str] = &["capacity", "max_message"];
 
 /// The requests and replies that no Rust code serves, and that `main` connects to standard input and output.
@@ -126,25 +123,6 @@ impl Usage {
             .capacity
             .unwrap_or(CAPACITY)
     }
-
-    /// Returns the size in bytes of the largest request. Unless the parameter has a limit, a request may be as large as
-    /// the messages for which any link is configured, because it could travel on any of them.
-    fn request_limit(&self, Start { core, .. }: &Start<'_>) -> usize {
-        let settings = &core.cluster.settings;
-        let link_limit = |variable: &&str| {
-            let link = settings
-                .resources
-                .get(*variable)
-                .cloned()
-                .unwrap_or_default();
-            let max_frame = link.max_frame.unwrap_or(settings.mailboxes.max_frame);
-            link.max_message.unwrap_or(MAX_REQUEST).max(max_frame)
-        };
-
-        let of_links = core.plan.links.keys().map(link_limit).max();
-        let of_parameter = self.target.settings(core).max_message;
-        of_parameter.or(of_links).unwrap_or(MAX_REQUEST)
-    }
 }
 
 /// A parameter that is mapped via `Requests`, with the facts that the compiler has found about it.
@@ -232,9 +210,11 @@ impl<I: Data, R: Data, W: Data> RequestParameter<'_, '_, I, R, W> {
 
                 let queue = client.requests();
                 core.provide(target.process, CLIENT, client.clone());
+
+                let limit = target.request_limit(core);
                 if self.is_declared {
                     let filter = RequestFilter {
-                        limit: usage.request_limit(start),
+                        limit,
                         accepted: self.accepted,
                     };
                     core.provide(
@@ -243,7 +223,7 @@ impl<I: Data, R: Data, W: Data> RequestParameter<'_, '_, I, R, W> {
                         CheckedClient { client, filter },
                     );
                 } else {
-                    core.provide(target.process, target.parameter, client);
+                    core.provide(target.process, target.parameter, client.with_limit(limit));
                 }
                 Ok(adapt(AnyIndex::<_, I>::new(queue)))
             },
@@ -259,8 +239,9 @@ impl<I: Data, R: Data, W: Data> RequestParameter<'_, '_, I, R, W> {
             |usage @ Usage { target, .. }, start @ Start { core, .. }| {
                 let (sender, queue) =
                     core.shared(&name, || Ok::<_, Error>(input::<R>(usage.capacity(start))))?;
+                let limit = target.request_limit(core);
                 let filter = RequestFilter {
-                    limit: usage.request_limit(start),
+                    limit,
                     accepted: self.accepted,
                 };
                 if let Some(Console(ports)) = usage.console(start) {
@@ -279,7 +260,7 @@ impl<I: Data, R: Data, W: Data> RequestParameter<'_, '_, I, R, W> {
                         CheckedSender { sender, filter },
                     );
                 } else {
-                    core.provide(target.process, target.parameter, sender);
+                    core.provide(target.process, target.parameter, sender.with_limit(limit));
                 }
                 Ok(adapt(AnyIndex::<_, I>::new(queue)))
             },

@@ -13,7 +13,9 @@ pub(in crate::resource) mod backlog;
 use std::sync::Arc;
 
 use super::queue::Queue;
+use crate::base::encoding::encoded_size;
 use crate::base::error::{Error, StepResult};
+use crate::host::log_warning;
 use crate::txn::mapping::{Durability, MappingMacro};
 use crate::txn::section::Section;
 use crate::value::Data;
@@ -44,7 +46,11 @@ use crate::value::Data;
 #[must_use]
 pub fn input<T: Data>(capacity: usize) -> (InputSender<T>, Input<T>) {
     let queue = Arc::new(Queue::new(capacity));
-    (InputSender(queue.clone()), Input(queue))
+    let sender = InputSender {
+        queue: queue.clone(),
+        limit: SizeLimit::NONE,
+    };
+    (sender, Input(queue))
 }
 
 /// Creates a channel from an archetype to the application. The channel holds at most `capacity` values.
@@ -61,8 +67,42 @@ pub fn link<T: Data>(capacity: usize) -> (Output<T>, Input<T>) {
     (Output(queue.clone()), Input(queue))
 }
 
+/// The limit in bytes on the encoding of a request, if there is one.
+#[derive(Clone, Copy)]
+pub(crate) struct SizeLimit(pub(crate) Option<usize>);
+
+impl SizeLimit {
+    pub(crate) const NONE: Self = Self(None);
+
+    /// Returns the size of `request` and the limit, if the size exceeds it.
+    pub(crate) fn excess(self, request: &impl Data) -> Option<(usize, usize)> {
+        let limit = self.0?;
+        let size = encoded_size(request)?;
+        (size > limit).then_some((size, limit))
+    }
+
+    /// Returns `true` if `request` is within the limit. Otherwise logs the refusal, for a method that cannot return it.
+    pub(crate) fn admits(self, request: &impl Data) -> bool {
+        let Some((size, limit)) = self.excess(request) else {
+            return true;
+        };
+
+        log_warning(&format!(
+            "a request of {size} bytes is refused: the limit is {limit} bytes, unless you raise `max_message`; call \
+             `checked` on the handle to get this as an error"
+        ));
+        false
+    }
+}
+
 /// The application's sending end of an input channel.
-pub struct InputSender<T: Data>(Arc<Queue<T>>);
+///
+/// The sender that a generated node provides refuses a value above the setting `max_message`, and logs a warning.
+/// Use [`checked`](Self::checked) to get an error instead.
+pub struct InputSender<T: Data> {
+    queue: Arc<Queue<T>>,
+    pub(crate) limit: SizeLimit,
+}
 
 /// The archetype's receiving end of a channel. A read takes the next value, and blocks while the channel is empty.
 pub struct Input<T: Data>(Arc<Queue<T>>);
@@ -83,29 +123,48 @@ macro_rules! same_channel {
     )+};
 }
 
-same_channel!(InputSender Input Output OutputReceiver);
+same_channel!(Input Output OutputReceiver);
+
+impl<T: Data> Clone for InputSender<T> {
+    fn clone(&self) -> Self {
+        self.with_limit(self.limit)
+    }
+}
 
 impl<T: Data> InputSender<T> {
-    /// Sends a value, waiting while the channel is full.
+    /// Returns a sender to the same channel that has another limit.
+    pub(crate) fn with_limit(&self, limit: SizeLimit) -> Self {
+        Self {
+            queue: self.queue.clone(),
+            limit,
+        }
+    }
+
+    /// Sends a value, waiting while the channel is full. A value that is too large is logged and dropped.
     ///
     /// # Cancel safety
     /// This method is cancel safe. If the future is dropped, the value was not sent.
     pub async fn send(&self, value: T) {
-        self.0.send(value).await;
+        if self.limit.admits(&value) {
+            self.queue.send(value).await;
+        }
     }
 
     /// Returns an [`Output`] resource through which an archetype can send to the same channel.
     #[must_use]
     pub fn output(&self) -> Output<T> {
-        Output(self.0.clone())
+        Output(self.queue.clone())
     }
 
     /// Sends a value without waiting.
     ///
     /// # Errors
-    /// Returns the value if the channel is full.
+    /// Returns the value if it is too large or the channel is full.
     pub fn try_send(&self, value: T) -> Result<(), T> {
-        self.0.try_push(value)
+        if !self.limit.admits(&value) {
+            return Err(value);
+        }
+        self.queue.try_push(value)
     }
 }
 

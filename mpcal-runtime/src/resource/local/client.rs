@@ -93,7 +93,13 @@ pub enum AnswerError {
     /// The request was not submitted, because its response could be confused with another response that has the same
     /// correlation key. Either another call with that key is still waiting, or a different request with that key has
     /// not been answered yet.
-    #[error("the request's key is in use by a waiting call or by a different unanswered request: use a new key")]
+    ///
+    /// A generated node's handle also returns this for a request that it did not submit because of its size, and logs
+    /// that reason. [`ClientHandle::checked`](crate::standard::ClientHandle::checked) tells the two apart.
+    #[error(
+        "the request was not submitted: either it exceeds `max_message`, or its key is in use by a waiting call or by \
+         a different unanswered request; shrink it or use a new key"
+    )]
     KeyInUse,
     /// The function that extracts the key from a response has panicked, so the client can no longer match responses.
     #[error(
@@ -289,6 +295,10 @@ impl<K: Eq + Hash + Clone + Send + 'static, Request: Data, Answer: Data>
         request: Request,
         limit: Duration,
     ) -> Result<Answer, AnswerError> {
+        if !self.requests.limit.admits(&request) {
+            return Err(AnswerError::KeyInUse);
+        }
+
         let (call, receiver) = self.state.keys.lock().register(&key, &request)?;
         let mut guard = CallGuard {
             state: &self.state,

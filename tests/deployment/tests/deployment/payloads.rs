@@ -1,13 +1,17 @@
 //! Large requests, the larger messages that a model builds from them, and requests that are not submitted.
 
+use std::net::TcpListener;
+
 use anyhow::Result;
+use mpcal_runtime::deploy::BindContext;
+use mpcal_runtime::resource::{AnswerError, MailboxConfig, Mailboxes, Peers};
 use mpcal_runtime::standard::RequestError;
 use mpcal_runtime::value::Str;
 use tempfile::tempdir;
 use tokio::time::timeout;
 
-use self::parcels::{ReceiverHandle, RequestsRead, SenderHandle};
-use crate::warnings::LIMIT;
+use self::parcels::{EchoHandle, ReceiverHandle, RequestsRead, SenderHandle};
+use crate::warnings::{Warnings, LIMIT};
 
 mod parcels {
     mpcal_runtime::include_model!("parcels");
@@ -71,6 +75,73 @@ async fn a_request_that_is_not_submitted_gets_its_reason() -> Result<()> {
     assert!(matches!(undefined, Err(RequestError::Evaluation { .. })));
 
     assert_eq!(requests.call(request(98, 1), LIMIT).await?, 1);
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_client_without_an_accepted_set_refuses_a_large_request() -> Result<()> {
+    let warnings = Warnings::capture();
+    let data = tempdir()?;
+    let cluster = parcels::deployment().loopback(0)?.data(data.path());
+    let running = parcels::deployment().start_all(&cluster).await?;
+    let questions = running.process::<EchoHandle>(3)?.questions()?;
+
+    let large = Str::from("x".repeat(64 << 20));
+    let refused = questions.call(large.clone(), LIMIT).await;
+    assert_eq!(refused.err(), Some(AnswerError::KeyInUse));
+    questions.send(large.clone()).await;
+    warnings.expect(2, "67108868 bytes is refused").await;
+
+    let refused = questions.checked().call(large, LIMIT).await;
+    assert!(matches!(refused, Err(RequestError::TooLarge { .. })));
+    assert_eq!(&*questions.call("small".into(), LIMIT).await?, "small");
+    Ok(())
+}
+
+#[tokio::test]
+async fn no_step_reads_a_large_request_from_a_plain_sender() -> Result<()> {
+    let unpaired = || parcels::deployment().unpair_questions();
+    for deployment in [unpaired(), unpaired().bind_questions(BindContext::input)] {
+        let data = tempdir()?;
+        let cluster = deployment.loopback(0)?.data(data.path());
+        let cluster = cluster.resource("questions", |questions| questions.max_message = Some(6));
+        let running = deployment.start_all(&cluster).await?;
+        let echo = running.process::<EchoHandle>(3)?;
+        let questions = echo.questions_sender()?;
+        let answers = echo.answers()?;
+
+        questions.send("larger".into()).await;
+        assert!(questions.try_send("larger".into()).is_err());
+        let refused = questions.checked().send("larger".into()).await;
+        assert!(matches!(
+            refused,
+            Err(RequestError::TooLarge { size: 7, .. })
+        ));
+
+        questions.send("small".into()).await;
+        assert_eq!(&*timeout(LIMIT, answers.receive()).await?, "small");
+        running.shut_down().await?;
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_message_that_is_dropped_outside_a_step_is_logged_once() -> Result<()> {
+    let warnings = Warnings::capture();
+    let port = TcpListener::bind("127.0.0.1:0")?;
+    let peers = Peers::from_iter([(1, port.local_addr()?.into())]);
+    let builder = Mailboxes::<i64, Str>::builder(&MailboxConfig::default());
+    let sender = builder.max_message(1_100_000).peers(&peers).open()?;
+
+    let large = Str::from("x".repeat(1_100_000));
+    assert!(!sender.try_send(&1, &large) && !sender.try_send(&1, &large));
+    assert_eq!(
+        warnings
+            .text()
+            .matches("dropped a message of 1100003 bytes")
+            .count(),
+        1
+    );
     Ok(())
 }
 
