@@ -52,10 +52,16 @@ struct RunningNode {
 impl Node {
     /// Opens or creates the data directory, and listens for peers. It does not wait for them.
     ///
+    /// This raises the process's soft limit on open files to the hard limit.
+    ///
     /// # Errors
     /// Fails if the configuration is invalid, if the directory or the port is in use, or if the log is damaged.
     pub async fn start(config: Config) -> Result<Self> {
         let settings = Arc::new(config.settings()?);
+        if host::is_os() {
+            host::raise_open_file_limit();
+        }
+
         let transport = Transport::open(config, &settings).await?;
         let pool = BlockingPool::new();
         let log_settings = settings.clone();
@@ -122,6 +128,11 @@ impl Node {
             requests: server.requests,
             orders: server.orders,
         })
+    }
+
+    /// Returns the node's links, or `None` if it has no address or has been shut down.
+    pub(crate) async fn transport(&self) -> Option<Arc<Transport>> {
+        self.running.lock().await.as_ref()?.transport.clone()
     }
 
     /// Stops all replicas, and releases the data directory and the port.

@@ -6,6 +6,7 @@
 
 mod backlog;
 mod relay;
+mod releases;
 
 use std::marker::PhantomData;
 use std::sync::Arc;

@@ -19,11 +19,16 @@ use crate::transport::{Route, Transport};
 /// The time limits of the attempts to fetch one chunk, in seconds.
 const ATTEMPT_SECONDS: [u64; 4] = [1, 2, 4, 16];
 
+/// An index that no snapshot has. Release 0.1.3 answers a request for it with an error, and later ones with no bytes.
+pub(crate) const PROBE_INDEX: i64 = -1;
+
 /// Answers the peers' requests for chunks. Never returns.
 pub(crate) async fn serve(transport: Arc<Transport>) {
     loop {
         let ((name, index, offset), responder) = transport.chunks.accept().await;
-        if let Some(route) = transport.route(&name) {
+        if index == PROBE_INDEX {
+            responder.respond(Ok(Encoded::new()));
+        } else if let Some(route) = transport.route(&name) {
             let chunk = route
                 .group
                 .with_files(move |files| files.read_chunk(index, offset).map_err(Error::failed));

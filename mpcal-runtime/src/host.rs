@@ -56,8 +56,10 @@ pub(crate) use self::network::{
     log_warning, Dial, HandshakeStage, Members, PendingHandshakes, Warnings, RESOLVE_INTERVAL,
 };
 pub use self::network::{Accept, Address, AddressError, Channels, Duplex, Listener, Stream};
+pub(crate) use self::os::create_private_file;
+#[doc(hidden)]
+pub use self::os::raise_open_file_limit;
 use self::os::Os;
-pub(crate) use self::os::{create_private_file, raise_open_file_limit};
 
 /// A boxed future that can be sent to another thread.
 pub type Boxed<T> = Pin<Box<dyn Future<Output = T> + Send>>;

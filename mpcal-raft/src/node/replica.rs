@@ -25,8 +25,8 @@ const MAX_COMMAND_BYTES: usize = 16 << 20;
 /// Every method works on every member, leader or not. Clones refer to the same replica, and keep its [`Node`] running.
 /// Once the replica has [stopped](Self::stopped), calls fail with the reason.
 pub struct Replica<S> {
-    pub(super) node: Node,
-    pub(super) group: Arc<Group>,
+    pub(crate) node: Node,
+    pub(crate) group: Arc<Group>,
     pub(super) state: Arc<RwLock<S>>,
     pub(super) requests: Requests,
     pub(super) orders: InputSender<Order>,

@@ -12,13 +12,17 @@ use mpcal_runtime::value::{Seq, Value};
 use tokio::sync::watch;
 
 use super::backlog::{Backlog, Cursor, Fragment, Report};
+use super::releases::PeerReleases;
 use crate::{codec, Config, Error, Replica};
 
 /// The time for which a new read position waits for an append to travel with, and the pause after a refused append.
 const REPORT_DELAY: Duration = Duration::from_millis(100);
 
-/// The time between two warnings about a replica that lags.
-const WARNING_INTERVAL: Duration = Duration::from_secs(10);
+/// The time between two warnings about a replica that lags or needs an upgrade.
+pub(super) const WARNING_INTERVAL: Duration = Duration::from_secs(10);
+
+/// The pause before a replica that needs an upgrade is probed again.
+const PROBE_DELAY: Duration = Duration::from_secs(1);
 
 /// The size at which a report takes no further entries.
 const REPORT_BYTES: usize = 1 << 20;
@@ -132,6 +136,7 @@ impl Relay {
         let mut waiting: VecDeque<_> = outbox.iter().cloned().collect();
         // An entry that follows those of `report`, and needs fragments.
         let mut large = None;
+        let mut releases = PeerReleases::new(&self.name, &self.members);
 
         loop {
             let mut byte_count: usize = report.entries.iter().map(|entry| entry.len()).sum();
@@ -160,6 +165,9 @@ impl Relay {
 
             if !report.entries.is_empty() {
                 host::sleep(REPORT_DELAY).await;
+            } else if large.is_some() && !releases.accept_fragments(replica).await {
+                // The loop keeps reporting the read position, or the group would take this replica for a straggler.
+                host::sleep(PROBE_DELAY).await;
             } else if let Some(entry) = large.take() {
                 self.report_fragments(replica, report.clone(), &entry, &positions)
                     .await?;
@@ -266,6 +274,71 @@ impl Relay {
                 }
                 outcome => return Ok(outcome?),
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use mpcal_runtime::host::Listener;
+    use mpcal_runtime::resource::{input, output};
+
+    use super::*;
+    use crate::transfer;
+    use crate::transport::Transport;
+
+    #[tokio::test]
+    async fn a_large_entry_waits_until_an_old_replica_is_upgraded() -> Result {
+        let data = tempfile::tempdir()?;
+        let mut listeners = VecDeque::new();
+        let mut founders = Vec::new();
+        for id in 1..=3 {
+            let listener = Listener::bind(([127, 0, 0, 1], 0).into()).await?;
+            founders.push((id, listener.local_addr()?));
+            listeners.push_back(listener);
+        }
+        let [writer, voter, old] = [1, 2, 3].map(|id| {
+            Config::member(id, data.path().join(id.to_string()), founders.clone())
+                .listener(listeners.pop_front().unwrap())
+        });
+
+        let voter = Replica::<Backlog>::start(voter).await?;
+        let settings = old.settings()?;
+        let old = Transport::open(old, &settings).await?.unwrap();
+
+        let large = Value::Str("x".repeat(MAX_WHOLE_BYTES).into());
+        let outbox = Seq::from([Value::Int(1), large, Value::Int(3)]);
+        let relay = Relay {
+            name: "log".to_owned(),
+            id: "a".to_owned(),
+            members: ["a", "b", "c"].map(String::from).into(),
+            capacity: 10,
+            recovered: Cursor {
+                appended: 3,
+                read: 0,
+            },
+            flushed_appends: output(1).1,
+            flushed_reads: output(1).1,
+            deliveries: input(3).0,
+            acknowledge: watch::Sender::default(),
+        };
+
+        let upgrade = async {
+            // Release 0.1.3 takes a probe for a request for a missing snapshot.
+            for _ in 0..2 {
+                let (_, responder) = old.chunks.accept().await;
+                responder.respond(Err("no such file".to_owned()));
+            }
+            assert_eq!(voter.read(Backlog::end).await?, 1);
+
+            tokio::spawn(transfer::serve(old));
+            voter
+                .wait_for(|backlog| (backlog.end() == 3).then_some(()))
+                .await
+        };
+        tokio::select! {
+            failed = relay.run(writer, outbox) => panic!("{failed:?}"),
+            ended = host::timeout(Duration::from_secs(120), upgrade) => Ok(ended??),
         }
     }
 }

@@ -1,11 +1,11 @@
 //! Nodes in separate processes, each configured with only an id, a directory and the addresses.
 
-use std::env;
 use std::net::TcpListener;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
+use std::{env, fs};
 
-use mpcal_raft::{Config, Replica};
+use mpcal_raft::{Config, Node, Replica};
 
 use crate::cluster::{append, length, Journal, LIMIT};
 
@@ -70,4 +70,28 @@ async fn nodes_in_separate_processes_survive_kills() {
     let _three = spawn(3);
     append(&one, 3).await;
     assert_eq!(length(&one).await, 9);
+}
+
+#[tokio::test]
+async fn a_node_raises_its_limit_on_open_files() {
+    if env::var_os("RAFT_TEST_LIMITED").is_some() {
+        let data = tempfile::tempdir().unwrap();
+        let _node = Node::start(Config::single(data.path())).await.unwrap();
+        return print!("{}", fs::read_to_string("/proc/self/limits").unwrap());
+    }
+
+    let output = Command::new("sh")
+        .args([
+            "-c",
+            r#"ulimit -Sn 100 && ulimit -Hn 321 && exec "$0" "$@""#,
+        ])
+        .arg(env::current_exe().unwrap())
+        .args(["a_node_raises_its_limit_on_open_files", "--nocapture"])
+        .env("RAFT_TEST_LIMITED", "1")
+        .output()
+        .unwrap();
+
+    let limits = String::from_utf8(output.stdout).unwrap();
+    let words: Vec<_> = limits.split_whitespace().collect();
+    assert!(words.join(" ").contains("open files 321 321"), "{limits}");
 }

@@ -19,7 +19,7 @@ use tokio::time::Instant;
 use self::blocking::Permit;
 pub(crate) use self::files::create_private_file;
 use self::files::FileSystem;
-pub(crate) use self::open_files::raise_open_file_limit;
+pub use self::open_files::raise_open_file_limit;
 pub(super) use self::resolver::resolve;
 use super::network::configure_tcp;
 use super::{Boxed, DatagramSocket, Disk, Host, Listener, Stream};

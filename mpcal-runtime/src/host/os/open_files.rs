@@ -3,7 +3,7 @@
 use std::sync::Once;
 
 /// Raises the soft limit on open files to the hard limit, as Go programs do. Only the first call has an effect.
-pub(crate) fn raise_open_file_limit() {
+pub fn raise_open_file_limit() {
     static RAISED: Once = Once::new();
     RAISED.call_once(|| {
         if let Err(error) = rlimit::increase_nofile_limit(u64::MAX) {
