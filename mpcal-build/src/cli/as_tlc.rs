@@ -395,6 +395,10 @@ impl Run<'_> {
             return Err(Status::ConfigurationError);
         }
         self.warn(sources, &diagnostics);
+        if compilation.has_mpcal_block() {
+            config.configuration = path.exists().then_some(path);
+            self.warn_of_renamings(&config, &diagnostics)?;
+        }
         for class in modules()
             .map(|file| Path::new(&file.path).with_extension("class"))
             .filter(|path| path.is_file())
@@ -411,6 +415,28 @@ impl Run<'_> {
         warnings
             .iter()
             .for_each(|d| self.out.warning(&messages::describe_at(sources, d)));
+    }
+
+    /// Prints the model's `renamed-name` diagnostics that are not among `shown`. The translation alone does not reveal
+    /// those in statements. Fails if they are denied.
+    fn warn_of_renamings(&self, config: &Config, shown: &[Diagnostic]) -> Result<(), Status> {
+        let model = config
+            .compilation(&self.flags.module)
+            .map_err(|error| self.fail(&error.to_string()))?;
+        let mut warnings = model.verdict_warnings();
+        warnings.retain(|new| {
+            new.code == "renamed-name" && shown.iter().all(|old| old.message != new.message)
+        });
+
+        if let Some(denied) = warnings.iter().find(|d| d.severity == Severity::Error) {
+            self.out.error(
+                Code::General,
+                &messages::describe_at(model.sources(), denied),
+            );
+            return Err(Status::ModuleError);
+        }
+        self.warn(model.sources(), &warnings);
+        Ok(())
     }
 
     fn search_options(&self, compilation: &SpecCompilation) -> Result<SearchOptions, Status> {

@@ -123,6 +123,18 @@ Outside == pc[1] # "critical""#;
 }
 
 #[test]
+fn the_drop_in_mode_reports_a_renamed_label_once() {
+    for (formula, count) in [(r#"pc[1] = "critical""#, 1), (r#"pc[1] = "critical_""#, 0)] {
+        let output = project(formula).expect("as-tlc M", 0, "No error has been found");
+        assert_eq!(
+            output.matches("leaves out the label").count(),
+            count,
+            "{output}"
+        );
+    }
+}
+
+#[test]
 fn strict_denies_a_renamed_label_only_in_edition_2() {
     for (edition, code) in [(1, 0), (2, 1)] {
         let project = project(&format!("pc[1] = \"critical\"\n\\* @edition: {edition};"));
@@ -153,5 +165,9 @@ fn a_step_may_use_neither_name_of_a_renamed_label() {
             );
             assert_eq!(output.matches(WARNING).count(), 1, "{output}");
         }
+
+        std::fs::write(project.path("M.cfg"), "SPECIFICATION Spec").unwrap();
+        let (_, output) = project.run("as-tlc M");
+        assert_eq!(output.matches("has two names").count(), 1, "{output}");
     }
 }

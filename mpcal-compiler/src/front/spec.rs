@@ -69,7 +69,7 @@ pub(crate) fn resolve(
     }
     let mut spec = sections::build(&program, &overrides, configuration, proof, out);
     sections::check_behaviour(&spec, configuration, start, follow_tlc, out);
-    for (module, file) in files.by_name.iter().filter(|_| !follow_tlc) {
+    for (module, file) in &files.by_name {
         warn_renamed_in_spec(
             &mut program,
             sources,
