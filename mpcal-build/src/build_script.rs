@@ -178,7 +178,7 @@ impl Config {
         self
     }
 
-    /// Lets nodes crash up to `count` times in the translations, like `--crashes`. The generated Rust does not change.
+    /// Lets nodes crash up to `count` times in translations and searches, like `--crashes`. The generated Rust does not change.
     pub fn crashes(&mut self, count: u8) -> &mut Self {
         self.scenario.crashes = Some(count);
         self
@@ -368,7 +368,7 @@ impl Config {
     ///
     /// # Errors
     /// Fails if the model does not compile, if an assertion or an evaluation fails, or if the model has more than
-    /// `limit` states.
+    /// `limit` states. It also fails for a positive `@crashes`, unless [`crashes`](Self::crashes) is set to 0.
     #[cfg(feature = "interpret")]
     pub fn explore(
         &self,

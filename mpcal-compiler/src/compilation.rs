@@ -16,6 +16,8 @@
 //!    `self.network.read(section, &self.id)?`.
 
 mod environment;
+#[cfg(feature = "interpret")]
+mod inputs;
 mod meaning;
 mod scenario;
 #[cfg(feature = "interpret")]
@@ -119,6 +121,8 @@ pub struct Compilation {
     deployment: bool,
     specializes_operators: bool,
     scenario: crate::ir::scenario::Scenario,
+    #[cfg(feature = "interpret")]
+    inputs: inputs::Inputs,
     sources: Sources,
     parsed: QueryResult<ParsedModel>,
     names: OnceLock<Names>,
@@ -210,6 +214,11 @@ impl Compilation {
     /// Parses the model in `source` like [`new`](Self::new), with a `loader` that can report unreadable files.
     #[must_use]
     pub fn with_reader(source: Source, loader: &ModuleReader<'_>, options: Options) -> Self {
+        #[cfg(feature = "interpret")]
+        let inputs = inputs::Inputs::new(source.clone());
+        #[cfg(feature = "interpret")]
+        let loader: &ModuleReader<'_> = &|name| inputs.read(name, loader);
+
         let (source, extensions) = match options.may_extend {
             true => on_stack(&options, || crate::front::root::find_model(source, loader)),
             false => (source, Vec::new()),
@@ -225,6 +234,8 @@ impl Compilation {
         });
         Self {
             options,
+            #[cfg(feature = "interpret")]
+            inputs,
             sources,
             parsed,
             names: OnceLock::new(),

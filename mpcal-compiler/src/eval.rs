@@ -123,6 +123,11 @@ pub fn explore(
     let Some(Trees { model, normal }) = compilation.specialized() else {
         return Err(compilation.report(false));
     };
+    if compilation.crash_count().is_some_and(|count| count > 0) {
+        return Err("error: `explore` cannot check the crashes that `@crashes` asks for\n\
+             help: use `mpcal_check::Interpreted`, or call `Config::crashes(0)` to explore without crashes".to_owned());
+    }
+
     let constants: HashMap<_, _> = configured_constants(compilation)
         .chain(constants.clone())
         .collect();

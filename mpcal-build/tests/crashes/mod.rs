@@ -1,6 +1,7 @@
 //! Tests of `--crashes`, `@crashes` and `--cluster`, and of the warnings about crashes that a check leaves out.
 
 mod additions;
+mod library;
 #[cfg(feature = "cluster")]
 mod placement;
 mod warnings;

@@ -9,6 +9,7 @@
 
 mod batches;
 pub(crate) mod checkpoint;
+mod crashes;
 mod diagnosis;
 mod display;
 pub(crate) mod engine;
@@ -41,6 +42,13 @@ use crate::search::{Error, SearchOptions};
 
 /// A [`System`](crate::System) that interprets a model and checks the invariants and properties that its TLC configuration names.
 ///
+/// # Crashes
+///
+/// If the model has a positive `@crashes`, searches explore its TLA+ translation with those crashes, as `verify` does.
+/// Reports and excerpts then refer to that translation. A search fails if the crashes cannot be added, as after
+/// [`with_code`](Self::with_code) or [`count_branches`](Self::count_branches). Simulations and trace validation are
+/// not affected.
+///
 /// # Examples
 ///
 /// ```
@@ -70,8 +78,12 @@ use crate::search::{Error, SearchOptions};
 /// ```
 pub struct Interpreted {
     shared: Arc<ModelContext>,
-    /// The system that a search explores. The private variants for recordings and simulations have none.
+    /// The system of the archetypes' steps. The private variants for recordings and simulations have none.
     specification: Option<Specification>,
+    /// The system that replaces `specification` if nodes crash, or the reason why it cannot be built.
+    crashes: Option<Result<Box<crashes::Translation>, String>>,
+    /// `true` if the caller has asked for [`warnings`](Self::warnings).
+    warns: bool,
     property_names: Vec<String>,
     /// The source locations of the assumptions that could not be evaluated.
     skipped: Vec<String>,
@@ -119,7 +131,7 @@ impl Interpreted {
     ///
     /// Returns the rendered error report if the model or its configuration is invalid or unsupported.
     pub fn new(compilation: &Compilation) -> Result<Self, String> {
-        Self::of(Program::of(compilation)?, compilation, None, false)?.without_unsound_liveness()
+        Self::of(Program::of(compilation)?, compilation, None, false)?.finish(compilation)
     }
 
     /// Creates the system like [`new`](Self::new), but computes successors with `code`, the code generated from the
@@ -130,8 +142,7 @@ impl Interpreted {
     /// Returns the rendered error report if the model is invalid, or if the initial states of `code` differ from the
     /// model's.
     pub fn with_code(compilation: &Compilation, code: Code) -> Result<Self, String> {
-        Self::of(Program::of(compilation)?, compilation, Some(code), false)?
-            .without_unsound_liveness()
+        Self::of(Program::of(compilation)?, compilation, Some(code), false)?.finish(compilation)
     }
 
     /// Creates the system like [`new`](Self::new), or like [`with_code`](Self::with_code) if `code` is given, and makes
@@ -143,8 +154,7 @@ impl Interpreted {
     ///
     /// Fails in the same cases as [`new`](Self::new) and [`with_code`](Self::with_code).
     pub fn with_warnings(compilation: &Compilation, code: Option<Code>) -> Result<Self, String> {
-        Self::of(Program::watching(compilation)?, compilation, code, true)?
-            .without_unsound_liveness()
+        Self::of(Program::watching(compilation)?, compilation, code, true)?.finish(compilation)
     }
 
     /// Creates the system like [`with_warnings`](Self::with_warnings), unless its search may reach a feature that only a
@@ -167,7 +177,7 @@ impl Interpreted {
         match system.constrained_liveness() {
             Some(reason) => Err(SetupError::Unsupported(reason)),
             None => system
-                .without_unsound_liveness()
+                .finish(compilation)
                 .map_err(SetupError::Configuration),
         }
     }
@@ -178,7 +188,11 @@ impl Interpreted {
     /// The list is empty unless the system was created by [`with_warnings`](Self::with_warnings).
     #[must_use]
     pub fn warnings(&self) -> Vec<Diagnostic> {
-        warnings::collect(&self.shared, self.specification().program());
+        if let Some(translation) = self.translation().filter(|_| self.warns) {
+            return translation.warnings(&self.shared.sources);
+        }
+
+        warnings::collect(&self.shared, self.without_crashes().program());
         self.shared.program.warnings()
     }
 
@@ -236,7 +250,7 @@ impl Interpreted {
     ///
     /// # Errors
     ///
-    /// Fails in the same cases as [`check`](crate::check).
+    /// Fails in the same cases as [`check`](crate::check), and if the [crashes](Self#crashes) cannot be checked.
     pub fn check(
         &self,
         search: &SearchOptions,
@@ -244,7 +258,7 @@ impl Interpreted {
     ) -> Result<Report, Error> {
         *self.archetypes().warnings_file.lock() =
             search.keep.as_ref().map(|keep| warnings::path(&keep.file));
-        self.specification().check(search, on_progress)
+        self.searchable()?.check(search, on_progress)
     }
 
     /// Runs this process's part of a breadth-first search on all processes of `cluster`, each of which must call this
@@ -264,7 +278,8 @@ impl Interpreted {
         search: &SearchOptions,
         on_progress: &(dyn Fn(Progress) + Sync),
     ) -> Result<Option<(Report, Usage)>, distributed::Error> {
-        self.specification()
+        self.searchable()
+            .map_err(Error::from)?
             .check_distributed(cluster, search, on_progress)
     }
 
@@ -288,14 +303,22 @@ impl Interpreted {
         self.specification().growing_variables()
     }
 
+    /// Returns the system that searches explore.
     fn specification(&self) -> &Specification {
+        match self.translation() {
+            Some(translation) => &translation.specification,
+            None => self.without_crashes(),
+        }
+    }
+
+    fn without_crashes(&self) -> &Specification {
         self.specification
             .as_ref()
             .expect("every public constructor prepares a search")
     }
 
     fn archetypes(&self) -> &Archetypes {
-        self.specification()
+        self.without_crashes()
             .archetypes()
             .expect("the specification was built from archetypes")
     }

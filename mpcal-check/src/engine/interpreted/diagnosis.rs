@@ -108,6 +108,10 @@ impl Interpreted {
             .finds_vacuity
             .load(Ordering::Relaxed)
             .then(Vacuity::default)?;
+        if let Some(translation) = self.translation() {
+            return translation.specification.unreached(report);
+        }
+
         for (archetype, label) in report.never_taken() {
             let mut processes = first
                 .iter()
@@ -178,12 +182,10 @@ impl Interpreted {
     }
 
     /// Returns the source locations of the mapping macros that have blocked a write in this system's own searches, or
-    /// `None` if generated code computes the steps.
+    /// `None` if generated code or the translation computes the steps.
     #[must_use]
     pub fn blocked_writes(&self) -> Option<Vec<Span>> {
-        self.archetypes()
-            .generated
-            .is_none()
-            .then(|| self.shared.program.blocked_writes())
+        let is_interpreted = self.archetypes().generated.is_none() && self.crashes.is_none();
+        is_interpreted.then(|| self.shared.program.blocked_writes())
     }
 }

@@ -6,6 +6,7 @@ use super::Interpreted;
 use crate::engine::specification::worker::SpecificationWorker;
 use crate::model::expansion::{Expansion, ExpansionView};
 use crate::model::fingerprint::Fingerprint;
+use crate::model::formula::Formula;
 use crate::model::system::{
     Action, Component, Failure, Fairness, StateStatus, StateVector, System, Worker,
 };
@@ -21,11 +22,19 @@ impl System for Interpreted {
     }
 
     fn worker(&self) -> Result<Sections, EvalError> {
-        self.specification().worker().map(Sections)
+        self.searchable()?.worker().map(Sections)
     }
 
     fn fairness(&self) -> Vec<Fairness> {
         self.specification().fairness()
+    }
+
+    fn temporal_assumptions(&self) -> Vec<Formula> {
+        self.specification().temporal_assumptions()
+    }
+
+    fn checks_states_on_discovery(&self) -> bool {
+        self.specification().checks_states_on_discovery()
     }
 
     fn is_step_predicate(&self, predicate: usize) -> bool {
@@ -56,7 +65,7 @@ impl System for Interpreted {
     }
 
     fn initial(&self) -> Result<Vec<u32>, EvalError> {
-        self.specification().initial()
+        self.searchable()?.initial()
     }
 }
 
@@ -92,6 +101,14 @@ impl Worker for Sections {
         predicate: usize,
     ) -> Result<bool, Failure> {
         self.0.holds_on_step(state, next, predicate)
+    }
+
+    fn check_state(&mut self, state: &StateVector) -> Result<(), Failure> {
+        self.0.check_state(state)
+    }
+
+    fn unrepeatable_action(&self) -> Option<Action> {
+        self.0.unrepeatable_action()
     }
 
     fn fair(&self, state: &StateVector, action: Action, to: &mut Vec<u16>) {

@@ -48,6 +48,7 @@ impl Interpreted {
                 .shared
                 .specification(&states, generated.transpose()?.map(Arc::new), warns)
         });
+        system.warns = warns;
         system.specification =
             Some(specification.map_err(|EvalError(why)| format!("error: {why}"))?);
         Ok(system)
@@ -154,6 +155,8 @@ impl Interpreted {
         let system = Self {
             shared: Arc::new(shared),
             specification: None,
+            crashes: None,
+            warns: false,
             property_names,
             skipped,
             #[cfg(feature = "runtime")]
@@ -183,8 +186,13 @@ impl Interpreted {
         ))
     }
 
+    /// Completes a public constructor.
+    pub(super) fn finish(self, compilation: &Compilation) -> Result<Self, String> {
+        Ok(self.without_unsound_liveness()?.with_crashes(compilation))
+    }
+
     /// Fails if the system has a liveness property, and a constraint, a view or a symmetry.
-    pub(super) fn without_unsound_liveness(self) -> Result<Self, String> {
+    fn without_unsound_liveness(self) -> Result<Self, String> {
         let reduced = if self.specification().spec().view.is_some() {
             self.liveness_under(
                 "a VIEW",

@@ -1,0 +1,62 @@
+//! The files that a [`Compilation`] was given, from which it can compile the model's translation without a reader.
+
+use std::collections::HashMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use super::spec::{SpecCompilation, SpecOptions};
+use super::Compilation;
+use crate::base::source::Source;
+use crate::front::load::ModuleReader;
+
+/// The root file of a compilation, and the answers of its module reader.
+#[derive(Debug)]
+pub(super) struct Inputs {
+    root: Source,
+    /// The modules, by the names under which they were requested.
+    modules: Mutex<HashMap<String, Source>>,
+}
+
+impl Inputs {
+    pub(super) fn new(root: Source) -> Self {
+        Self {
+            root,
+            modules: Mutex::default(),
+        }
+    }
+
+    /// Reads the module `name`, and keeps a copy.
+    pub(super) fn read(
+        &self,
+        name: &str,
+        reader: &ModuleReader<'_>,
+    ) -> Result<Option<Source>, String> {
+        let module = reader(name)?;
+        if let Some(source) = &module {
+            self.modules().insert(name.to_owned(), source.clone());
+        }
+        Ok(module)
+    }
+
+    fn modules(&self) -> MutexGuard<'_, HashMap<String, Source>> {
+        self.modules.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Compilation {
+    /// Compiles the model's TLA+ translation, with the same configuration and scenario.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn spec_compilation(&self) -> SpecCompilation {
+        let default = || Source::new("the default configuration", "SPECIFICATION Spec");
+        let options = SpecOptions {
+            configuration: Some(self.options.configuration.clone().unwrap_or_else(default)),
+            deny: self.options.deny.clone(),
+            scenario: self.scenario.clone(),
+            ..SpecOptions::default()
+        };
+
+        let inputs = &self.inputs;
+        let reader = |name: &str| Ok(inputs.modules().get(name).cloned());
+        SpecCompilation::new(inputs.root.clone(), &reader, options)
+    }
+}
