@@ -62,7 +62,7 @@ pub(crate) struct Violation {
     pub(crate) step: String,
     /// The state that violates an invariant, or `None` if the step fails.
     after: Option<Vec<Value>>,
-    failure: Failure,
+    pub(crate) failure: Failure,
     /// The term whose evaluation fails.
     pub(crate) location: Option<Location>,
 }

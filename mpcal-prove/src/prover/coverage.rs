@@ -4,6 +4,7 @@
 //! entries of a configuration raise a [`Doubt`]: an override of `Nat`, for example, adds behaviours if the model tests
 //! for absence from it. The configured instance itself is then checked, or proved if it is too large.
 
+use mpcal_check::Failure;
 use mpcal_compiler::diagnostic::Diagnostic;
 use mpcal_compiler::{Source, Span, SpecCompilation};
 use mpcal_eval::spec::{Builtin, NamedTerm, Spec, Term, TermKind};
@@ -25,6 +26,8 @@ const NOT_COVERED: &str = "the proof does not cover the configured instance";
 pub(super) struct Doubt {
     span: Span,
     reason: String,
+    /// `true` if the entry may give a constant a value outside its assumed type.
+    is_about_type: bool,
 }
 
 /// Returns the doubts about the configuration's constants, overrides and constraints.
@@ -47,6 +50,7 @@ pub(super) fn doubts(problem: &Problem, compilation: &SpecCompilation) -> Vec<Do
         doubts.push(Doubt {
             span: entry.span,
             reason,
+            is_about_type: entry.is_applied,
         });
     }
 
@@ -57,6 +61,7 @@ pub(super) fn doubts(problem: &Problem, compilation: &SpecCompilation) -> Vec<Do
     doubts.extend(constraints.map(|constraint| Doubt {
         span: span(constraint.term.location),
         reason: format!("the constraint {} may have no value", constraint.name),
+        is_about_type: false,
     }));
     doubts
 }
@@ -87,9 +92,17 @@ pub(super) fn check(
     };
 
     let mut options = options.clone();
-    let entries = compilation.bindings().entries.iter();
-    options.pins.extend(entries.map(|entry| entry.name.clone()));
     options.dump = None;
+
+    // With only its constants pinned, the model is an instance of the proved one unless a type is wrong.
+    let entries = &compilation.bindings().entries;
+    let applied = entries.iter().filter(|entry| entry.is_applied);
+    options.pins.extend(applied.map(|entry| entry.name.clone()));
+    let has_type_doubt = doubts.iter().any(|doubt| doubt.is_about_type);
+    let instantiated = has_type_doubt.then(|| (compile(&options), options.clone()));
+
+    let ignored = entries.iter().filter(|entry| !entry.is_applied);
+    options.pins.extend(ignored.map(|entry| entry.name.clone()));
 
     // Pinning a variable restores its budget or capacity. That changes the translation, so no position in this
     // compilation may be reported.
@@ -139,6 +152,16 @@ pub(super) fn check(
         let problem = evaluating_constraints(problem, configured);
         if problem.is_some_and(|problem| is_proved(&problem, &options, &settings, solvers)) {
             return Ok(None);
+        }
+
+        let broken = instantiated.as_ref().and_then(|(compilation, options)| {
+            let problem = Problem::new(compilation, configuration, options).ok()?;
+            broken_induction(&problem, options, &settings, solvers)
+        });
+        if let Some(reason) = broken {
+            let help =
+                "keep the configured value with `--pin`, or check the instance with `verify`";
+            return Ok(Some(refusal(&reason).help(help)));
         }
 
         let warning = Diagnostic::warning(
@@ -219,4 +242,25 @@ fn is_proved(problem: &Problem, options: &Options, settings: &Settings, solvers:
         });
         summary.open.is_empty() && summary.unsupported.is_empty()
     })
+}
+
+/// Describes a step that breaks an invariant of `problem`, if the solvers find one and the evaluator confirms it.
+fn broken_induction(
+    problem: &Problem,
+    options: &Options,
+    settings: &Settings,
+    solvers: &Solvers,
+) -> Option<String> {
+    let mut engine = Engine::new(problem, settings, solvers).ok()?;
+    let mut reason = None;
+    engine.prove(&mut |_, _| {}, &mut |open, witness| {
+        let refutation = Refutation::confirm(problem, options, open, witness);
+
+        // A configured operator may fail for arguments that never occur, which says nothing about its type.
+        if let Some(Failure::Invariant(name)) = refutation.map(|found| found.violation.failure) {
+            reason = Some(format!("{name} is not inductive there"));
+        }
+        reason.is_some()
+    });
+    reason
 }

@@ -53,8 +53,15 @@ fn an_ignored_override_must_not_add_violations() {
 fn a_configured_operator_must_have_its_type() {
     let definitions = "CONSTANTS F(_), Nil\nInv == x # Nil\nD(n) == IF n < 9 THEN n + 1 ELSE Nil";
     let configuration = format!("{BEHAVIOUR} CONSTANTS Nil = Nil F <- D");
-    let text = check(&module(definitions, "x' = F(x)"), &configuration, Proved);
+    let text = check(&module(definitions, "x' = F(x)"), &configuration, Unknown);
     assert_contains(&text, "`F <- D` may not have the assumed type");
+    assert_contains(&text, "Inv is not inductive there");
+
+    // The second operator fails above 9, which `x` never exceeds.
+    for result in ["ELSE 0", "ELSE <<0>>[n - 8]"] {
+        let definitions = definitions.replace("ELSE Nil", result);
+        check(&module(&definitions, "x' = F(x)"), &configuration, Proved);
+    }
 }
 
 #[test]
