@@ -12,6 +12,7 @@ mod membership;
 mod operators;
 mod recursion;
 mod scope;
+mod strictness;
 mod system;
 
 use std::collections::BTreeSet;
@@ -23,6 +24,7 @@ use mpcal_eval::spec::{Builtin, DefinitionId, Location, Term, TermKind};
 
 pub(crate) use self::actions::{Failure, Path};
 use self::scope::Scope;
+use self::strictness::{EntryChecks, Strictness};
 pub(crate) use self::system::{Claim, System};
 use crate::problem::Problem;
 use crate::smt::{is_arena_full, Formula, Sort};
@@ -46,21 +48,12 @@ pub(crate) struct Check {
     strictness: Strictness,
 }
 
-/// The certainty that the evaluator makes a check. Proving a check that it skips is harmless, but assuming one would
-/// remove steps that do not fail.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Strictness {
-    Strict,
-    /// The check is for an element of a collection, and is made if the collection is needed in full.
-    Elementwise,
-    Skippable,
-}
-
 /// A value with the checks of its evaluation.
 #[derive(Clone)]
 struct Evaluation {
     value: Symbolic,
     checks: Vec<Check>,
+    entry_checks: Option<Rc<[EntryChecks]>>,
     /// The action's assignments that the evaluation has read.
     assignments: HashMap<usize, Symbolic>,
 }
@@ -96,6 +89,8 @@ struct Encoder<'p> {
     /// The result's shape for each outermost recursive call so far.
     result_shapes: Vec<(recursion::Summary, Option<Shape>)>,
     checks: Vec<Check>,
+    /// The checks of the entries of the latest value, if its term is a function constructor or a name for one.
+    entry_checks: Option<Rc<[EntryChecks]>>,
     gaps: Vec<Rc<Unsupported>>,
     /// The number of enclosing conditions and binders that are not decided.
     guard_depth: usize,
@@ -125,6 +120,7 @@ impl<'p> Encoder<'p> {
             summaries: Vec::new(),
             result_shapes: Vec::new(),
             checks: Vec::new(),
+            entry_checks: None,
             gaps: Vec::new(),
             guard_depth: 0,
             enclosing: Vec::new(),
@@ -194,41 +190,22 @@ impl<'p> Encoder<'p> {
 
     fn value(&mut self, term: &'p Term, scope: &Scope<'p>) -> Symbolic {
         let start = self.checks.len();
+        self.entry_checks = None;
         let value = self
             .attempt(term.location, |this| this.evaluate(term, scope))
             .unwrap_or_else(|reason| Symbolic::from(Part::Opaque(reason)));
 
-        // A quantifier stops at the element that decides it, and a lookup or a test need not build its collection.
-        let is_selection = matches!(
+        // Any other term has left the entry checks of an operand, which a lookup in this value need not make.
+        let may_be_constructor = matches!(
             term.kind,
-            TermKind::Choose(..)
-                | TermKind::Builtin(
-                    Builtin::Apply | Builtin::Domain | Builtin::Intersection | Builtin::Difference,
-                    _
-                )
+            TermKind::Function(..) | TermKind::Local(..) | TermKind::Call(..) | TermKind::Let(..)
         );
-        if is_selection || value.as_scalar().is_some() {
-            self.weaken_checks(start, Strictness::Elementwise, Strictness::Skippable);
+        if !may_be_constructor || value.as_opaque().is_some() {
+            self.entry_checks = None;
         }
+
+        self.classify_elements(start, term, &value);
         value
-    }
-
-    /// Changes the strictness of the checks from the position `start` on, if they may be assumed.
-    fn weaken_checks(&mut self, start: usize, from: Strictness, to: Strictness) {
-        if self.problem.assumes_no_failures && self.is_in_action {
-            let checks = self.checks.iter_mut().skip(start);
-            checks
-                .filter(|check| check.strictness == from)
-                .for_each(|check| check.strictness = to);
-        }
-    }
-
-    /// Runs `work` for a part of a value that the evaluator may compute only on demand.
-    fn lazily<T>(&mut self, work: impl FnOnce(&mut Self) -> T) -> T {
-        let start = self.checks.len();
-        let result = work(self);
-        self.weaken_checks(start, Strictness::Strict, Strictness::Elementwise);
-        result
     }
 
     fn check(&mut self, condition: Formula, claim: &'static str) {

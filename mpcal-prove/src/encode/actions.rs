@@ -36,6 +36,8 @@ pub(crate) struct Failure {
     pub(crate) step: Arc<str>,
     pub(crate) location: Location,
     pub(crate) guard: Formula,
+    /// The earlier checks of the path, if they are assumed.
+    pub(crate) passed: Rc<[Formula]>,
     pub(crate) check: Check,
 }
 
@@ -100,7 +102,14 @@ impl<'p> Executor<'_, 'p> {
         let guard = path.guard();
 
         // A ghost update is no part of the model, so assuming its checks would remove real steps.
-        let is_assumed = self.encoder.problem.assumes_no_failures && !self.is_in_ghost_update;
+        let assumes_no_failures = self.encoder.problem.assumes_no_failures;
+        let is_assumed = assumes_no_failures && !self.is_in_ghost_update;
+        let passed: Rc<[Formula]> = if assumes_no_failures && self.is_in_ghost_update {
+            path.passed.as_slice().into()
+        } else {
+            Rc::default()
+        };
+
         for check in self.encoder.take_checks(0) {
             let is_ignored = is_assumed && check.strictness == Strictness::Skippable;
             if is_ignored || path.passed.contains(&check.condition) {
@@ -113,6 +122,7 @@ impl<'p> Executor<'_, 'p> {
                     step: Arc::clone(&path.step),
                     location: path.location,
                     guard,
+                    passed: Rc::clone(&passed),
                     check,
                 });
             }

@@ -55,7 +55,11 @@ impl<'p> Encoder<'p> {
         scope: &Scope<'p>,
     ) -> Formula {
         let domains = self.domains(binders, scope);
-        self.quantify_over(&domains, body, expected, scope)
+
+        let start = self.checks.len();
+        let holds = self.quantify_over(&domains, body, expected, scope);
+        self.classify_quantified(start, holds);
+        holds
     }
 
     fn quantify_over(
@@ -209,11 +213,20 @@ impl<'p> Encoder<'p> {
             }
             this.value(body, &inner)
         };
-        cx.function(domain.clone(), |variables, key| {
+
+        let mut entries = Vec::new();
+        let function = cx.function(domain.clone(), |variables, key| {
             self.given(variables, cx.contains(&domain, key), |this| {
-                this.lazily(|this| result(this, key))
+                this.lazily(|this| {
+                    let start = this.checks.len();
+                    let value = result(this, key);
+                    entries.extend(this.checks_of_entry(start, variables, key));
+                    value
+                })
             })
-        })
-        .into()
+        });
+
+        self.entry_checks = Some(entries.into());
+        function.into()
     }
 }

@@ -95,11 +95,13 @@ impl<'p> Encoder<'p> {
             Builtin::Tuple => Symbolic::tuple(self.values(operands, scope)),
             Builtin::Apply => {
                 let function = self.function(&operands[0], scope);
+                let entries = self.entry_checks.take().unwrap_or_default();
                 let key = self.value(&operands[1], scope);
                 self.check(
                     cx.has_key(&function, &key),
                     "the key or field is in the domain",
                 );
+                self.check_entry(&entries, &key);
                 cx.apply(&function, &key)
             }
             Builtin::Domain => cx.domain(&self.function(&operands[0], scope)).into(),
@@ -171,8 +173,10 @@ impl<'p> Encoder<'p> {
     }
 
     fn equality(&mut self, operands: &'p [Term], scope: &Scope<'p>) -> Formula {
+        let start = self.checks.len();
         let left = self.value(&operands[0], scope);
         let right = self.value(&operands[1], scope);
+        self.classify_compared(start, [&left, &right]);
         self.check(
             self.cx.are_comparable(&left, &right),
             "the operands can be compared",

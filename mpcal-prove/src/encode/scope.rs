@@ -195,6 +195,7 @@ impl<'p> Encoder<'p> {
         };
         if let Some(known) = known.filter(|own| !self.is_primed && own.applies_to(&self.next)) {
             self.checks.extend(known.checks);
+            self.entry_checks = known.entry_checks;
             self.next_reads.extend(known.assignments.keys());
             return known.value;
         }
@@ -217,6 +218,7 @@ impl<'p> Encoder<'p> {
             let evaluation = Evaluation {
                 value: value.clone(),
                 checks,
+                entry_checks: self.entry_checks.clone(),
                 assignments,
             };
             if let Some(cache) = local {
@@ -240,9 +242,11 @@ impl<'p> Encoder<'p> {
             return self.reject_recursion("a recursive `LET` definition");
         };
         let arguments = self.values(arguments, scope);
-        match self.constant(*id) {
+        let value = match self.constant(*id) {
             Some(constant) => self.apply_constant(constant, arguments),
             None => self.summarize(*id, &arguments),
-        }
+        };
+        self.entry_checks = None;
+        value
     }
 }

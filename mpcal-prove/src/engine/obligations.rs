@@ -28,6 +28,8 @@ pub(super) struct Hypothesis {
 #[derive(Clone)]
 pub(super) struct Conjunct {
     formula: Formula,
+    /// Further checks that are assumed once the conjunct is an obligation of its own.
+    passed: Rc<[Formula]>,
     goal: Goal,
     location: Location,
     step_location: Location,
@@ -73,6 +75,7 @@ impl Obligation {
         let location = Location::default();
         let conjunct = Conjunct {
             formula: !formula,
+            passed: Rc::default(),
             goal: Goal::NoFailure(""),
             location,
             step_location: location,
@@ -101,8 +104,12 @@ impl Obligation {
 
     /// Returns an obligation for each conjunct.
     pub(super) fn split(&self) -> impl Iterator<Item = Self> + '_ {
-        self.conjuncts.iter().map(|own| Self {
-            conjuncts: vec![own.clone()],
+        self.conjuncts.iter().map(|conjunct| Self {
+            conjuncts: vec![Conjunct {
+                passed: Rc::default(),
+                ..conjunct.clone()
+            }],
+            passed: [&self.passed[..], &conjunct.passed[..]].concat(),
             is_doubtful: false,
             ..self.clone()
         })
@@ -320,6 +327,7 @@ impl<'p> Encoding<'p> {
 fn conjuncts(lemma: &NamedTerm, claim: &Claim, step_location: Location) -> Vec<Conjunct> {
     let conjunct = |&(formula, location)| Conjunct {
         formula,
+        passed: Rc::default(),
         goal: Goal::Lemma(Arc::clone(&lemma.name)),
         location,
         step_location,
@@ -336,12 +344,14 @@ fn for_failures<'f>(
         step,
         location,
         guard,
+        passed,
         check,
     } in failures
     {
         let formula = guard.implies(check.condition);
         let conjunct = Conjunct {
             formula,
+            passed: Rc::clone(passed),
             goal: Goal::NoFailure(check.claim),
             location: check.location,
             step_location: *location,

@@ -79,7 +79,7 @@ pub(crate) struct Sequence {
 /// A function that maps the [pattern](Context::pattern) of the shape `key` to `result`.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Function {
-    pub(super) domain: Set,
+    pub(crate) domain: Set,
     pub(super) key: Shape,
     pub(super) variables: Vec<Formula>,
     pub(super) result: Symbolic,

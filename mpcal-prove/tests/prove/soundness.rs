@@ -54,6 +54,14 @@ fn a_skipped_evaluation_is_not_assumed_to_succeed() {
         r"(CHOOSE i \in 1..2 : s[i] = 0) = 1",
         r"[i \in 1..2 |-> <<s[i]>>][1] = s",
         r"1 \in {i \in Nat : s[i] = 0}",
+        r"LET f == [i \in 1..(x + 2) |-> s[i]] IN f[1] = f[x + 1]",
+        r"(IF x = 0 THEN <<0, 0>> ELSE [i \in 1..2 |-> s[i]])[2] = 0",
+        r"[i \in 1..2 |-> [j \in 1..2 |-> s[j]]][2][1] = 0",
+        r"1 \in <<{i \in Nat : s[i] = 0}>>[1]",
+        r"[a |-> [i \in Nat |-> s[i]]].a[1] = 0",
+        r"[i \in 1..2 |-> [j \in 1..i |-> s[j]] @@ s][1] = s",
+        r"\A j \in 1..2 : \E i \in 1..2 : s[i] = 0",
+        r"\E j \in 1..2 : \A i \in 1..j : s[i] = 0",
     ] {
         let body = format!(
             r"VARIABLES x, s
@@ -63,6 +71,57 @@ fn a_skipped_evaluation_is_not_assumed_to_succeed() {
         );
         assert_unproved_with(&body, "", &assuming_no_failures());
     }
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn an_evaluation_that_cannot_be_skipped_is_assumed_to_succeed() {
+    for condition in [
+        r"\A i \in 1..2 : s[i] = 0",
+        r"~\E i \in 1..2 : s[i] # 0",
+        r"Cardinality({i \in 1..2 : s[i] = 0}) > 0",
+        r"F # <<>>",
+        r"F[1] = 0 /\ F[2] = 0",
+        r"LET f == [i \in 1..x |-> s[i]] IN [i \in DOMAIN f |-> f[i]] # <<>>",
+        r"(s @@ F)[1] = 0",
+        r"(1 :> F)[1][1] = 0",
+        r"<<0, F>>[1] = 0",
+        r"[a |-> 0, b |-> F].a = 0",
+        r"Append(F, 0)[1] = 0",
+        r"(s \o F)[1] = 0",
+        r"SelectSeq(F, LAMBDA n : TRUE)[1] = 0",
+    ] {
+        let body = format!(
+            r"VARIABLES x, s
+              F == [i \in 1..2 |-> s[i]]
+              Init == x = 2 /\ s \in {{<<0>>, <<0, 0>>}}
+              Next == x' = (IF {condition} THEN Len(s) ELSE 2) /\ UNCHANGED s
+              Inv == x >= 2"
+        );
+
+        // With an invariant that always holds, the checker can only report that the evaluation fails.
+        refuted(&body.replace("x >= 2", "x >= 0"), "");
+
+        let model = refuted(&body, "");
+        let report = model.prove(&assuming_no_failures()).unwrap();
+        assert_eq!(report.verdict, Verdict::Proved, "{model}\n{report}");
+    }
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
+fn a_ghost_update_may_rely_on_the_success_of_its_step() {
+    let body = r"VARIABLES x, g
+        Start == x = 0
+        Step == x' = 7 % x
+        Init == Start /\ g = 0
+        Next == Step /\ g' = 7 \div x
+        Inv == x >= 0";
+    let model = refuted(body, r"\* @ghost: g;");
+    model
+        .prove(&assuming_no_failures())
+        .unwrap()
+        .expect_proved();
 }
 
 #[test]
