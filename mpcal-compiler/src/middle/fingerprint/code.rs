@@ -10,6 +10,7 @@
 use std::collections::HashMap;
 
 use super::wire_types::WireTypes;
+use crate::base::edition::Edition;
 use crate::base::operators::Operator;
 use crate::base::source::Span;
 use crate::base::stable_hash::{HashEncoder, Hasher};
@@ -53,6 +54,13 @@ pub(crate) fn model_hash(
         bounds: HashMap::new(),
     };
     code.word(&model.name).count(deployed.len());
+
+    // An edition can change the encoding of the constants alone, and `compatible` excuses that only between two hashes.
+    match typed.model.edition {
+        Edition::First => {}
+        Edition::Second => _ = code.word("edition 2"),
+    }
+
     for (archetype, (body, id_type)) in deployed {
         code.word(&archetype.name)
             .routine(&archetype.parameters, &archetype.locals, body);
