@@ -11,7 +11,7 @@ fn service(variables: &str, step: &str, choices: &str) -> Project {
             r"---- MODULE e{edition} ----
 \* @edition: {edition};
 EXTENDS Integers, Sequences, TLC, SequencesExt
-CONSTANTS Nil, Workers, Unset, Supplied(_)
+CONSTANTS Nil, NULL, NoVal, Held, Workers, Unset, Supplied(_)
 ASSUME 1 \in Nat \ {{0}}
 Empty == [k \in {{}} |-> {{}}]
 Keep(q, item) == Append(q, item)
@@ -28,7 +28,8 @@ Keep(q, item) == Append(q, item)
 ===="
         )
     });
-    let constants = "CONSTANTS Nil = Nil Workers = {w1, w2} Unset = 0";
+    let constants =
+        "CONSTANTS Nil = Nil NULL = NULL NoVal = NoVal Held = Held Workers = {w1, w2} Unset = 0";
     Project::new(&[
         ("e1.tla", &first),
         ("e1.cfg", constants),
@@ -223,6 +224,81 @@ fn samples_narrow_a_request_only_in_edition_1_and_with_a_warning() {
     let tests_all = service("x = 0", r#"await r \in {"a", "b"}"#, r#"{"a", "b"}"#);
     assert_generates(&tests_all, &["{ A, B, }"]);
     tests_all.expect("check --deny narrowed-request e1.tla", 0, "");
+}
+
+#[test]
+fn a_tested_field_is_an_enum_only_if_no_branch_handles_other_strings() {
+    let each = r#"if (r.op = "put") { x := 1 } else if (r.op = "get") { x := 2 }"#;
+    for (step, expected) in [
+        (each, "op: RequestOp"),
+        (&format!("{each} else {{ assert FALSE }}"), "op: RequestOp"),
+        (&format!("{each} else {{ x := 3 }}"), "op: Str"),
+        (r#"if (r.op = "put") { x := 1 } else { x := 2 }"#, "op: Str"),
+        (
+            r#"x := IF r.op \in {"get", "put"} THEN 1 ELSE 2"#,
+            "op: Str",
+        ),
+    ] {
+        assert_generates(
+            &service("x = 0", step, r#"[op : {"get", "put"}]"#),
+            &[expected],
+        );
+    }
+}
+
+#[test]
+fn a_variant_that_the_samples_may_lack_gets_a_warning() {
+    let choices = r#"[type : {"add", "set"}, n : {1}] \cup [type : {"read"}]"#;
+    for (step, reason) in [
+        (
+            r#"if (r.type = "sub") { x := 1 }"#,
+            r#"no sample has "sub""#,
+        ),
+        (
+            r#"if (r.type # "read") { x := r.n }"#,
+            r#"treats "add", "set" alike"#,
+        ),
+        (
+            r#"x := CASE r.type \in {"add", "set"} -> 1 [] r.type = "read" -> 2 [] OTHER -> 3"#,
+            "a branch handles values other than",
+        ),
+        (
+            r#"if (r.type = "add" /\ "ttl" \in DOMAIN r) { x := r.ttl }"#,
+            "reads the field `ttl`",
+        ),
+    ] {
+        service("x = 0", step, choices).expect("check --deny strict e2.tla", 1, reason);
+
+        let declared = service("x = 0", step, &format!("{choices}, {choices}"));
+        declared.expect("check --deny narrowed-request e2.tla", 0, "");
+    }
+}
+
+#[test]
+fn other_placeholders_are_inferred_like_nil() {
+    assert_types(
+        "x = NULL",
+        r"x := CHOOSE w \in Workers : TRUE",
+        &["x: AtomOrNull", "impl From<AtomOrNull> for Option<Atom>"],
+    );
+    assert_types(
+        "\\* @type: Int;\nx = NULL",
+        "if (r.n # NoVal) { x := r.n }",
+        &["x: IntOrNull,", "n: IntOrNoVal"],
+    );
+    assert_types("x = NULL", "x := Held", &["{ Held, Null, }"]);
+}
+
+#[test]
+fn the_switch_changes_the_hash_even_if_no_message_changes() {
+    let project = service("x = 0", "x := r", "{1}");
+    let [first, second] = ["rust e1.tla", "rust e2.tla"].map(|command| {
+        let rust = project.expect(command, 0, "");
+        rust.lines()
+            .find(|line| line.contains("const MODEL_HASH"))
+            .map(str::to_owned)
+    });
+    assert_ne!(first, second);
 }
 
 #[test]

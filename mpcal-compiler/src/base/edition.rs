@@ -8,7 +8,12 @@ use super::source::{Source, Sources, Span};
 const MARKER: &str = "@edition:";
 
 /// The warnings that the group `strict` includes only in edition 2, so that they fail no released build.
-const STRICT_SINCE_EDITION_2: &[&str] = &["costly-step", "override-reach", "renamed-name"];
+const STRICT_SINCE_EDITION_2: &[&str] = &[
+    "costly-step",
+    "narrowed-request",
+    "override-reach",
+    "renamed-name",
+];
 
 /// The set of rules by which a model is compiled.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

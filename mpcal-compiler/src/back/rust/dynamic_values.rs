@@ -186,6 +186,13 @@ fn uses_value(tokens: TokenStream) -> bool {
         tokens.pop();
     }
 
+    // The order of an enum such as `AtomOrNull` compares a placeholder with a model value by their names.
+    for at in (2..tokens.len()).rev() {
+        if matches!(&tokens[at - 2], TokenTree::Ident(name) if name == "optional_order") {
+            tokens.remove(at);
+        }
+    }
+
     let is_path = |window: &[TokenTree]| match window {
         [TokenTree::Ident(module), TokenTree::Punct(_), TokenTree::Punct(_), TokenTree::Ident(item)] => {
             module == "rt" && item == "Value" || module == "Data" && item == "to_value"

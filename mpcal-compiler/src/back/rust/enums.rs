@@ -10,8 +10,10 @@ use super::code::{Code, Scope};
 use super::docs::code_span;
 use super::expression::{rust, Precedence, Rust};
 use super::names::ident;
+use super::options::holds_model_values;
 use super::records::probe_attribute;
 use super::Emitter;
+use crate::base::edition::Edition;
 use crate::ir::resolved::{Expr, ExprKind, OperatorId};
 use crate::ir::types::{Tag, Type};
 
@@ -151,13 +153,19 @@ impl Emitter<'_> {
                 )
             }
         };
-        let key = match &e.payload {
-            Some(Type::Opaque(_)) => Some(quote!(rt::Opaque::sort_key)),
-            Some(Type::Kinds(_, kinds)) if kinds.iter().any(|t| matches!(t, Type::Opaque(_))) => {
-                Some(quote!(rt::Data::to_value))
-            }
-            _ => None,
-        };
+
+        // Among other model values, a placeholder sorts by its name, which a derived order cannot express.
+        let key = e
+            .payload
+            .as_ref()
+            .filter(|t| holds_model_values(t))
+            .map(|t| {
+                if matches!(t, Type::Opaque(_)) {
+                    quote!(rt::Opaque::sort_key)
+                } else {
+                    quote!(rt::Data::to_value)
+                }
+            });
         let derived_order = key.is_none().then(|| quote!(PartialOrd, Ord,));
         let order = key.map(|key| quote!(rt::optional_order!(#name, #key);));
         let copy = if copy { quote!(Copy,) } else { quote!() };
@@ -168,6 +176,7 @@ impl Emitter<'_> {
                 #[serde(crate = "rt::serde")]
             }
         });
+        let conversions = self.option_conversions(id);
         quote! {
             #[doc = #doc]
             #[derive(Clone, #copy Debug, PartialEq, Eq, #derived_order Hash)]
@@ -177,6 +186,35 @@ impl Emitter<'_> {
             }
             #macro_call
             #order
+            #conversions
         }
+    }
+
+    /// Generates the conversions between `Option` and an enum with one placeholder, such as `IntOrNull`.
+    fn option_conversions(&self, id: usize) -> Option<TokenStream> {
+        let [placeholder] = &self.names.enum_variants[id][..] else {
+            return None;
+        };
+        let placeholder = ident(placeholder);
+        let payload = self.rust_type(self.types.enums[id].payload.as_ref()?);
+        let name = self.enum_name(id);
+
+        (self.model.edition >= Edition::Second).then(|| {
+            quote! {
+                impl From<Option<#payload>> for #name {
+                    fn from(value: Option<#payload>) -> Self {
+                        value.map_or(Self::#placeholder, Self::Some)
+                    }
+                }
+                impl From<#name> for Option<#payload> {
+                    fn from(value: #name) -> Self {
+                        match value {
+                            #name::Some(value) => Some(value),
+                            #name::#placeholder => None,
+                        }
+                    }
+                }
+            }
+        })
     }
 }

@@ -39,7 +39,7 @@ pub(super) fn find(model: &Model, normal: &Normal, types: &Types) -> BTreeSet<us
     (0..types.enums.len()).filter(is_option).collect()
 }
 
-fn holds_model_values(t: &Type) -> bool {
+pub(super) fn holds_model_values(t: &Type) -> bool {
     matches!(t, Type::Atom | Type::Opaque(_))
         || matches!(t, Type::Kinds(_, kinds) if kinds.iter().any(holds_model_values))
 }

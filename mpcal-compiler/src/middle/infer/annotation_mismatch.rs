@@ -6,6 +6,8 @@
 use std::collections::BTreeMap;
 
 use super::collections::{is_empty, unfold};
+use super::dispatch::named_tag;
+use super::placeholders;
 use super::signature::parse_type;
 use super::solve::{Solver, Term, TypeId};
 use super::Types;
@@ -379,11 +381,10 @@ impl AnnotationChecker<'_, '_> {
         }
     }
 
-    /// Returns `true` for an empty collection of the annotated kind, and in edition 2 for `Nil`.
+    /// Returns `true` for an empty collection of the annotated kind, and in edition 2 for a placeholder such as `Nil`.
     fn always_fits(&self, e: &Expr, annotated: &AnnotatedType) -> bool {
         let kind = &unfold(self.model, e).kind;
-        let is_nil = matches!(kind, ExprKind::Constant(id) if self.model.constant_tag(*id) == Some(Tag::nil()))
-            || matches!(kind, ExprKind::ModelValue(name) if Tag::Model(*name) == Tag::nil());
+        let is_nil = matches!(named_tag(self.model, e), Some(Tag::Model(name)) if placeholders::find(self.model).contains(&name));
         let is_same_kind = match matches!(kind, ExprKind::Tuple(_) | ExprKind::Function(..)) {
             true => matches!(
                 annotated,

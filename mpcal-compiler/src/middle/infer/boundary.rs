@@ -1,11 +1,12 @@
 //! The constraints of edition 2 on the values that enter a model: constants, process ids and requests.
 
+use super::dispatch::Dispatch;
 use super::generate::{call_parameters, Generator};
-use super::graph;
 use super::solve::TypeId;
+use super::{graph, placeholders};
 use crate::ir::normal::Step;
 use crate::ir::requests::RequestSets;
-use crate::ir::resolved::{Initial, Literal, Standard, VariableKind};
+use crate::ir::resolved::{BoundId, Initial, OperatorId, Standard, VariableKind};
 use crate::ir::types::Tag;
 
 impl Generator<'_> {
@@ -18,7 +19,27 @@ impl Generator<'_> {
             if let (0, Some(replacement)) = (constant.arity, constant.replaced) {
                 self.solver.flow(*t, self.results[replacement.index()]);
             }
-            self.boundary.has_nil_element |= constant.given.as_ref().is_some_and(has_nil_element);
+        }
+
+        self.boundary.placeholders = placeholders::find(model);
+        for (id, result) in (0..).map(OperatorId).zip(&mut self.results) {
+            match model.tag_of(id) {
+                // Each use of `NoVal == CHOOSE …` has its own type, so the definition needs no enum.
+                Some(Tag::Model(_)) => {
+                    *result = self.solver.atom();
+                    self.exprs
+                        .insert(model.operators[id.index()].body.id, *result);
+                }
+                Some(text @ Tag::Str(_)) => _ = self.boundary.declared.insert(text),
+                None => {}
+            }
+        }
+
+        for refuted in Dispatch::of(model, self.input.normal).fallbacks {
+            let typed = refuted
+                .into_iter()
+                .filter_map(|test| Some((*self.exprs.get(&test.subject.id)?, test.tag)));
+            self.boundary.fallbacks.push(typed.collect());
         }
 
         // The id of a uniprocess algorithm is `defaultInitValue`.
@@ -57,15 +78,10 @@ impl Generator<'_> {
             return;
         }
 
-        let mut chosen: Vec<TypeId> = Vec::new();
-        for step in read {
-            step.each(&mut |step| {
-                if let Step::Pick { bound, .. } = step {
-                    chosen.push(self.bounds[bound.index()]);
-                }
-            });
-        }
-
+        let chosen: Vec<TypeId> = picked_names(read)
+            .iter()
+            .map(|bound| self.bounds[bound.index()])
+            .collect();
         match RequestSets::in_block(read).and_then(|sets| sets.accepted()) {
             Some(accepted) => {
                 let element = self.element_of(self.exprs[&accepted.id]);
@@ -78,8 +94,15 @@ impl Generator<'_> {
     }
 }
 
-fn has_nil_element(value: &Literal) -> bool {
-    let is_nil =
-        |item: &Literal| matches!(item, Literal::Model(name) if Tag::Model(*name) == Tag::nil());
-    matches!(value, Literal::Set(items) if items.iter().any(|item| is_nil(item) || has_nil_element(item)))
+/// Returns the names that the `read` block of `Requests` or `Call` binds to a sample.
+pub(super) fn picked_names(read: &[Step]) -> Vec<BoundId> {
+    let mut names = Vec::new();
+    for step in read {
+        step.each(&mut |step| {
+            if let Step::Pick { bound, .. } = step {
+                names.push(*bound);
+            }
+        });
+    }
+    names
 }

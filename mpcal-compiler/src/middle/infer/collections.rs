@@ -4,6 +4,7 @@ use super::generate::{Generator, VariantHint};
 use super::solve::{Constraint, Term, TypeId};
 use crate::base::operators::Op;
 use crate::ir::resolved::{Expr, ExprKind, Model};
+use crate::ir::types::MAX_DEPTH;
 
 impl Generator<'_> {
     /// Returns the type of one use of `e`, whose definition has the type `defined`.
@@ -91,15 +92,33 @@ impl Generator<'_> {
 
     /// Lists the elements of `set`, or returns `None` unless all are literals or named constants.
     pub(super) fn possible_elements(&self, set: &Expr) -> Option<Vec<VariantHint>> {
-        let ExprKind::Set(items) = &unfold(self.input.model, set).kind else {
-            return None;
-        };
-        let values: Vec<_> = items
-            .iter()
+        let values: Vec<_> = listed_elements(self.input.model, set, MAX_DEPTH)?
+            .into_iter()
             .map(|item| self.possible_values(item))
             .collect::<Option<_>>()?;
         (!values.is_empty()).then(|| values.concat())
     }
+}
+
+/// Returns the elements of a set literal, or of a union of literals that is at most `depth` levels deep.
+pub(super) fn listed_elements<'e>(
+    model: &'e Model,
+    set: &'e Expr,
+    depth: usize,
+) -> Option<Vec<&'e Expr>> {
+    let kind = &unfold(model, set).kind;
+    if let ExprKind::Set(items) = kind {
+        return Some(items.iter().collect());
+    }
+
+    let ExprKind::Builtin(op, operands) = kind else {
+        return None;
+    };
+    let depth = depth.checked_sub(1).filter(|_| op.id == Op::Union)?;
+    let parts = operands
+        .iter()
+        .map(|operand| listed_elements(model, operand, depth));
+    Some(parts.collect::<Option<Vec<_>>>()?.concat())
 }
 
 /// Returns the expression that `e` names through definitions without parameters.

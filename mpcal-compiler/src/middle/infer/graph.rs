@@ -36,18 +36,30 @@ pub(super) struct Boundary {
     pub(super) parameters: Vec<[TypeId; 2]>,
     /// The process ids.
     pub(super) selves: Vec<TypeId>,
-    /// `true` if a configured set contains `Nil`, which is then a model value like any other.
-    pub(super) has_nil_element: bool,
+    /// The model values that mean "no value".
+    pub(super) placeholders: BTreeSet<Symbol>,
+    /// The strings that have a definition of their own, as in `Get == "get"`.
+    pub(super) declared: BTreeSet<Tag>,
+    /// For each `else` or similar branch, the tested values with the tags that they cannot have there.
+    pub(super) fallbacks: Vec<Vec<(TypeId, Tag)>>,
 }
 
 /// Solves the constraints of `solver`, and adds the records that `@@` builds to `literals`.
 pub(super) fn solve(solver: &mut Solver, literals: &mut Vec<RecordLiteral>, boundary: &Boundary) {
     let constraints = std::mem::take(&mut solver.constraints);
-    let mut graph = Graph::import(solver, boundary);
+    let mut graph = Graph::import(solver, &boundary.placeholders);
     graph.infer(&constraints);
 
+    let placeholders = &boundary.placeholders - &graph.enumerated_placeholders();
+    if placeholders != boundary.placeholders {
+        graph = Graph::import(solver, &placeholders);
+        graph.infer(&constraints);
+    }
+
     graph.open_sampled_keys(&constraints, &boundary.sampled);
-    graph.admit_tested_nil(&constraints, boundary);
+    for name in placeholders {
+        graph.admit_tested_nil(name, &constraints, boundary);
+    }
     graph.propagate(&constraints);
     graph.pair_directions(&boundary.parameters);
     graph.infer(&constraints);
@@ -73,7 +85,8 @@ pub(super) fn solve(solver: &mut Solver, literals: &mut Vec<RecordLiteral>, boun
 /// A category of values. Values of different kinds are never equal, except for a record and a function.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Kind {
-    Nil,
+    /// `Nil`, or another of the [`Boundary::placeholders`].
+    Nil(Symbol),
     Model,
     Bool,
     Int,

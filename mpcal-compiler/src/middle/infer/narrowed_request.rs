@@ -1,26 +1,31 @@
-//! The warning `narrowed-request`: edition 1 has made an enum of the strings that are only samples for the checker.
+//! The warning `narrowed-request`: a node refuses a value only because the checker's samples lack it.
 //!
-//! The check infers the types of edition 2 as well, and reports the parts of an input that only they leave open.
+//! For edition 1, the check infers the types of edition 2 as well, and reports the parts of an input that only they
+//! leave open. In either edition, `variants` finds the requests that need a variant which no sample describes.
 
+mod variants;
+
+use std::cell::LazyCell;
+
+use super::boundary::picked_names;
+use super::dispatch::Dispatch;
 use super::{infer, Types};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::edition::Edition;
-use crate::ir::normal::{Normal, Step};
+use crate::ir::normal::Normal;
+use crate::ir::requests::RequestSets;
 use crate::ir::resolved::{Model, Standard};
 use crate::ir::types::{Tag, Type, MAX_DEPTH};
 
-/// Warns of each `Requests` or `Call` whose type in `types` holds only the sample strings.
+/// Warns of each `Requests` or `Call` whose type in `types` lacks values that the model handles.
 pub(crate) fn warn_narrowed_requests(
     model: &Model,
     normal: &Normal,
     types: &Types,
     out: &mut Diagnostics,
 ) {
-    if model.edition >= Edition::Second {
-        return;
-    }
-
-    let later = std::cell::LazyCell::new(|| {
+    let dispatch = LazyCell::new(|| Dispatch::of(model, normal));
+    let later = LazyCell::new(|| {
         infer(
             &mut Model {
                 edition: Edition::Second,
@@ -33,49 +38,73 @@ pub(crate) fn warn_narrowed_requests(
         let standard = usage
             .mapping
             .and_then(|id| model.mapping_macros[id.index()].standard);
-        let has_enum = || {
-            usage
-                .types
-                .read
-                .any(&types.records, MAX_DEPTH, &|t| matches!(t, Type::Enum(_)))
-        };
-        if !matches!(standard, Some(Standard::Requests | Standard::Call)) || !has_enum() {
+        if !matches!(standard, Some(Standard::Requests | Standard::Call)) {
             continue;
         }
 
-        let counterpart = later
-            .mappings
-            .iter()
-            .find(|other| (other.mapping, other.variable) == (usage.mapping, usage.variable));
-        let Some(id) = counterpart.and_then(|other| {
-            narrowed(
-                (types, &usage.types.read),
-                (&later, &other.types.read),
-                MAX_DEPTH,
-            )
-        }) else {
-            continue;
-        };
-
         let variable = model.variable(usage.variable);
-        let samples = usage.read.iter().find_map(|step| {
-            if let Step::Let { value, .. } = step {
-                Some(value.span)
-            } else {
-                None
-            }
-        });
-        let spelling = |(tag, _): &(Tag, String)| match tag {
-            Tag::Str(text) => format!("{text:?}"),
-            Tag::Model(name) => name.to_string(),
+        let sets = RequestSets::in_block(&usage.read);
+        let samples = sets
+            .as_ref()
+            .map_or(variable.span, |sets| sets.choices.span);
+        let message = format!("`{}` accepts only the checker's samples", variable.name);
+
+        let read = &usage.types.read;
+        let has_enum = read.any(&types.records, MAX_DEPTH, &|t| matches!(t, Type::Enum(_)));
+        let opened_later = || {
+            let mut mappings = later.mappings.iter();
+            let other = mappings
+                .find(|other| (other.mapping, other.variable) == (usage.mapping, usage.variable))?;
+            narrowed((types, read), (&later, &other.types.read), MAX_DEPTH)
         };
-        let values: Vec<_> = types.enums[id].tags.iter().map(spelling).collect();
-        out.push(
-            Diagnostic::warning("narrowed-request", samples.unwrap_or(variable.span), format!("`{}` accepts only the checker's samples", variable.name))
-                .because(format!("a part of its Rust type is an enum of {}", values.join(", ")))
-                .help("add `\\* @edition: 2;` to accept any value there,\nor declare the accepted requests with `Requests(Choices, Accepted)`"),
-        );
+        if let Some(id) = (model.edition < Edition::Second && has_enum)
+            .then(opened_later)
+            .flatten()
+        {
+            let values = spell(types.enums[id].tags.iter().map(|(tag, _)| tag));
+            out.push(
+                Diagnostic::warning("narrowed-request", samples, message)
+                    .because(format!("a part of its Rust type is an enum of {values}"))
+                    .help("add `\\* @edition: 2;` to accept any value there,\nor declare the accepted requests with `Requests(Choices, Accepted)`"),
+            );
+            continue;
+        }
+
+        if sets.is_some_and(|sets| sets.test.is_some()) {
+            continue;
+        }
+        let omission = picked_names(&usage.read)
+            .iter()
+            .find_map(|sample| variants::find(&types.bounds[sample.index()], types, &dispatch));
+        if let Some(omission) = omission {
+            let help = if standard == Some(Standard::Call) {
+                "add a sample of each kind of result, or take the tags from a constant to accept any"
+            } else {
+                "add a sample of each kind of request,\nor declare the accepted requests with `Requests(Choices, Accepted)`, where a tag may be in `STRING`"
+            };
+            out.push(
+                Diagnostic::warning(
+                    "narrowed-request",
+                    omission.span.unwrap_or(samples),
+                    message,
+                )
+                .because(omission.reason)
+                .help(help),
+            );
+        }
     }
+}
+
+/// Lists `tags` as the model writes them.
+fn spell<'t>(tags: impl IntoIterator<Item = &'t Tag>) -> String {
+    let spelling = |tag: &Tag| match tag {
+        Tag::Str(text) => format!("{text:?}"),
+        Tag::Model(name) => name.to_string(),
+    };
+    tags.into_iter()
+        .map(spelling)
+        .collect::<Vec<_>>()
+        .join(", ")
 }
 
 /// Returns an enum inside the `old` type, at whose position the `new` type holds any string or model value.

@@ -25,7 +25,7 @@ pub(super) enum Phase {
     /// `f[i]` and `DOMAIN f` make `f` a function.
     Lookups,
     /// A test for `Nil` shows that an input may be `Nil`. This phase only finds the sources of the tested values.
-    NilTests,
+    NilTests(Symbol),
 }
 
 impl Graph {
@@ -147,7 +147,7 @@ impl Graph {
             } => self.operand(parameter, argument),
             Constraint::Indexed { key, i } => {
                 // A placeholder is an index only if the variable has it as a key.
-                self.flow_except(key, i, &[Kind::Nil, Kind::Model]);
+                self.flow_except(key, i, |kind| matches!(kind, Kind::Nil(_) | Kind::Model));
                 self.compare(key, i);
             }
             Constraint::Narrowed { of, ref not, out } => self.narrow(of, not, out),
@@ -183,13 +183,12 @@ impl Graph {
     }
 
     fn flow(&mut self, place: TypeId, from: TypeId) {
-        self.flow_except(place, from, &[]);
+        self.flow_except(place, from, |_| false);
     }
 
-    fn flow_except(&mut self, place: TypeId, from: TypeId, excluded: &[Kind]) {
-        if self.phase == Phase::NilTests
+    fn flow_except(&mut self, place: TypeId, from: TypeId, is_excluded: impl Fn(Kind) -> bool) {
+        if matches!(self.phase, Phase::NilTests(name) if !is_excluded(Kind::Nil(name)))
             && self.tested_for_nil.contains(&self.find(place))
-            && !excluded.contains(&Kind::Nil)
         {
             let source = self.find(from);
             self.has_changed |= self.tested_for_nil.insert(source);
@@ -203,8 +202,8 @@ impl Graph {
 
         let is_exact = self.node(place).pin == Pin::Exact;
         for (kind, member) in self.node(from).members.clone() {
-            if !excluded.contains(&kind)
-                && (!is_exact || kind == Kind::Nil || self.has(place, kind))
+            if !is_excluded(kind)
+                && (!is_exact || matches!(kind, Kind::Nil(_)) || self.has(place, kind))
             {
                 self.add(place, kind, member);
             }
@@ -219,7 +218,7 @@ impl Graph {
         if self.has(place, Kind::Set) {
             self.assume(from, Kind::Set, Phase::Neighbours);
         }
-        self.flow_except(place, from, &[Kind::Set]);
+        self.flow_except(place, from, |kind| kind == Kind::Set);
 
         if let Some(source) = self.get(from, Kind::Set) {
             let target = self.ensure(place, Kind::Set);
@@ -260,15 +259,12 @@ impl Graph {
     }
 
     fn narrow(&mut self, of: TypeId, not: &BTreeSet<Tag>, out: TypeId) {
-        let mut excluded = Vec::new();
-        if not.contains(&Tag::nil()) {
-            excluded.push(Kind::Nil);
-        }
+        let mut excluded: Vec<_> = not.iter().map(|tag| Kind::Nil(*tag.text())).collect();
         let models = self.get(of, Kind::Model).map(|models| self.member(models));
         if models.is_some_and(|models| !models.is_open && models.names.is_subset(not)) {
             excluded.push(Kind::Model);
         }
-        self.flow_except(out, of, &excluded);
+        self.flow_except(out, of, |kind| excluded.contains(&kind));
 
         // If only a placeholder reaches the guard, the code behind it never runs, but it still needs types.
         if self.phase == Phase::Neighbours && self.holds_only_placeholders(of) {

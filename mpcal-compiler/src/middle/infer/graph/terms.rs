@@ -2,14 +2,17 @@
 //!
 //! A node has the index of its term, and a record's member has the index of its row.
 
-use super::{Boundary, Form, Graph, Kind, Member, MemberId, Node, Part, Pin};
+use std::collections::BTreeSet;
+
+use super::{Form, Graph, Kind, Member, MemberId, Node, Part, Pin};
+use crate::base::symbol::Symbol;
 use crate::ir::types::Tag;
 use crate::middle::infer::kinds::{KindMap, ValueKind};
 use crate::middle::infer::solve::{RecordRow, Solver, Term, TypeId};
 use crate::middle::infer::tags::TagRow;
 
 impl Graph {
-    pub(super) fn import(solver: &Solver, boundary: &Boundary) -> Self {
+    pub(super) fn import(solver: &Solver, placeholders: &BTreeSet<Symbol>) -> Self {
         let record = |row: &RecordRow| Member {
             parts: row
                 .fields
@@ -43,7 +46,7 @@ impl Graph {
                 Term::Bool => _ = graph.ensure(id, Kind::Bool),
                 Term::Int => _ = graph.ensure(id, Kind::Int),
                 Term::Opaque(name) => _ = graph.ensure(id, Kind::Opaque(*name)),
-                Term::Tags(row) => graph.import_tags(id, &solver.tags[*row], boundary),
+                Term::Tags(row) => graph.import_tags(id, &solver.tags[*row], placeholders),
                 Term::Record(row) => graph.add(id, Kind::Record, *row),
                 Term::Set(element) => {
                     _ = graph.import_parts(id, Kind::Set, vec![(Part::Element, *element)])
@@ -70,9 +73,12 @@ impl Graph {
         graph
     }
 
-    fn import_tags(&mut self, id: TypeId, row: &TagRow, boundary: &Boundary) {
-        if row.names.contains(&Tag::nil()) && !boundary.has_nil_element {
-            self.ensure(id, Kind::Nil);
+    fn import_tags(&mut self, id: TypeId, row: &TagRow, placeholders: &BTreeSet<Symbol>) {
+        if let Some(name) = placeholders
+            .iter()
+            .find(|name| row.names.contains(&Tag::Model(**name)))
+        {
+            self.ensure(id, Kind::Nil(*name));
             return;
         }
 
@@ -156,10 +162,9 @@ impl Graph {
         let mut placeholders = TagRow::default();
         let mut kinds = KindMap::new();
         for (&kind, &member) in &node.members {
-            if self.is_placeholder(kind, member) {
-                placeholders
-                    .names
-                    .extend((kind == Kind::Nil).then(Tag::nil));
+            if let Kind::Nil(name) = kind {
+                placeholders.names.insert(Tag::Model(name));
+            } else if self.is_placeholder(kind, member) {
                 placeholders
                     .names
                     .extend(self.member(member).names.iter().cloned());
@@ -228,7 +233,7 @@ impl Graph {
                     }
                 }
             }
-            Kind::Nil | Kind::Model | Kind::Str => {
+            Kind::Nil(_) | Kind::Model | Kind::Str => {
                 solver.tags.push(TagRow {
                     names: member.names.clone(),
                     any_string: member.is_open && kind == Kind::Str,

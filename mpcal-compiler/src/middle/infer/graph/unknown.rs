@@ -4,7 +4,9 @@
 use std::collections::BTreeSet;
 
 use super::rules::Phase;
-use super::{Boundary, Form, Graph, Kind, MemberId, Part};
+use super::{Boundary, Form, Graph, Kind, MemberId, Part, Pin};
+use crate::base::symbol::Symbol;
+use crate::ir::types::{Tag, MAX_DEPTH};
 use crate::middle::infer::solve::{Constraint, TypeId};
 
 impl Graph {
@@ -15,7 +17,7 @@ impl Graph {
 
     /// Returns `true` for `Nil` and for model values that the model names.
     pub(super) fn is_placeholder(&self, kind: Kind, member: MemberId) -> bool {
-        kind == Kind::Nil || (kind == Kind::Model && !self.member(member).is_open)
+        matches!(kind, Kind::Nil(_)) || (kind == Kind::Model && !self.member(member).is_open)
     }
 
     pub(super) fn holds_only_placeholders(&self, id: TypeId) -> bool {
@@ -74,23 +76,49 @@ impl Graph {
             .any(|inner| self.first_peer(inner) == self.first_peer(id))
     }
 
-    fn is_only_nil(&self, id: TypeId) -> bool {
-        self.has(id, Kind::Nil) && self.node(id).members.len() == 1
+    /// Returns the placeholders that are only one case of an enumeration, as in `{None, Shared, Exclusive}`.
+    pub(super) fn enumerated_placeholders(&self) -> BTreeSet<Symbol> {
+        let mut enumerated = BTreeSet::new();
+        let mut required = BTreeSet::from([*Tag::nil().text()]);
+        for (id, node) in (0..).map(TypeId).zip(&self.nodes) {
+            for kind in node.members.keys() {
+                let Kind::Nil(name) = *kind else { continue };
+                if node.pin == Pin::Exact {
+                    // An annotated type admits no other model value.
+                    required.insert(name);
+                } else if self.has(id, Kind::Model) && self.holds_only_placeholders(id) {
+                    enumerated.insert(name);
+                }
+            }
+        }
+        &enumerated - &required
     }
 
-    /// Makes an input optional if the model tests it for `Nil`, although no sample is `Nil`.
-    pub(super) fn admit_tested_nil(&mut self, constraints: &[Constraint], boundary: &Boundary) {
+    fn is_only_nil(&self, id: TypeId) -> bool {
+        let members = &self.node(id).members;
+        !members.is_empty() && members.keys().all(|kind| matches!(kind, Kind::Nil(_)))
+    }
+
+    /// Makes an input optional if the model tests it for the placeholder `name`, although no sample has that value.
+    pub(super) fn admit_tested_nil(
+        &mut self,
+        name: Symbol,
+        constraints: &[Constraint],
+        boundary: &Boundary,
+    ) {
+        let kind = Kind::Nil(name);
+        self.tested_for_nil.clear();
         for constraint in constraints {
             let Constraint::Compared(a, b) = *constraint else {
                 continue;
             };
             for (value, nil) in [(self.find(a), b), (self.find(b), a)] {
-                if self.is_only_nil(nil) && !self.has(value, Kind::Nil) {
+                if self.is_only_nil(nil) && self.has(nil, kind) && !self.has(value, kind) {
                     self.tested_for_nil.insert(value);
                 }
             }
         }
-        while !self.tested_for_nil.is_empty() && self.pass(constraints, Phase::NilTests) {}
+        while !self.tested_for_nil.is_empty() && self.pass(constraints, Phase::NilTests(name)) {}
 
         let mut inputs = [&boundary.inputs[..], &boundary.sampled[..]].concat();
         inputs.extend(
@@ -101,7 +129,7 @@ impl Graph {
         );
         for id in self.reachable(&inputs) {
             if self.tested_for_nil.contains(&id) && !self.is_unknown(id) {
-                self.ensure(id, Kind::Nil);
+                self.ensure(id, kind);
             }
         }
     }
@@ -111,7 +139,9 @@ impl Graph {
         for &[read, write] in parameters {
             let includes = |wide, narrow| {
                 let is_shared = |kind: &Kind| match kind {
-                    Kind::Nil | Kind::Bool | Kind::Int | Kind::Opaque(_) => self.has(wide, *kind),
+                    Kind::Nil(_) | Kind::Bool | Kind::Int | Kind::Opaque(_) => {
+                        self.has(wide, *kind)
+                    }
                     Kind::Model
                     | Kind::Str
                     | Kind::Set
@@ -121,10 +151,38 @@ impl Graph {
                 };
                 !self.node(narrow).is_dynamic && self.node(narrow).members.keys().all(is_shared)
             };
-            if includes(read, write) || self.is_unknown(read) {
+            let fits_annotation =
+                self.node(read).pin == Pin::Exact && self.conforms(write, read, MAX_DEPTH);
+            if fits_annotation || includes(read, write) || self.is_unknown(read) {
                 self.unify(read, write);
             }
         }
+    }
+
+    /// Returns `true` if the type `annotated` describes all values of the node `id`.
+    fn conforms(&self, id: TypeId, annotated: TypeId, depth: usize) -> bool {
+        let member_conforms = |(kind, member): (&Kind, &MemberId)| {
+            let Some(expected) = self.get(annotated, *kind) else {
+                return matches!(kind, Kind::Nil(_));
+            };
+            let [member, expected] = [*member, expected].map(|id| self.member(id));
+
+            // The items of a tuple are the values of an annotated sequence.
+            let part_conforms = |(part, component): (&Part, &TypeId)| {
+                let counterpart = expected
+                    .parts
+                    .get(part)
+                    .or(expected.parts.get(&Part::Value));
+                counterpart
+                    .is_some_and(|counterpart| self.conforms(*component, *counterpart, depth - 1))
+            };
+            member.shapes.is_subset(&expected.shapes)
+                && member.form.join(expected.form) == expected.form
+                && member.parts.iter().all(part_conforms)
+        };
+
+        let node = self.node(id);
+        depth > 0 && !node.is_dynamic && node.members.iter().all(member_conforms)
     }
 
     /// Gives a record that the model reads but never builds the fields that are read.
@@ -213,6 +271,32 @@ impl Graph {
             {
                 for (kind, member) in self.node(place).members.clone() {
                     self.add(from, kind, member);
+                }
+            }
+        }
+
+        // The `Null` of `x = Null` would otherwise get an enum of its own.
+        for constraint in constraints {
+            let Constraint::Compared(a, b) = *constraint else {
+                continue;
+            };
+            for (nil, value) in [(a, b), (b, a)] {
+                let is_scalar =
+                    self.components(value).is_empty() && !self.holds_only_placeholders(value);
+                let fits = is_scalar
+                    || self
+                        .node(nil)
+                        .members
+                        .keys()
+                        .all(|kind| self.has(value, *kind));
+                if self.is_only_nil(nil)
+                    && fits
+                    && !self.node(value).is_dynamic
+                    && !components.contains(&self.find(nil))
+                {
+                    for (kind, member) in self.node(value).members.clone() {
+                        self.add(nil, kind, member);
+                    }
                 }
             }
         }

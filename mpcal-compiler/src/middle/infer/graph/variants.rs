@@ -134,7 +134,7 @@ impl Graph {
     ) -> Option<(bool, bool, usize, MemberId)> {
         let record = self.member(record);
         let node = record.parts[&Part::Field(field)];
-        let tags = self.get(node, Kind::Str).or(self.get(node, Kind::Model))?;
+        let tags = self.tags_of(node)?;
         let values: Vec<BTreeSet<&Tag>> = literals
             .iter()
             .map(|literal| literal.values_of(field))
@@ -166,29 +166,50 @@ impl Graph {
         ))
     }
 
-    /// Returns the sets of names that are cases: a discriminant, a tested field such as `op`, and whole requests for
-    /// each of which the model has a test.
-    fn cases(&self, sampled: &[TypeId]) -> BTreeSet<MemberId> {
-        let tags_of = |id: TypeId| self.get(id, Kind::Str).or(self.get(id, Kind::Model));
-        let is_exhausted =
-            |tags: &MemberId| self.member(*tags).names == self.member(*tags).compared;
-        let mut cases: BTreeSet<_> = sampled
-            .iter()
-            .copied()
-            .filter_map(tags_of)
-            .filter(is_exhausted)
-            .collect();
+    /// Returns `true` if the model has a test for each name of `tags`, and no branch for other values.
+    fn is_exhausted(&self, tags: MemberId, boundary: &Boundary) -> bool {
+        let member = self.member(tags);
+        let handles_others = |refuted: &Vec<(TypeId, Tag)>| {
+            let is_refuted = |name| {
+                refuted
+                    .iter()
+                    .any(|(subject, tag)| tag == name && self.tags_of(*subject) == Some(tags))
+            };
+            member.names.iter().all(is_refuted)
+        };
+        member.names == member.compared && !boundary.fallbacks.iter().any(handles_others)
+    }
 
+    fn tags_of(&self, id: TypeId) -> Option<MemberId> {
+        self.get(id, Kind::Str).or(self.get(id, Kind::Model))
+    }
+
+    /// Returns the sets of names that are cases: a discriminant, and a whole request or a field such as `op` whose
+    /// values the model's tests exhaust.
+    fn cases(&self, boundary: &Boundary) -> BTreeSet<MemberId> {
+        // Where `Get` and `Put` are declared one by one, an `else` stands for those that have no test.
+        let is_declared = |tags: &MemberId| {
+            let member = self.member(*tags);
+            let has_name = |tag| matches!(tag, &Tag::Model(_)) || boundary.declared.contains(tag);
+            !member.compared.is_empty() && member.names.iter().all(has_name)
+        };
+
+        let mut cases = BTreeSet::new();
+        let mut candidates = boundary.sampled.clone();
         for record in &self.members {
             for (part, id) in &record.parts {
                 let Part::Field(name) = part else { continue };
-                if record.discriminant == Some(*name) || DISCRIMINANT_NAMES.contains(&&**name) {
-                    cases.extend(
-                        tags_of(*id).filter(|tags| !self.member(*tags).compared.is_empty()),
-                    );
+                if record.discriminant == Some(*name) {
+                    cases.extend(self.tags_of(*id));
+                } else if DISCRIMINANT_NAMES.contains(&&**name) {
+                    candidates.push(*id);
+                    cases.extend(self.tags_of(*id).filter(is_declared));
                 }
             }
         }
+
+        let candidates = candidates.into_iter().filter_map(|id| self.tags_of(id));
+        cases.extend(candidates.filter(|tags| self.is_exhausted(*tags, boundary)));
         cases
     }
 
@@ -220,7 +241,7 @@ impl Graph {
 
     /// Lets constants and sampled inputs hold strings and model values that the model does not name.
     pub(super) fn open_inputs(&mut self, boundary: &Boundary) {
-        let cases = self.cases(&boundary.sampled);
+        let cases = self.cases(boundary);
         let constants = self.reachable(&boundary.constants);
         for &id in constants.union(&self.reachable(&boundary.sampled)) {
             // Model values next to other values are placeholders, not samples.

@@ -1,0 +1,137 @@
+//! The signs that a model handles more kinds of request than its samples show.
+//!
+//! Only a sample tells which fields go with a tag, so the compiler cannot add the missing variant itself.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::spell;
+use crate::base::source::Span;
+use crate::ir::resolved::ExprKind;
+use crate::ir::types::{Record, Tag, Type, MAX_DEPTH};
+use crate::middle::infer::dispatch::{Dispatch, TagTest};
+use crate::middle::infer::Types;
+
+/// The evidence that a type lacks a request.
+pub(super) struct Omission {
+    /// The test that shows it, if there is one.
+    pub(super) span: Option<Span>,
+    pub(super) reason: String,
+}
+
+/// Returns an omission in the type `sample` or in one of its parts.
+pub(super) fn find(sample: &Type, types: &Types, dispatch: &Dispatch<'_>) -> Option<Omission> {
+    let contains = |part: Type| sample.any(&types.records, MAX_DEPTH, &|t| *t == part);
+    let mut records = (0..types.records.len()).filter(|id| contains(Type::Record(*id)));
+    let mut enums = (0..types.enums.len()).filter(|id| contains(Type::Enum(*id)));
+
+    let of_record = |id: usize| {
+        missing_variant(id, types, dispatch).or_else(|| missing_field(&types.records[id]))
+    };
+    let of_enum = |id: usize| {
+        let tags = types.enums[id].tags.iter().map(|(tag, _)| tag).collect();
+        fallback(&tags, dispatch, &|test| {
+            *types.of(test.subject.id) == Type::Enum(id)
+        })
+    };
+    records
+        .find_map(of_record)
+        .or_else(|| enums.find_map(of_enum))
+}
+
+fn missing_variant(id: usize, types: &Types, dispatch: &Dispatch<'_>) -> Option<Omission> {
+    let record = &types.records[id];
+    let field = record.tag?;
+    let listed: BTreeSet<_> = record
+        .shapes
+        .iter()
+        .flat_map(|shape| &shape.possible)
+        .collect();
+    let is_relevant = |test: &TagTest<'_>| {
+        types
+            .of(test.subject.id)
+            .any(&[], 0, &|t| *t == record.fields[&field])
+    };
+    let tests: Vec<_> = dispatch
+        .tests
+        .iter()
+        .filter(|test| is_relevant(test))
+        .collect();
+
+    // A variable or a reply that copies the tag can have further values, which are not requests.
+    let expects_request = |test: &TagTest<'_>| {
+        if let ExprKind::Field(base, name) = &test.subject.kind {
+            *name == field && types.of(base.id).any(&[], 0, &|t| *t == Type::Record(id))
+        } else {
+            !dispatch.produced.contains(&test.tag)
+        }
+    };
+    let is_closed = record.shapes.iter().all(|shape| shape.tag.is_some());
+    if let Some(test) = tests
+        .iter()
+        .find(|test| is_closed && !listed.contains(&test.tag) && expects_request(test))
+    {
+        return Some(Omission {
+            span: Some(test.span),
+            reason: format!(
+                "no sample has {} as its `{field}`, so a node refuses it",
+                spell([&test.tag])
+            ),
+        });
+    }
+
+    // Tags that neither their fields nor the code tell apart may be data, such as the levels of a log entry.
+    let mut untested = BTreeMap::<_, Vec<_>>::new();
+    for shape in &record.shapes {
+        let is_untested = |tag: &&Tag| {
+            !dispatch.produced.contains(*tag) && tests.iter().all(|test| test.tag != **tag)
+        };
+        untested
+            .entry(&shape.fields)
+            .or_default()
+            .extend(shape.possible.iter().filter(is_untested));
+    }
+    if let Some(alike) = untested.into_values().find(|tags| tags.len() > 1) {
+        return Some(Omission {
+            span: None,
+            reason: format!(
+                "the model treats {} alike, but a node refuses another such `{field}`",
+                spell(alike)
+            ),
+        });
+    }
+    fallback(&listed, dispatch, &is_relevant).filter(|_| is_closed)
+}
+
+fn missing_field(record: &Record) -> Option<Omission> {
+    let field = record
+        .fields
+        .keys()
+        .find(|field| !record.may_have_field(field))?;
+    Some(Omission {
+        span: None,
+        reason: format!("the model reads the field `{field}`, which no sample has"),
+    })
+}
+
+/// Finds a branch that runs only for values other than `tags`.
+fn fallback(
+    tags: &BTreeSet<&Tag>,
+    dispatch: &Dispatch<'_>,
+    is_relevant: &dyn Fn(&TagTest<'_>) -> bool,
+) -> Option<Omission> {
+    let last_test = dispatch.fallbacks.iter().find_map(|refuted| {
+        let is_refuted = |tag: &&Tag| {
+            refuted
+                .iter()
+                .any(|test| test.tag == **tag && is_relevant(test))
+        };
+        refuted.last().filter(|_| tags.iter().all(is_refuted))
+    })?;
+    Some(Omission {
+        span: Some(last_test.span),
+        reason: format!(
+            "a branch handles values other than {}, but a node refuses them",
+            spell(tags.iter().copied())
+        ),
+    })
+}
