@@ -4,8 +4,8 @@
 (* consumers request them one at a time. Each item goes to exactly one     *)
 (* consumer. Once the queue is empty, the producer answers Empty.          *)
 (***************************************************************************)
+\* @edition: 2;
 EXTENDS Naturals, Sequences, FiniteSets
-
 CONSTANTS NumConsumers, NumItems
 
 ASSUME NumConsumers \in Nat /\ NumConsumers > 0

@@ -30,7 +30,4 @@ CONSTANTS NumWorkers, Rounds
 
 \* Liveness: the counter eventually reaches the number of increments and stays there.
 NothingIsLost == <>[](counter = NumWorkers * Rounds)
-
-\* Infer the types of each use of an operator separately.
-\* @specialize
 =============================================================================

@@ -72,7 +72,4 @@ EachItemOnce ==
 AllDone ==
   <>(/\ UNION {ItemsOf(c) : c \in Consumers} = 1..NumItems
      /\ \A n \in Nodes : pc[n] = "Done")
-
-\* Infer the types of each use of an operator separately.
-\* @specialize
 =============================================================================

@@ -106,7 +106,4 @@ MutualExclusion == Cardinality(In("holding")) <= 1
 
 \* The lock does not stay free while a client waits for it.
 LockIsGranted == In("waiting") # {} ~> In("holding") # {}
-
-\* Infer the types of each use of an operator separately.
-\* @specialize
 =============================================================================

@@ -141,7 +141,4 @@ Agreement == Cardinality(Decisions) <= 1 /\ Decisions \subseteq Values
 
 \* Elections can go on forever, so the model checker stops at a term.
 FewTerms == \A s \in Servers : term[s] <= MaxTerm
-
-\* Infer the types of each use of an operator separately.
-\* @specialize
 =============================================================================
