@@ -9,6 +9,7 @@ pub(crate) mod iter;
 pub(crate) mod list;
 mod node;
 mod patches;
+mod release;
 pub(crate) mod sharing;
 pub(crate) mod sorted;
 pub(crate) mod tree;

@@ -11,6 +11,8 @@ use std::sync::Arc;
 
 use arrayvec::ArrayVec;
 
+use super::release::StorageRef;
+
 pub(super) const COLUMN_CAPACITY: usize = 16;
 
 /// The items of one type in a chunk that holds both keys and values.
@@ -36,7 +38,7 @@ impl<T: Clone + Send + Sync + 'static> Item for T {}
 
 /// A reference-counted array of items.
 #[derive(Clone)]
-pub(crate) struct Chunk(Arc<dyn Storage>);
+pub(crate) struct Chunk(StorageRef);
 
 /// The allocation of a chunk: [`Items`], or the [`Entries`](super::entries::Entries) of a function.
 pub(super) trait Storage: Any + Send + Sync {
@@ -83,7 +85,7 @@ impl<T> Items<T> {
 
 impl Chunk {
     pub(super) fn of(storage: impl Storage) -> Self {
-        Self(Arc::new(storage))
+        Self(StorageRef::new(Arc::new(storage)))
     }
 
     pub(super) fn new<T: Item>(mut items: Vec<T>) -> Self {
@@ -92,11 +94,11 @@ impl Chunk {
                 return Self::one(item);
             }
         }
-        Self(Arc::new(Items::Several(items)))
+        Self::of(Items::Several(items))
     }
 
     pub(super) fn one<T: Item>(item: T) -> Self {
-        Self(Arc::new(Items::One(item)))
+        Self::of(Items::One(item))
     }
 
     #[inline]
@@ -105,7 +107,11 @@ impl Chunk {
             Some(Items::One(item)) => slice::from_ref(item),
             Some(Items::Several(items)) => items,
             None => {
-                let column = self.0.column(TypeId::of::<T>()).downcast_ref::<Column<T>>();
+                let column = self
+                    .0
+                    .storage
+                    .column(TypeId::of::<T>())
+                    .downcast_ref::<Column<T>>();
                 column.expect("a chunk has the item type of its collection")
             }
         }
@@ -113,12 +119,13 @@ impl Chunk {
 
     #[inline]
     fn storage(&self) -> &dyn Any {
-        &*self.0
+        &*self.0.storage
     }
 
     /// Returns the storage of an unshared chunk, which must have the type `S`.
     pub(super) fn storage_mut<S: Storage>(&mut self) -> &mut S {
-        let storage: &mut dyn Any = Arc::get_mut(&mut self.0).expect("the chunk is unshared");
+        let storage: &mut dyn Any =
+            Arc::get_mut(&mut self.0.storage).expect("the chunk is unshared");
         storage.downcast_mut().expect("the chunk has this storage")
     }
 
@@ -150,11 +157,11 @@ impl Chunk {
     /// Returns `true` if the chunk has another owner, so that it must be copied before it is modified.
     #[inline]
     pub(super) fn is_shared(&self) -> bool {
-        Arc::strong_count(&self.0) > 1
+        Arc::strong_count(&self.0.storage) > 1
     }
 
     #[inline]
     pub(super) fn address(&self) -> usize {
-        Arc::as_ptr(&self.0).addr()
+        Arc::as_ptr(&self.0.storage).addr()
     }
 }
