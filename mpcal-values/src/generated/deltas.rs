@@ -55,6 +55,13 @@ macro_rules! __deltas {
                 (value, delta) => delta.apply_flat(value),
             }
         }
+
+        #[allow(irrefutable_let_patterns, reason = "there may be one variant")]
+        fn apply_deferred_edits(&mut self) {
+            $(if let Self::$variant(value) = self {
+                $crate::Data::apply_deferred_edits(value);
+            })*
+        }
     };
     (records { $($variant:ident { $($field:ident),* }),* }) => {
         const HAS_NESTED_DELTAS: bool = true;

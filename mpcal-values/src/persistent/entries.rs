@@ -9,9 +9,8 @@ use std::mem;
 
 use super::chunk::{capacity, Chunk, Column, Item, Storage, COLUMN_CAPACITY};
 use super::node::{ItemType, Node};
-use super::sorted::first_keys;
+use super::sorted::{first_keys, Key};
 use super::tree::Tree;
-use crate::Data;
 
 /// The keys and values of a leaf.
 pub(crate) struct Entries<K, V> {
@@ -31,7 +30,7 @@ impl<K: Item, V: Item> Storage for Entries<K, V> {
     }
 }
 
-impl<K: Data, V: Item> Entries<K, V> {
+impl<K: Key, V: Item> Entries<K, V> {
     /// `true` if keys and values of these types should share leaves.
     ///
     /// Plain keys, such as integers, are faster in long leaves of their own. A leaf must not exceed the capacity of

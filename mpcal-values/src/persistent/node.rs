@@ -21,7 +21,7 @@ const MIN_CHILDREN: usize = MAX_CHILDREN / 3;
 /// The children of a branch. Storing them inline saves an allocation and a cache miss on each level.
 pub(super) type Children = SmallVec<[Node; MAX_CHILDREN + 1]>;
 
-/// The [sort prefix](crate::Data::sort_prefix) of each separator of a branch.
+/// The [sort prefix](super::sorted::Key::prefix) of each separator of a branch.
 pub(super) type SortPrefixes = [u128; MAX_CHILDREN - 1];
 
 /// The operations that depend on the type of a tree's items.

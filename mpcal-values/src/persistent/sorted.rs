@@ -1,6 +1,6 @@
 //! A persistent sorted list, which holds the elements of a set or the keys of a function.
 //!
-//! A branch stores the [sort prefix](Data::sort_prefix) of each separator inline, like the abbreviated keys of
+//! A branch stores the [sort prefix](Key::prefix) of each separator inline, like the abbreviated keys of
 //! PostgreSQL. A search reads the separators themselves only to break a tie, which saves two cache misses on each level.
 
 use std::cmp::Ordering;
@@ -10,7 +10,12 @@ use super::chunk::{Chunk, Item};
 use super::list::List;
 use super::node::{ItemType, Node, SortPrefixes};
 use super::tree::Tree;
-use crate::Data;
+
+/// An item of a sorted list.
+pub(crate) trait Key: Item + Ord {
+    /// Returns an integer that never decreases as the key increases. All keys of a type have one, or none has.
+    fn prefix(&self) -> Option<u128>;
+}
 
 /// A list of keys in ascending order, whose branches hold separators for searching.
 ///
@@ -18,7 +23,7 @@ use crate::Data;
 #[derive(Clone)]
 pub(crate) struct Sorted<K>(List<(K, ())>);
 
-impl<K: Data> Sorted<K> {
+impl<K: Key> Sorted<K> {
     const ITEM_TYPE: ItemType = ItemType {
         first_items: Some(first_keys::<K>),
         ..List::<(K, ())>::ITEM_TYPE
@@ -71,7 +76,7 @@ impl<K: Data> Sorted<K> {
 
         descend(
             &self.0.tree,
-            key.sort_prefix(),
+            key.prefix(),
             &|separators, tied| match binary_search(&separators.items()[tied], |other: &K| {
                 other.cmp(key)
             }) {
@@ -95,12 +100,12 @@ impl<K: Data> Sorted<K> {
     }
 }
 
-pub(super) fn first_keys<K: Data>(nodes: &[Node], sort_prefixes: &mut SortPrefixes) -> Chunk {
+pub(super) fn first_keys<K: Key>(nodes: &[Node], sort_prefixes: &mut SortPrefixes) -> Chunk {
     let mut keys = Vec::with_capacity(nodes.len());
     for node in nodes {
         let (leaf, _) = node.leaf_at(0);
         let (key, ()) = &leaf.items::<(K, ())>()[0];
-        sort_prefixes[keys.len()] = key.sort_prefix().unwrap_or(0);
+        sort_prefixes[keys.len()] = key.prefix().unwrap_or(0);
         keys.push((key.clone(), ()));
     }
     Chunk::new(keys)

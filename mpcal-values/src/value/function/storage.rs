@@ -10,7 +10,7 @@ use crate::persistent::entries::Entries;
 use crate::persistent::list::List;
 use crate::persistent::sorted::Sorted;
 use crate::persistent::tree::Tree;
-use crate::{Data, Set};
+use crate::{Data, Schema, Set};
 
 /// The size at which a growing function moves its values into the leaves of its domain.
 const SWITCH_LEN: usize = 128;
@@ -97,6 +97,12 @@ impl<K: Data, V: Data> Function<K, V> {
             return;
         }
 
+        // A domain keeps the values in its leaves alive. After `f[k] := DOMAIN f`, each version of the function would
+        // therefore keep all earlier ones alive.
+        if V::schema().as_ref().is_none_or(can_hold_domain) {
+            return;
+        }
+
         let mut entries = Sorted::new();
         for (key, value) in self.iter() {
             let at = entries.list().len();
@@ -106,6 +112,16 @@ impl<K: Data, V: Data> Function<K, V> {
         self.keys = Set::from_sorted(entries);
         self.values = None;
         self.dense_from = None;
+    }
+}
+
+fn can_hold_domain(schema: &Schema) -> bool {
+    match schema {
+        Schema::Value | Schema::Set(_) | Schema::Function(_) => true,
+        Schema::Bool | Schema::Int | Schema::Str | Schema::Model | Schema::Constant(_) => false,
+        Schema::Seq(item) => can_hold_domain(item),
+        Schema::Tuple(parts) | Schema::OneOf(parts) => parts.iter().any(can_hold_domain),
+        Schema::Record(fields, _) => fields.iter().any(|(_, field)| can_hold_domain(field)),
     }
 }
 
@@ -130,6 +146,15 @@ mod tests {
         let text = |n: i64| Str::from(n.to_string());
         let function: Function<_, _> = (0..500).map(|n| (text(n), (text(-n), ()))).collect();
         assert_eq!(function.get(&text(300)), Some(&(text(-300), ())));
+    }
+
+    #[test]
+    fn only_values_that_cannot_hold_a_domain_share_its_leaves() {
+        let keys = || (0..500).map(|n| Str::from(n.to_string()));
+        let counts: Function<_, i64> = keys().map(|key| (key, 0)).collect();
+        let domains: Function<_, _> = keys().map(|key| (key, (true, counts.domain()))).collect();
+        assert!(counts.values.is_none());
+        assert!(domains.values.is_some());
     }
 
     #[test]

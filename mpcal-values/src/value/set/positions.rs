@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use super::{bit, Bits, Iter, Repr, Set};
 use crate::persistent::sharing::Run;
-use crate::persistent::sorted::Sorted;
+use crate::persistent::sorted::{Key, Sorted};
 use crate::persistent::tree::Tree;
 use crate::Data;
 
@@ -16,6 +16,13 @@ pub(crate) enum Difference<'s, T> {
     /// A new element, with its position.
     Added(&'s T, usize),
     Removed(&'s T),
+}
+
+impl<T: Data> Key for T {
+    #[inline]
+    fn prefix(&self) -> Option<u128> {
+        self.sort_prefix()
+    }
 }
 
 impl<T: Data> Set<T> {
