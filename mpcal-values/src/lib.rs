@@ -29,6 +29,8 @@ pub use value::convert::Data;
 pub use value::delta;
 pub use value::dynamic::{Address, Value};
 pub use value::function::Function;
+#[doc(hidden)]
+pub use value::nesting::check_nesting;
 pub use value::opaque::{self, Bytes, Opaque};
 pub use value::schema::Schema;
 pub use value::sequence::{Seq, Slot};

@@ -8,6 +8,7 @@ pub mod delta;
 pub(crate) mod dynamic;
 mod field_index;
 pub(crate) mod function;
+pub(crate) mod nesting;
 pub mod opaque;
 pub(crate) mod option;
 pub(crate) mod print;

@@ -67,7 +67,7 @@ use crate::base::error::{Error, StepResult};
 use crate::host::{self, Listener};
 use crate::txn::mapping::{Durability, MappingMacro, PlainVariable};
 use crate::txn::section::Section;
-use crate::value::Data;
+use crate::value::{check_nesting, Data};
 use crate::wal::{name_in_use, ResourceTypes, Wal};
 
 /// Settings for replicated variables.
@@ -462,7 +462,8 @@ impl<K: Data, T: Data> MappingMacro for Replicated<K, T> {
     fn write(&mut self, section: &mut Section, (): &(), value: T) -> StepResult<()> {
         let staged = section.stage(&self.set);
         self.set.pin_version(staged)?;
-        staged.written.insert(self.name.to_string(), encode(&value));
+        let encoded = check_nesting(|| encode(&value))?;
+        staged.written.insert(self.name.to_string(), encoded);
         staged.written.insert(
             self.descriptor_name.to_string(),
             self.types.descriptor().to_vec(),

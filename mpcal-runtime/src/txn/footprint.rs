@@ -31,6 +31,7 @@ use self::commit::{
 use crate::base::error::{catch_panic, Abort, StepResult};
 use crate::txn::cell::{commit_count, Cell, CellHeader, Decision};
 use crate::txn::wait_list::{Awaits, WatchSet};
+use crate::value::check_nesting;
 use crate::wal::{self, DeferredNotify, FlushBarrier, Wal};
 
 /// A cell and its staged changes, with the cell's type erased. Most methods forward to [`Cell`].
@@ -464,9 +465,8 @@ impl Footprint {
         if std::mem::replace(&mut self.is_encoded, true) {
             return Ok(());
         }
-        Ok(catch_panic(|| {
-            self.order.iter().for_each(|at| self.entries[*at].encode())
-        })?)
+        let encode_all = || self.order.iter().for_each(|at| self.entries[*at].encode());
+        Ok(catch_panic(|| check_nesting(encode_all))??)
     }
 
     /// Returns `true` if all the critical section's reads are still valid, checked under the commit locks.

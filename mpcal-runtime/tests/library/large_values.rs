@@ -1,13 +1,15 @@
-//! Values of CRDTs and of Paxos-replicated variables that exceed a frame.
+//! Values that exceed a frame, or the limit on nesting.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use mpcal_runtime::conformance::commit;
-use mpcal_runtime::resource::{AddWinsSet, CrdtConfig, Replica, Replicated, ReplicatedConfig};
-use mpcal_runtime::value::{Data, Set, Str};
-use mpcal_runtime::MappingMacro;
+use mpcal_runtime::resource::{
+    AddWinsSet, CrdtConfig, Durable, Replica, Replicated, ReplicatedConfig, Wal, WalConfig,
+};
+use mpcal_runtime::value::{Data, Set, Str, Value};
+use mpcal_runtime::{atomically, MappingMacro};
 use tokio::net::TcpListener;
 use tokio::time::{sleep, timeout};
 
@@ -66,4 +68,37 @@ async fn a_large_value_of_a_replicated_variable_is_chosen() {
         .unwrap()
     })
     .await;
+}
+
+#[tokio::test]
+async fn a_durable_value_that_a_restart_could_not_read_is_not_committed() {
+    let directory = tempfile::tempdir().unwrap();
+    let open = || {
+        let wal = Wal::open(directory.path().join("log"), &WalConfig::default()).unwrap();
+        (Durable::new(&wal, "chain", Value::Int(0)).unwrap(), wal)
+    };
+    // Each version differs from the previous one only at its innermost link.
+    let link = |parent| {
+        Value::record([
+            ("data", Value::Str("x".repeat(99).into())),
+            ("parent", parent),
+        ])
+    };
+
+    let (mut chain, wal) = open();
+    for length in 1..=64 {
+        let longer = link(chain.load());
+        match atomically(|section| chain.write(section, &(), longer.clone())).await {
+            Ok(()) => assert!(length < 64),
+            Err(error) => {
+                assert_eq!(length, 64);
+                assert!(format!("{error:?}").contains("nested more than 64 levels"));
+            }
+        }
+    }
+
+    let committed = chain.load();
+    wal.close().await.unwrap();
+    drop((chain, wal));
+    assert_eq!(open().0.load(), committed);
 }

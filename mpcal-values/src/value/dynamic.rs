@@ -1,13 +1,13 @@
 //! [`Value`], the dynamically typed representation of TLA+ values, with TLC's equality and ordering.
 
-use std::cell::{Cell, RefCell};
+use std::cell::RefCell;
 use std::cmp::Ordering;
 use std::collections::HashMap;
 
-use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::field_index::FieldIndex;
+use super::nesting::{nested, serialize_collection};
 use crate::{fail, Eval, Function, Seq, Set, Str};
 
 /// A dynamically typed TLA+ value, in canonical form.
@@ -42,11 +42,11 @@ pub enum Value {
     /// A TLC model value: an opaque named constant that is equal only to itself.
     Model(#[serde(with = "super::opaque::name")] Str),
     /// A set.
-    Set(Set<Value>),
+    Set(#[serde(serialize_with = "serialize_collection")] Set<Value>),
     /// A function with domain `1..n`: a tuple or sequence.
-    Seq(Seq<Value>),
+    Seq(#[serde(serialize_with = "serialize_collection")] Seq<Value>),
     /// A function whose domain is not `1..n`. A record is a function whose domain consists of strings.
-    Function(Function<Value, Value>),
+    Function(#[serde(serialize_with = "serialize_collection")] Function<Value, Value>),
 }
 
 /// The pointer identity of a collection, returned by [`Value::address`].
@@ -261,30 +261,6 @@ impl PartialOrd for Value {
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         Some(self.cmp(other))
     }
-}
-
-/// The maximum nesting depth of a deserialized value, so that untrusted input cannot overflow the stack.
-const MAX_DEPTH: u32 = 64;
-
-thread_local! {
-    static DEPTH: Cell<u32> = const { Cell::new(0) };
-}
-
-/// Deserializes a `T` that is nested in another value, and limits the recursion so that untrusted input cannot overflow
-/// the stack. Fails if the nesting is deeper than [`MAX_DEPTH`].
-pub(crate) fn nested<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
-    deserializer: D,
-) -> Result<T, D::Error> {
-    let depth = DEPTH.get();
-    if depth >= MAX_DEPTH {
-        return Err(D::Error::custom(format_args!(
-            "value is nested more than {MAX_DEPTH} levels deep"
-        )));
-    }
-    DEPTH.set(depth + 1);
-    let content = T::deserialize(deserializer);
-    DEPTH.set(depth);
-    content
 }
 
 /// A copy of the definition of [`Value`], which exists so that serde can derive the decoding.

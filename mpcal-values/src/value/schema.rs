@@ -11,8 +11,8 @@ use std::sync::OnceLock;
 use serde::de::{DeserializeSeed, EnumAccess, Error, MapAccess, SeqAccess, VariantAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::dynamic::nested;
 use super::field_index::FieldIndex;
+use super::nesting::nested;
 use crate::{Atom, Function, Str, Value};
 
 /// A description of a type's encoding in a binary format that is not self-describing, such as postcard.

@@ -13,6 +13,7 @@ use crate::exec::archetype::Archetype;
 use crate::txn::cell::{Cell, CellHeader};
 use crate::txn::section::Section;
 use crate::value::changes::{Change, Parts};
+use crate::value::check_nesting;
 use crate::value::delta::Delta;
 use crate::wal::{name_in_use, ChangeEmitter, Entry, LoggedResource, ResourceContent, Wal};
 
@@ -22,19 +23,22 @@ pub(super) trait StateStore<A: Archetype>: Send + Sync {
     /// section commits, the state is written to the write-ahead log atomically with the section's other changes.
     fn stage(&self, state: &A::State, section: &mut Section) -> StepResult<()>;
 
-    /// Applies the deferred edits of `state`, which must be the state that was committed last.
+    /// Applies the deferred edits of the archetype's `state` after a commit.
     fn apply_deferred_edits(&self, state: &mut A::State);
 }
 
 impl<A: Archetype> StateStore<A> for Arc<StateCell<A::State>> {
     fn stage(&self, state: &A::State, section: &mut Section) -> StepResult<()> {
         self.wal.check()?;
-        let entry = match self.last.lock().as_ref().filter(|_| self.has_schema) {
-            Some(last) => {
-                Entry::written_by(&self.name, |sink| A::write_state_delta(state, last, sink))
-            }
-            None => Entry::whole(&self.name, state),
-        };
+        let entry =
+            check_nesting(
+                || match self.last.lock().as_ref().filter(|_| self.has_schema) {
+                    Some(last) => Entry::written_by(&self.name, |sink| {
+                        A::write_state_delta(state, last, sink)
+                    }),
+                    None => Entry::whole(&self.name, state),
+                },
+            )?;
         *section.stage(self) = Some((state.clone(), entry));
         Ok(())
     }
@@ -45,9 +49,14 @@ impl<A: Archetype> StateStore<A> for Arc<StateCell<A::State>> {
             return;
         }
 
+        // The states differ only if one was restored while its step was in doubt. The comparison skips what they share.
+        let mut last = self.last.lock();
+        if last.as_ref() != Some(state) {
+            return;
+        }
+
         // The cell's copy shares the collections, so it is dropped meanwhile. The lock is held throughout, because a
         // compaction that found no state would leave the archetype out of the log.
-        let mut last = self.last.lock();
         *last = None;
         A::apply_deferred_edits(state);
         *last = Some(state.clone());

@@ -128,7 +128,7 @@ use crate::resource::local::queue::Queue;
 use crate::step_log::message_id;
 use crate::txn::mapping::{Durability, MappingMacro};
 use crate::txn::section::Section;
-use crate::value::Data;
+use crate::value::{check_nesting, Data};
 use crate::wal::{FlushBarrier, Wal};
 
 /// The delivery guarantee of a set of [`Mailboxes`].
@@ -593,7 +593,7 @@ impl<K: Data, M: Data> MappingMacro for Mailboxes<K, M> {
     fn write(&mut self, section: &mut Section, index: &K, value: M) -> StepResult<()> {
         if let Some(inbox) = self.local_inbox(index) {
             if self.inner.delivery == Delivery::Durable {
-                let encoded = wire::encode(&value);
+                let encoded = check_nesting(|| wire::encode(&value))?;
                 let delivered = inbox.deliver_durable(section.stage(inbox), value, encoded);
                 return delivered.inspect(|()| record_local_send(section, inbox, index));
             }

@@ -30,6 +30,7 @@ use crate::host::log_warning;
 use crate::measure::Gauge;
 use crate::resource::local::waiters::Waiters;
 use crate::txn::cell::{Cell, CellHeader};
+use crate::value::check_nesting;
 use crate::wal::{ChangeEmitter, Entry, FlushBarrier, LoggedResource, Wal};
 
 const OVERSIZE_REMEDY: &str =
@@ -201,9 +202,9 @@ impl Outbox {
         let payload = if is_bulk {
             Payload::Bulk(encoder(message))
         } else if self.delivery.is_reliable() {
-            self.reliable_payload(message)?
+            check_nesting(|| self.reliable_payload(message))??
         } else {
-            self.relaxed_payload(message)
+            check_nesting(|| self.relaxed_payload(message))?
         };
         staged.messages.push(payload);
         Ok(())

@@ -11,7 +11,7 @@ use super::{record_local_send, wire, Delivery, Mailboxes, Message};
 use crate::base::error::{Abort, StepResult};
 use crate::resource::local::queue::Queue;
 use crate::txn::section::Section;
-use crate::value::Data;
+use crate::value::{check_nesting, Data};
 
 /// The processes of this node that use a link. Mailboxes that are wired by hand know none.
 ///
@@ -111,7 +111,8 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
         if !staged.has_sent() {
             staged.sender = inbox.sender_id(process, senders.is_alone);
         }
-        let encoded = (self.inner.delivery == Delivery::Durable).then(|| wire::encode(&message));
+        let is_durable = self.inner.delivery == Delivery::Durable;
+        let encoded = check_nesting(|| is_durable.then(|| wire::encode(&message)))?;
         match inbox.deliver_own(staged, message, encoded, bound) {
             Err(Abort::Retry) if !self.inner.delivery.is_reliable() => Ok(()),
             other => other.inspect(|()| record_local_send(section, inbox, index)),
