@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use mpcal_runtime::conformance::commit;
 use mpcal_runtime::resource::{
-    AddWinsSet, CrdtConfig, Durable, Replica, Replicated, ReplicatedConfig, Wal, WalConfig,
+    AddWinsSet, CrdtConfig, Durable, Replica, Replicated, ReplicatedConfig,
 };
 use mpcal_runtime::value::{Data, Set, Str, Value};
+use mpcal_runtime::wal::{Wal, WalConfig};
 use mpcal_runtime::{atomically, MappingMacro};
 use tokio::net::TcpListener;
 use tokio::time::{sleep, timeout};
