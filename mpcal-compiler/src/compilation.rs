@@ -616,6 +616,7 @@ impl Compilation {
             let flags = crate::back::rust::Flags {
                 unoptimized: self.options.unoptimized,
                 deployment: self.deployment,
+                has_crashes: self.crash_count().is_some_and(|count| count > 0),
             };
             let rust = crate::back::rust::emit(&self.sources, typed, hash, flags, out)?;
             let is_reported = self

@@ -35,6 +35,16 @@ fn codes(model: &Compilation) -> Vec<&'static str> {
 }
 
 #[test]
+fn generated_code_announces_the_crashes_that_it_lacks() {
+    for count in [0, 1] {
+        let model = compilation(&format!(
+            "\n\\* @crashes: {count};\narchetype A() {{ l: skip; }} process (p = 1) == instance A();"
+        ));
+        assert_eq!(model.rust().unwrap().contains("expect_crashes"), count > 0);
+    }
+}
+
+#[test]
 fn compilation_is_send_and_sync() {
     fn check<T: Send + Sync>(_: &T) {}
     check(&compilation("{ l: skip; }"));

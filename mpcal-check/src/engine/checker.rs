@@ -16,7 +16,8 @@ use crate::search::{check, Error, SearchOptions, Spill, Strategy};
 
 /// Creates a [`Checker`] for the model `M` with the given constants. `M` is the generated `Variables` type.
 ///
-/// The checker runs only the steps of the generated code, so no node crashes. `Interpreted` applies `@crashes`.
+/// The checker runs only the steps of the generated code, so no node crashes. It prints a warning if the model has
+/// `@crashes`, which `Interpreted` applies.
 pub fn checker<M: Model>(constants: M::Constants) -> Checker<M> {
     Checker {
         constants,

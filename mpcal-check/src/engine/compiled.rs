@@ -53,6 +53,13 @@ impl<M: Model> Compiled<M> {
         let constants = Arc::new(constants);
         let tables = ComponentInterners::default();
         let components = Components::new(&M::new(&constants)?, &constants, &tables)?;
+        if components.expects_crashes {
+            // The test harness hides the output of `eprintln!` if the test passes, which is when this warning matters.
+            let warning = "warning[unchecked-crash]: `checker` leaves out the model's `@crashes`; \
+                           check them with `Interpreted` or `mpcal-build verify`\n";
+            let _ = std::io::Write::write_all(&mut std::io::stderr(), warning.as_bytes());
+        }
+
         let width = components.width();
         let fairness = components.fairness();
         let invariants = Arc::new(invariants);

@@ -112,6 +112,8 @@ pub(crate) struct Flags {
     pub(crate) unoptimized: bool,
     /// `true` to generate `deployment()` even if the model has no `import` and no `@durable`.
     pub(crate) deployment: bool,
+    /// `true` if the model is checked with node crashes.
+    pub(crate) has_crashes: bool,
 }
 
 /// A generated module.
@@ -143,6 +145,7 @@ pub(crate) fn emit(
     }
     let literal = Emitter {
         unoptimized: flags.unoptimized,
+        has_crashes: flags.has_crashes,
         is_for_signatures: !flags.unoptimized,
         ..Emitter::new(source, model, normal, types)
     };
@@ -165,7 +168,10 @@ pub(crate) fn emit(
     literal.constants();
 
     let plan = plan::plan(source, written, &|e| literal.slots.may_be_unassigned(e));
-    let planned = literal.for_plan(&plan);
+    let planned = Emitter {
+        has_crashes: flags.has_crashes,
+        ..literal.for_plan(&plan)
+    };
     Some(Module {
         source: module_source(&planned, hash, is_deployed, out)?,
         costs: cost::analyze(source, &plan.typed, &planned.conversions.take(), out),
@@ -355,6 +361,8 @@ struct Emitter<'m> {
     /// `true` to disable the optimizations that only make the module faster or shorter: definite assignment, moves at
     /// last uses, struct update syntax, `match` on record tags, idioms, and running local steps without a transaction.
     unoptimized: bool,
+    /// See [`Flags::has_crashes`].
+    has_crashes: bool,
     /// The result of definite-assignment analysis: the model's variables that may be read before their first
     /// assignment.
     slots: slots::Slots,
@@ -403,6 +411,7 @@ impl<'m> Emitter<'m> {
             eager: HashSet::new(),
             conversions: RefCell::default(),
             unoptimized: false,
+            has_crashes: false,
             temporaries: temporaries::TemporaryNames::avoiding(model, &names),
             names,
             options: options::find(model, normal, types),

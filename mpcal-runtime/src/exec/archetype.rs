@@ -214,6 +214,10 @@ pub trait Spawn {
     ///
     /// The call has no effect outside a model checker.
     fn end_is_deadlock(&mut self) {}
+
+    /// Tells a model checker that the model has `@crashes`, for which generated code has no steps.
+    #[doc(hidden)]
+    fn expect_crashes(&mut self) {}
 }
 
 /// A complete model that runs in the memory of one program. It consists of the global variables and all processes that

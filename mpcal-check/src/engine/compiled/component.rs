@@ -54,6 +54,8 @@ pub(super) struct Components {
     pub(super) is_fair: bool,
     /// `true` if a state in which all processes have terminated counts as a deadlock.
     end_is_deadlock: bool,
+    /// `true` if the model has `@crashes`.
+    pub(super) expects_crashes: bool,
 }
 
 impl Components {
@@ -72,6 +74,7 @@ impl Components {
             found: Vec::new(),
             is_fair: false,
             end_is_deadlock: false,
+            expects_crashes: false,
         };
         model.spawn(&mut processes, constants)?;
         let by_cell = variables
@@ -330,6 +333,8 @@ struct ProcessCollector<'t> {
     found: Vec<Box<dyn ErasedProcess>>,
     is_fair: bool,
     end_is_deadlock: bool,
+    /// `true` if the model has `@crashes`.
+    expects_crashes: bool,
 }
 
 impl Spawn for ProcessCollector<'_> {
@@ -352,6 +357,10 @@ impl Spawn for ProcessCollector<'_> {
 
     fn end_is_deadlock(&mut self) {
         self.end_is_deadlock = true;
+    }
+
+    fn expect_crashes(&mut self) {
+        self.expects_crashes = true;
     }
 }
 

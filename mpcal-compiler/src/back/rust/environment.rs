@@ -100,6 +100,7 @@ impl Emitter<'_> {
             .model
             .end_is_deadlock
             .then(|| quote!(node.end_is_deadlock();));
+        let crashes = self.has_crashes.then(|| quote!(node.expect_crashes();));
         let (spawns, spawn_methods) = self.spawns();
         let items = quote! {
             #(#mappings)*
@@ -121,6 +122,7 @@ impl Emitter<'_> {
                     constants.check()?;
                     #fair
                     #deadlock
+                    #crashes
                     #(#spawns)*
                     Ok(())
                 }
