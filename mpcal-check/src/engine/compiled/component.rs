@@ -87,6 +87,7 @@ impl Components {
             found: processes,
             is_fair,
             end_is_deadlock,
+            expects_crashes,
             ..
         } = processes;
         Ok(Self {
@@ -95,6 +96,7 @@ impl Components {
             by_cell,
             is_fair,
             end_is_deadlock,
+            expects_crashes,
         })
     }
 
@@ -117,6 +119,7 @@ impl Components {
             found: std::mem::take(&mut self.processes),
             is_fair: self.is_fair,
             end_is_deadlock: self.end_is_deadlock,
+            expects_crashes: self.expects_crashes,
         };
         processes.spawn(process);
         self.processes = processes.found;
