@@ -643,7 +643,10 @@ impl Target {
 
         let of_links = core.plan.links.keys().map(link_limit).max();
         let of_parameter = self.settings(core).max_message;
-        SizeLimit(Some(of_parameter.or(of_links).unwrap_or(MAX_REQUEST)))
+        SizeLimit {
+            bytes: Some(of_parameter.or(of_links).unwrap_or(MAX_REQUEST)),
+            is_explicit: of_parameter.is_some(),
+        }
     }
 }
 

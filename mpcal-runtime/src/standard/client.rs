@@ -38,7 +38,7 @@ const ID_FIELD: &str = "requestId";
 ///
 /// A reply is delivered once its step is durable. It is dropped if no call waits for it.
 ///
-/// The handle that a generated node provides refuses a request above the setting `max_message`, and logs a warning.
+/// The handle that a generated node provides refuses a request above its parameter's `max_message`, if set, and logs that.
 /// Use [`checked`](Self::checked) to get an error with that reason instead.
 ///
 /// # Examples

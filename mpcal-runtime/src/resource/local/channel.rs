@@ -69,20 +69,31 @@ pub fn link<T: Data>(capacity: usize) -> (Output<T>, Input<T>) {
 
 /// The limit in bytes on the encoding of a request, if there is one.
 #[derive(Clone, Copy)]
-pub(crate) struct SizeLimit(pub(crate) Option<usize>);
+pub(crate) struct SizeLimit {
+    pub(crate) bytes: Option<usize>,
+    /// `true` if the parameter sets the limit. A default must not make a method drop a request, because programs of
+    /// 0.1.3 expect it to take any size.
+    pub(crate) is_explicit: bool,
+}
 
 impl SizeLimit {
-    pub(crate) const NONE: Self = Self(None);
+    pub(crate) const NONE: Self = Self {
+        bytes: None,
+        is_explicit: false,
+    };
 
     /// Returns the size of `request` and the limit, if the size exceeds it.
     pub(crate) fn excess(self, request: &impl Data) -> Option<(usize, usize)> {
-        let limit = self.0?;
+        let limit = self.bytes?;
         let size = encoded_size(request)?;
         (size > limit).then_some((size, limit))
     }
 
-    /// Returns `true` if `request` is within the limit. Otherwise logs the refusal, for a method that cannot return it.
+    /// Returns `true` if `request` exceeds no explicit limit. Otherwise logs the refusal, which the caller cannot return.
     pub(crate) fn admits(self, request: &impl Data) -> bool {
+        if !self.is_explicit {
+            return true;
+        }
         let Some((size, limit)) = self.excess(request) else {
             return true;
         };
@@ -97,7 +108,7 @@ impl SizeLimit {
 
 /// The application's sending end of an input channel.
 ///
-/// The sender that a generated node provides refuses a value above the setting `max_message`, and logs a warning.
+/// The sender that a generated node provides refuses a value above its parameter's `max_message`, if set, and logs that.
 /// Use [`checked`](Self::checked) to get an error instead.
 pub struct InputSender<T: Data> {
     queue: Arc<Queue<T>>,

@@ -83,18 +83,33 @@ async fn a_client_without_an_accepted_set_refuses_a_large_request() -> Result<()
     let warnings = Warnings::capture();
     let data = tempdir()?;
     let cluster = parcels::deployment().loopback(0)?.data(data.path());
+    let cluster = cluster.resource("questions", |questions| questions.max_message = Some(6));
     let running = parcels::deployment().start_all(&cluster).await?;
     let questions = running.process::<EchoHandle>(3)?.questions()?;
 
-    let large = Str::from("x".repeat(64 << 20));
+    let large = Str::from("larger");
     let refused = questions.call(large.clone(), LIMIT).await;
     assert_eq!(refused.err(), Some(AnswerError::KeyInUse));
     questions.send(large.clone()).await;
-    warnings.expect(2, "67108868 bytes is refused").await;
+    warnings.expect(2, "7 bytes is refused").await;
 
     let refused = questions.checked().call(large, LIMIT).await;
     assert!(matches!(refused, Err(RequestError::TooLarge { .. })));
     assert_eq!(&*questions.call("small".into(), LIMIT).await?, "small");
+    Ok(())
+}
+
+#[tokio::test]
+async fn the_default_limit_applies_only_to_a_checked_handle() -> Result<()> {
+    let data = tempdir()?;
+    let cluster = parcels::deployment().loopback(0)?.data(data.path());
+    let running = parcels::deployment().start_all(&cluster).await?;
+    let questions = running.process::<EchoHandle>(3)?.questions()?;
+
+    let large = Str::from("x".repeat(64 << 20));
+    assert!(questions.call(large.clone(), LIMIT).await? == large);
+    let refused = questions.checked().call(large, LIMIT).await;
+    assert!(matches!(refused, Err(RequestError::TooLarge { .. })));
     Ok(())
 }
 
