@@ -231,9 +231,15 @@ async fn assert_certified(signers: &mut [SignedTexts; 3], round: i64, size: usiz
 }
 
 #[tokio::test]
-async fn a_statement_may_exceed_a_frame() {
+async fn a_statement_above_the_limit_fails_no_step() {
     let mut signers = signers_of_texts(MailboxConfig::default()).await;
-    assert_certified(&mut signers, 1, 1_100_000, 3).await;
+    let (signed, _) = &mut signers[2];
+    let large = Str::from("x".repeat(1_100_000));
+    commit(|section| signed.write(section, &(0, 1), large.clone()))
+        .await
+        .unwrap();
+
+    assert_certified(&mut signers, 2, 1, 3).await;
 }
 
 #[tokio::test]

@@ -14,9 +14,9 @@
 //! - Memory use is bounded by the number of topics, whatever Byzantine processes send. A statement with a bad
 //!   signature, an unknown topic or a conflicting value costs only the time to check it.
 //!
-//! A statement or a certificate has at most 1 GiB, or [`MailboxConfig::max_frame`] bytes if that is not the default.
-//! Set `max_frame` to bound the memory that a Byzantine process can take for each topic. A larger statement fails no
-//! step: it waits with a warning, and so do the later ones to that receiver.
+//! A statement or a certificate has at most [`MailboxConfig::max_frame`] bytes, which bounds the memory that a Byzantine
+//! process can take for each topic. A larger statement fails no step: it waits with a warning, and so do the later ones
+//! to that receiver.
 //!
 //! Statements are lost when the process stops. The resource needs reliable mailboxes of its own. It assumes fresh keys
 //! for each execution of the system, because a statement can be replayed wherever its key is valid.
@@ -340,6 +340,7 @@ impl<K: Data, T: Data, V: Data> StatementReceiver<K, T, V> {
         // Each receiver announces its own limit on messages, with which a Byzantine one could otherwise fail a step.
         let network = Mailboxes::builder(&config)
             .hold_oversized()
+            .max_message(0)
             .listener(listener)
             .local([own.clone()])
             .peers(peers)
