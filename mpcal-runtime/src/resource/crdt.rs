@@ -39,13 +39,13 @@ pub use self::lattice::{
 use self::recording::{ReplicaEvent, ReplicaLog};
 use super::net::mailbox::{Delivery, MailboxConfig, Mailboxes};
 use super::net::peers::Peers;
-use crate::base::encoding::{decode, decode_prefix};
+use crate::base::encoding::{decode, decode_prefix, encoded_size};
 use crate::base::error::{panic_text, Error, StepResult};
 use crate::host::{self, Listener};
 use crate::txn::cell::{Cell, CellHeader};
 use crate::txn::mapping::{Durability, MappingMacro, PlainVariable};
 use crate::txn::section::Section;
-use crate::value::{Data, Eval};
+use crate::value::{check_nesting, Data, Eval};
 use crate::wal::{
     name_in_use, ChangeEmitter, Entry, FlushBarrier, LoggedResource, ResourceContent, Wal, PAYLOAD,
 };
@@ -524,6 +524,9 @@ impl<C: Crdt> MappingMacro for Replica<C> {
             return Err(Error::Panic(text.clone()).into());
         }
         let delta = state.whole.delta(self.0.id, &content)?;
+        // No peer could decode a state that contains a deeper value.
+        check_nesting(|| encoded_size(&delta))?;
+
         let changed = (is_recorded && self.0.durable.is_some()).then(|| state.whole.clone());
         let changed = changed.and_then(|mut whole| whole.merge(&delta).then_some(whole));
         (staged.delta, staged.content) = (Some(delta), Some(content));

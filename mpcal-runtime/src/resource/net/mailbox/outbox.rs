@@ -204,7 +204,7 @@ impl Outbox {
         } else if self.delivery.is_reliable() {
             check_nesting(|| self.reliable_payload(message))??
         } else {
-            check_nesting(|| self.relaxed_payload(message))?
+            self.relaxed_payload(message)
         };
         staged.messages.push(payload);
         Ok(())
