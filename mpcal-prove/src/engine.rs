@@ -235,7 +235,7 @@ impl<'p> Engine<'p> {
             summary
                 .assumptions
                 .push("no assertion or evaluation fails in a step of the model, nor in an unused element of a collection that \
-                 it builds (`--assume-no-failures`)".into());
+                 it builds, however large (`--assume-no-failures`)".into());
         } else {
             summary.unsupported = self.exact.system.gaps();
         }

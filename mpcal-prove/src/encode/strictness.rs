@@ -7,7 +7,10 @@ use mpcal_eval::spec::{Builtin, Term, TermKind};
 
 use super::{Check, Encoder};
 use crate::smt::Formula;
-use crate::symbolic::{Part, Symbolic};
+use crate::symbolic::{Part, Set, Symbolic};
+
+/// The size of the largest collection that the evaluator builds.
+const MAX_BUILT_ELEMENTS: i128 = 1 << 22;
 
 /// The native operators that build their operands in full, by module and name.
 const FORCING_NATIVES: &[(&str, &str)] = &[
@@ -49,7 +52,7 @@ impl Encoder<'_> {
     pub(super) fn classify_elements(&mut self, start: usize, term: &Term, value: &Symbolic) {
         if self.forces_operands(term) {
             self.reclassify(start, Strictness::Elementwise, Strictness::Strict);
-        } else if may_skip_elements(term) || value.as_scalar().is_some() || is_infinite(value) {
+        } else if may_skip_elements(term) || value.as_scalar().is_some() || stays_symbolic(value) {
             self.reclassify(start, Strictness::Elementwise, Strictness::Skippable);
         }
     }
@@ -164,8 +167,14 @@ fn may_skip_elements(term: &Term) -> bool {
     )
 }
 
-/// Returns `true` for a collection that may be infinite. The evaluator never builds one, even inside another value.
-fn is_infinite(value: &Symbolic) -> bool {
-    matches!(value.only(), Some(Part::Set(set)) if !set.is_finite)
-        || matches!(value.only(), Some(Part::Function(function)) if !function.domain.is_finite)
+/// Returns `true` for a collection that may be infinite, or is known to be huge. The evaluator never builds one, even
+/// inside another value. For other huge collections, the report lists an assumption.
+fn stays_symbolic(value: &Symbolic) -> bool {
+    let is_too_large = |set: &Set| {
+        let span = set.bounds.and_then(|(low, high)| (high - low).as_int());
+        !set.is_finite || span.is_some_and(|span| span >= MAX_BUILT_ELEMENTS)
+    };
+    matches!(value.only(), Some(Part::Set(set)) if is_too_large(set))
+        || matches!(value.only(), Some(Part::Function(function)) if is_too_large(&function.domain))
+        || matches!(value.only(), Some(Part::Sequence(sequence)) if sequence.length.as_int() > Some(MAX_BUILT_ELEMENTS))
 }

@@ -58,6 +58,7 @@ fn a_skipped_evaluation_is_not_assumed_to_succeed() {
         r"(IF x = 0 THEN <<0, 0>> ELSE [i \in 1..2 |-> s[i]])[2] = 0",
         r"[i \in 1..2 |-> [j \in 1..2 |-> s[j]]][2][1] = 0",
         r"1 \in <<{i \in Nat : s[i] = 0}>>[1]",
+        r"<<[i \in 1..5000000 |-> s[i]]>>[1][1] = 0",
         r"[a |-> [i \in Nat |-> s[i]]].a[1] = 0",
         r"[i \in 1..2 |-> [j \in 1..i |-> s[j]] @@ s][1] = s",
         r"\A j \in 1..2 : \E i \in 1..2 : s[i] = 0",
