@@ -79,20 +79,29 @@ pub(crate) fn analyze(
                 "this set is exponential in state that grows",
                 "construct the one subset or function that the step needs, or compare a `Cardinality`",
             ),
+            Excess::Deep => (
+                "this value is nested ever deeper, which can overflow a node's stack",
+                "keep the items in a sequence, or link them by the keys of a function",
+            ),
             Excess::Branching => (
                 "this recursion repeats its calls, and takes exponential time",
                 "name a repeated call with `LET`, or write one operator that calls itself directly and neither prints nor asserts",
             ),
         };
         let help = match excess {
-            Excess::Nested | Excess::Exponential => {
+            Excess::Nested | Excess::Exponential | Excess::Deep => {
                 format!("{remedy}; if a variable stays small, write `\\* @small: NAME;`")
             }
             Excess::Branching => remedy.to_owned(),
         };
+        let reason = if matches!(excess, Excess::Deep) {
+            format!("its depth can reach {cost}")
+        } else {
+            format!("each evaluation can cost {cost}")
+        };
         out.push(
             Diagnostic::warning("costly-step", span, message)
-                .because(format!("each evaluation can cost {cost}"))
+                .because(reason)
                 .help(help),
         );
     }

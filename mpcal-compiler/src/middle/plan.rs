@@ -82,6 +82,7 @@ pub(crate) fn plan(
         summaries: RefCell::default(),
         eager: RefCell::default(),
         fallible: RefCell::default(),
+        divergent: RefCell::default(),
         span: Cell::default(),
         budget: Cell::default(),
         is_in_process: Cell::new(false),
@@ -160,6 +161,8 @@ struct Planner<'m> {
     eager: RefCell<HashSet<BoundId>>,
     /// The lazy names whose use can fail.
     fallible: RefCell<HashSet<BoundId>>,
+    /// Those of them whose use starts a recursion.
+    divergent: RefCell<HashSet<BoundId>>,
     /// The span for new nodes: that of the expression being rewritten.
     span: Cell<Span>,
     /// The rest of the current expression's [`INLINING_BUDGET`].

@@ -3,6 +3,7 @@
 EXTENDS Integers, Sequences, FiniteSets, TLC, Bags, SequencesExt
 \* @small: few, brief;
 
+Nil == CHOOSE x : x \notin Int
 Limit == 50000
 Clash(brief) == \E x, y \in brief : x * y = 6
 fib[i \in Nat] == IF i < 2 THEN i ELSE fib[i - 1] + fib[i - 2]
@@ -29,7 +30,7 @@ Walk(edges, at) == IF \E e \in edges : e[2] = at THEN Walk(edges, at * at - 1) E
 
   archetype Writer(ref shared)
   variables k = 1; n = 0; b = FALSE; s = {}; q = <<>>; pairs = {}; text = ""; bag = EmptyBag;
-            box = [items |-> {}]; copy = [items |-> {}];
+            box = [items |-> {}]; copy = [items |-> {}]; undo = <<>>; held = Nil;
   {
     grow: s := s \cup {k}; q := Append(q, k); pairs := pairs \cup {<<k, k>>}; shared := s;
           box.items := s; copy := box; bag := bag (+) SetToBag({k}); call Search(s);
@@ -49,6 +50,11 @@ Walk(edges, at) == IF \E e \in edges : e[2] = at THEN Walk(edges, at * at - 1) E
 
     definition: b := LET few == {x \in s : x * x = k} IN \E x \in few, y \in s : x * y = 6; \* O(|few| * |s|)
     parameter: b := Clash(DOMAIN q); \* O(|brief|^2 + |q|)
+
+    vary: held := IF b THEN ToString(k) ELSE s;
+    wrapped: held := held \cup {k}; \* O(1)
+    linked: undo := [item |-> k, rest |-> undo]; \* O(1) !
+    chained: undo := FoldLeft(LAMBDA rest, x : [item |-> x, rest |-> rest], <<>>, q); \* O(|q|) !
 
     memoized: n := fib[k]; \* O(|k|)
     mutual: n := Ping(k); \* O(calls(Ping)) !

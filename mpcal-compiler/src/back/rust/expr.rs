@@ -63,6 +63,18 @@ impl Emitter<'_> {
                 return Code::owned(rust!(#some(#value)), want.clone());
             }
             (Type::Optional(_, from), to) if **from == *to => return self.unwrap_optional(code),
+
+            // A collection that is one kind of an optional union is wrapped twice, and not converted.
+            (Type::Optional(..), Type::Set(_) | Type::Seq(_) | Type::Function(..))
+                if !self.is_for_signatures =>
+            {
+                return self.coerce(self.unwrap_optional(code), want);
+            }
+            (Type::Set(_) | Type::Seq(_) | Type::Function(..), Type::Optional(_, payload))
+                if !self.is_for_signatures =>
+            {
+                return self.coerce(self.coerce(code, payload), want);
+            }
             (Type::Kinds(_, kinds), to) if Type::find_same_kind(kinds, to).is_some() => {
                 let at = Type::find_same_kind(kinds, to).map_or(0, |(at, _)| at);
                 return self.coerce(self.downcast(code, at), want);

@@ -5,9 +5,8 @@
 
 use std::collections::HashMap;
 
-use super::{Analysis, Cost, Size};
+use super::{Analysis, Cost, Excess, Size};
 use crate::ir::resolved::{BoundId, Expr, ExprKind, OperatorId};
-use crate::ir::types::Type;
 
 /// The number of operator bodies that are analyzed for one label.
 const MAX_CALLS: usize = 2_000;
@@ -33,14 +32,6 @@ struct ActiveCall {
     arguments: Option<Vec<Size>>,
     /// The assumed result of a recursive call.
     result: Size,
-}
-
-/// Returns `true` if a value of type `ty` has a length.
-pub(super) fn has_length(ty: &Type) -> bool {
-    matches!(
-        ty,
-        Type::Set(_) | Type::Seq(_) | Type::Function(..) | Type::Str
-    )
 }
 
 impl<'p> Analysis<'p> {
@@ -145,8 +136,8 @@ impl<'p> Analysis<'p> {
         let types = &self.plan.types;
         let definition = &self.plan.model.operators[id.index()];
         let site = definition.body.id.index();
-        let marked = |size: &Size, position, ty| match definition.recursive && has_length(ty) {
-            true => size.clone().marked((site, position)),
+        let marked = |size: &Size, position, ty| match definition.recursive {
+            true => size.clone().marked((site, position), ty, &types.records),
             false => size.clone(),
         };
         let parameters = || definition.parameters.iter().zip(arguments).enumerate();
@@ -161,6 +152,10 @@ impl<'p> Analysis<'p> {
         );
         let (work, result, next) = self.level(id, &first, assumed);
         let marker = (site, arguments.len());
+        let mut accumulators = next.iter().flatten().chain([&result]).enumerate();
+        let is_nesting = accumulators.any(|(position, size)| {
+            size.has_part(&|part| part.accumulators.contains(&(site, position)))
+        });
         let is_extended = result.is_extended && !result.count.multiplies(marker);
         let result = Size {
             is_extended,
@@ -190,6 +185,8 @@ impl<'p> Analysis<'p> {
         self.report(&rounds);
         if counted.is_none() {
             self.report_overlap(id, &total);
+        } else if is_nesting && self.may_be_large(&rounds) {
+            self.warn(Excess::Deep, rounds);
         }
         (total, result)
     }

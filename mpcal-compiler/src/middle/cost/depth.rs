@@ -253,7 +253,9 @@ impl Analysis<'_> {
             .flat_map(|position| &arguments[position].paths);
 
         // A binary search or a heap halves or doubles its index.
-        let is_logarithmic = halves(model, &definition.body) || definition.body.any(&mut |e| matches!(builtin(e), Some((Op::Times, operands)) if operands.iter().any(|factor| matches!(factor.kind, ExprKind::Int(2)))));
+        let is_two = |e: &Expr| matches!(e.kind, ExprKind::Int(2));
+        let mut doubles = |e: &Expr| matches!(builtin(e), Some((Op::Times, factors)) if factors.iter().any(is_two));
+        let is_logarithmic = halves(model, &definition.body) || definition.body.any(&mut doubles);
         match paths.find(|path| self.growing.contains(*path)) {
             Some(path) if !is_logarithmic => Cost::traversal(&definition.name, path),
             _ => Cost::count(format!("calls({})", definition.name)),

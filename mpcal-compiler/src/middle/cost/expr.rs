@@ -1,8 +1,7 @@
 //! The cost and the size of each kind of expression. The costs mirror the back end and `mpcal-values`.
 
-use super::calls::has_length;
 use super::size::{part_name, position_name, ITEM, KEY};
-use super::{Analysis, Cost, Size};
+use super::{Analysis, Cost, Excess, Size};
 use crate::base::operators::Op;
 use crate::ir::resolved::{Binding, Expr, ExprKind, PathStep};
 use crate::ir::types::Type;
@@ -621,17 +620,21 @@ impl<'p> Analysis<'p> {
                 let set = self.source(&operands[0], cost);
                 let initial = self.expr(&operands[1], cost);
                 let marker = (e.id.index(), 0);
-                let first = match has_length(self.type_of(e)) {
-                    true => initial.clone().marked(marker),
-                    false => initial.clone(),
-                };
-                let once = self
-                    .apply(
-                        &operands[2],
-                        vec![set.part(ITEM), first],
-                        &mut Cost::default(),
-                    )
-                    .settled(marker, "accumulator");
+                let first =
+                    initial
+                        .clone()
+                        .marked(marker, self.type_of(e), &self.plan.types.records);
+                let once = self.apply(
+                    &operands[2],
+                    vec![set.part(ITEM), first],
+                    &mut Cost::default(),
+                );
+                if once.has_part(&|part| part.accumulators.contains(&marker))
+                    && self.may_be_large(&set.count)
+                {
+                    self.warn(Excess::Deep, set.count.clone());
+                }
+                let once = once.settled(marker, "accumulator");
                 let largest = once.join(initial.clone()).accumulated(&initial, &set.count);
 
                 let mut work = Cost::default();

@@ -1,7 +1,7 @@
 //! The parts of the state that steps extend, under each name that they have.
 
 use super::size::{self, ITEM};
-use super::{Analysis, Cost, Size};
+use super::{Analysis, Cost, Excess, Size};
 use crate::ir::normal::Step;
 use crate::ir::resolved::{Argument, Expr, Initial, VariableId};
 use crate::ir::types::Type;
@@ -139,11 +139,12 @@ impl<'p> Analysis<'p> {
 
         let is_finite = matches!(ty, Some(Type::Set(key) | Type::Function(key, _)) if matches!(**key, Type::Bool | Type::Enum(_)));
 
-        let is_small = path
-            .split(['.', '['])
-            .next()
-            .is_some_and(|variable| self.small.contains(variable));
-        if !is_small {
+        if !self.is_small(&path) {
+            let is_dynamic = ty.is_some_and(|ty| size::is_dynamic(ty, &self.plan.types.records));
+            if is_dynamic && value.has_part(&|part| part.paths.contains(&path)) {
+                self.warn(Excess::Deep, Cost::count("steps".to_owned()));
+            }
+
             self.flows.push(Flow {
                 path,
                 value: value.clone(),
@@ -177,6 +178,16 @@ impl<'p> Analysis<'p> {
         if !is_finite && (extends_itself || self.grows(&value.count)) {
             self.growing.insert(path.clone());
         }
+    }
+
+    fn is_small(&self, path: &str) -> bool {
+        path.split(['.', '['])
+            .next()
+            .is_some_and(|variable| self.small.contains(variable))
+    }
+
+    pub(super) fn may_be_large(&self, count: &Cost) -> bool {
+        count.mentions(&|path| !self.is_small(path))
     }
 
     pub(super) fn grows(&self, count: &Cost) -> bool {

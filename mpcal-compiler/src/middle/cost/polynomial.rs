@@ -41,6 +41,8 @@ pub(super) enum Excess {
     Nested,
     Exponential,
     Branching,
+    /// A value becomes a part of itself. The cost is its depth.
+    Deep,
 }
 
 /// Returns `true` if the factors of `small` are a sub-multiset of those of `large`.

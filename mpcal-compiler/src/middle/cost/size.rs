@@ -37,6 +37,11 @@ pub(super) fn stored_name(name: &str) -> &str {
     }
 }
 
+/// Returns `true` if a value of type `ty` can be nested to any depth.
+pub(super) fn is_dynamic(ty: &Type, records: &[Record]) -> bool {
+    ty.any(records, MAX_DEPTH, &|part| *part == Type::Value)
+}
+
 /// A bound on the size of a value and of its parts. The default is that of a literal.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Size {
@@ -46,6 +51,8 @@ pub(super) struct Size {
     pub(super) is_extended: bool,
     /// The places in the state whose parts the value may have, such as `table[_].owners`.
     pub(super) paths: BTreeSet<String>,
+    /// The accumulators whose value from the previous round this may be.
+    pub(super) accumulators: BTreeSet<Marker>,
     /// The parts that were computed.
     pub(super) parts: BTreeMap<String, Size>,
 }
@@ -108,6 +115,7 @@ impl Size {
         self.count.add(&other.count);
         self.is_extended |= other.is_extended;
         self.paths.extend(other.paths);
+        self.accumulators.extend(other.accumulators);
         for (name, part) in other.parts {
             let known = self.parts.entry(name).or_default();
             *known = std::mem::take(known).join(part);
@@ -122,10 +130,25 @@ impl Size {
         }
     }
 
-    /// Marks this value as an accumulator, before its first round.
-    pub(super) fn marked(mut self, marker: Marker) -> Self {
-        self.count.add(&Cost::accumulator(marker));
+    /// Marks this value of type `ty` as an accumulator, before its first round.
+    pub(super) fn marked(mut self, marker: Marker, ty: &Type, records: &[Record]) -> Self {
+        if matches!(
+            ty,
+            Type::Set(_) | Type::Seq(_) | Type::Function(..) | Type::Str
+        ) {
+            self.count.add(&Cost::accumulator(marker));
+        }
+        if is_dynamic(ty, records) {
+            self.accumulators.insert(marker);
+        }
         self
+    }
+
+    /// Returns `true` if a computed part at any depth passes `test`.
+    pub(super) fn has_part(&self, test: &dyn Fn(&Self) -> bool) -> bool {
+        self.parts
+            .values()
+            .any(|part| test(part) || part.has_part(test))
     }
 
     /// Removes the marks after that round. If it has multiplied the accumulator, only the accumulator's `name` bounds it.
@@ -139,6 +162,7 @@ impl Size {
 
     fn unmark(&mut self, site: usize) {
         self.count = self.count.unmarked(site);
+        self.accumulators.retain(|marker| marker.0 != site);
         self.parts.values_mut().for_each(|part| part.unmark(site));
     }
 

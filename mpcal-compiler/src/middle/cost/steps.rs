@@ -109,7 +109,10 @@ impl<'p> Analysis<'p> {
         let types = &self.plan.types;
         self.is_stored = matches!(step, Step::Assign { value, .. } | Step::Write { value, .. } | Step::Let { value, author: false, .. } if !types.of(value.id).is_copy());
         let mut last = Size::default();
-        step.each_expr(&mut |e| last = self.expr(e, cost));
+        step.each_expr(&mut |e| {
+            self.enter(e);
+            last = self.expr(e, cost);
+        });
         self.is_stored = false;
 
         if let Step::Print(value) = step {

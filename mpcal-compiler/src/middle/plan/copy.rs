@@ -61,7 +61,7 @@ impl Planner<'_> {
         let copy = self.declare(declaration.name, self.bound_type(name));
         self.model.borrow_mut().bounds[copy.index()] = declaration;
 
-        for names in [&self.eager, &self.fallible] {
+        for names in [&self.eager, &self.fallible, &self.divergent] {
             let mut names = names.borrow_mut();
             if names.contains(&name) {
                 names.insert(copy);

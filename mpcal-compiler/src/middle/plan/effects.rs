@@ -97,7 +97,23 @@ impl Planner<'_> {
         let is_eager = self.eager.borrow().contains(&name);
         if !is_eager && !self.is_total(value) {
             self.fallible.borrow_mut().insert(name);
+            if self.may_diverge(value) {
+                self.divergent.borrow_mut().insert(name);
+            }
         }
+    }
+
+    /// Returns `true` if `e` starts a recursion of the user's, which may be endless where the model would not evaluate it.
+    pub(super) fn may_diverge(&self, e: &Expr) -> bool {
+        let model = &self.written.model;
+        reaches(model, e, &|e| match e.kind {
+            ExprKind::Bound(name) => self.divergent.borrow().contains(&name),
+            ExprKind::Call(id, _) => {
+                let definition = &model.operators[id.index()];
+                definition.recursive && !self.is_built_in(definition.body.span)
+            }
+            _ => false,
+        })
     }
 
     /// Returns the summary of the operator that `call` calls, or `None` if it is not a call.

@@ -135,8 +135,13 @@ impl Planner<'_> {
         }
     }
 
-    pub(super) fn is_small(&self, name: BoundId) -> bool {
-        self.small.find(self.model.borrow().bound(name)).is_some()
+    /// Returns `true` if `name`, which stands for `value`, is declared small and can be.
+    pub(super) fn is_small(&self, name: BoundId, value: &Expr) -> bool {
+        let is_declared = self.small.find(self.model.borrow().bound(name)).is_some();
+        is_declared
+            && self
+                .symbolic_form(value, MAX_CALL_DEPTH)
+                .is_none_or(|form| !form.any(&mut is_infinite))
     }
 
     /// Returns `true` if evaluating `set` at each of `uses` is better than building it once.
@@ -149,14 +154,7 @@ impl Planner<'_> {
             return false;
         }
 
-        // Such a set cannot be built at all.
-        let is_infinite = |e: &Expr| {
-            matches!(
-                builtin(e),
-                Some((Op::Nat | Op::Int | Op::String | Op::Seq, _))
-            )
-        };
-        if is_composite(&form) && form.any(&mut |e| is_infinite(e)) || is_infinite(&form) {
+        if is_infinite(&form) {
             return true;
         }
 
@@ -263,7 +261,7 @@ impl Planner<'_> {
                     &mut uses,
                 );
             }
-            !self.is_small(*parameter) && self.should_substitute(argument, &uses)
+            !self.is_small(*parameter, argument) && self.should_substitute(argument, &uses)
         };
 
         let reaches_cache = self.is_in_process.get()
@@ -298,7 +296,7 @@ impl Planner<'_> {
                 }
                 _ => argument.clone(),
             };
-            let value = if self.is_small(*parameter) {
+            let value = if self.is_small(*parameter, &argument) {
                 let name = self.copy_name(*parameter);
                 self.types.borrow_mut().bounds[name.index()] = self.ty(&argument);
                 self.note_definition(name, &argument);
@@ -336,7 +334,7 @@ impl Planner<'_> {
                 && !self.eager.borrow().contains(&definition.bound);
             let mut uses = Vec::new();
             if is_lazy
-                && !self.is_small(definition.bound)
+                && !self.is_small(definition.bound, &definition.body)
                 && self
                     .symbolic_form(&definition.body, MAX_CALL_DEPTH)
                     .is_some()
@@ -370,4 +368,15 @@ impl Planner<'_> {
 fn relocate(e: &mut Expr, call: &Expr) {
     e.span = call.span;
     e.each_child_mut(&mut |child| relocate(child, call));
+}
+
+/// Returns `true` if the form of `set` suggests that it cannot be built at all.
+fn is_infinite(set: &Expr) -> bool {
+    let is_unbounded = |e: &Expr| {
+        matches!(
+            builtin(e),
+            Some((Op::Nat | Op::Int | Op::String | Op::Seq, _))
+        )
+    };
+    is_unbounded(set) || (is_composite(set) && set.any(&mut |e| is_unbounded(e)))
 }

@@ -24,7 +24,9 @@ impl Planner<'_> {
         let mut definitions = Vec::new();
         self.expose(&mut set, &mut definitions);
 
-        self.pin_failures(&mut set, &mut definitions);
+        if is_composite(&set) {
+            self.pin_failures(&mut set, &mut definitions);
+        }
 
         let mut element = element.clone();
         let is_split =
@@ -63,24 +65,30 @@ impl Planner<'_> {
     }
 
     /// Pins the operands of `set` that can fail. The checker evaluates them all, even if one decides the test.
-    fn pin_failures(&self, set: &mut Expr, definitions: &mut Vec<LetDefinition>) {
-        if !is_composite(set) {
+    pub(super) fn pin_failures(&self, set: &mut Expr, definitions: &mut Vec<LetDefinition>) {
+        if self.is_total(set) {
             return;
         }
-        set.each_child_mut(&mut |operand| {
-            if self.is_total(operand) {
-                return;
-            }
-            self.expose(operand, definitions);
-            if is_composite(operand) {
-                self.pin_failures(operand, definitions);
-            } else if let ExprKind::If(condition, ..) = &mut operand.kind {
-                // A branch may be infinite, so the conditional cannot be built.
+        self.expose(set, definitions);
+        if is_composite(set) {
+            return set.each_child_mut(&mut |operand| self.pin_failures(operand, definitions));
+        }
+
+        // A filter or a conditional may be infinite, so neither is built.
+        match &mut set.kind {
+            ExprKind::Filter(binding, _) => self.pin_failures(&mut binding.set, definitions),
+            ExprKind::If(condition, then, otherwise) => {
                 self.pin_value(condition, "condition", definitions);
-            } else {
-                self.pin(operand, definitions);
+                let [then, otherwise] = [then, otherwise].map(|branch| {
+                    let mut operands = Vec::new();
+                    self.pin_failures(&mut self.copy(branch), &mut operands);
+                    self.let_in(operands, self.boolean(true))
+                });
+                let mut taken = self.branch((**condition).clone(), then, otherwise);
+                self.pin_value(&mut taken, "checked", definitions);
             }
-        });
+            _ => self.pin(set, definitions),
+        }
     }
 
     /// Returns `true` if `element` may be a placeholder, and the form of `set` shows that it has no model value.

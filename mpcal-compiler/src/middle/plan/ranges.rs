@@ -97,12 +97,16 @@ impl Planner<'_> {
     /// Returns `index`, preceded by the operands of `tests` that can fail for every `name`.
     ///
     /// A skipped element might have reached such a failure. If `index` fails, the loop visits every element and finds out.
-    fn after_operands(&self, name: BoundId, tests: &[&Expr], index: Expr) -> Expr {
+    fn after_operands(&self, name: BoundId, tests: &[&Expr], index: Expr) -> Option<Expr> {
+        if tests.iter().any(|test| self.may_diverge(test)) {
+            return None;
+        }
+
         let mut definitions = Vec::new();
         for test in tests {
             self.pin_invariants(name, test, &mut definitions);
         }
-        self.let_in(definitions, index)
+        Some(self.let_in(definitions, index))
     }
 
     fn pin_invariants(&self, name: BoundId, e: &Expr, definitions: &mut Vec<LetDefinition>) {
@@ -111,7 +115,7 @@ impl Planner<'_> {
         }
         if !mentions(e, name) {
             return match self.ty(e) {
-                Type::Set(_) => self.pin(&mut self.copy(e), definitions),
+                Type::Set(_) => self.pin_failures(&mut self.copy(e), definitions),
                 _ => self.pin_value(&mut self.copy(e), "operand", definitions),
             };
         }
@@ -138,12 +142,13 @@ impl Planner<'_> {
             // A placeholder equals no component that cannot be one.
             let limits = limits_of(test, name, 0);
             let optional = limits.iter().find(|limit| {
-limit.op == Op::Equal
-&& !is_name(limit.component, name)
-&& matches!(self.ty(limit.value), Type::Optional(_, payload) if *payload == self.ty(limit.component))
-&& self.is_total_in(limit.component, &[(name, set)])
-&& self.is_cheap(limit.value)
-});
+                limit.op == Op::Equal
+                    && !is_name(limit.component, name)
+                    && self.ty(limit.value) != self.ty(limit.component)
+                    && self.payload_type(limit.value) == self.ty(limit.component)
+                    && self.is_total_in(limit.component, &[(name, set)])
+                    && self.is_cheap(limit.value)
+            });
             if let Some(limit) = optional {
                 conditions.extend(self.presence_tests(limit.value));
                 needed_count = conditions.len();
@@ -183,7 +188,7 @@ limit.op == Op::Equal
             .filter_map(|(position, test)| Some((position, self.listed(name, subject, test)?)));
         let (position, list) =
             lists.min_by_key(|(_, list)| !matches!(list.kind, ExprKind::Set(_)))?;
-        Some(self.after_operands(name, &tests[..position], list))
+        self.after_operands(name, &tests[..position], list)
     }
 
     /// Returns the candidates for a test such as `x = a \/ x = b` or `x \in T`.
@@ -306,7 +311,7 @@ limit.op == Op::Equal
         });
         let skipped = (0..*used.iter().max()?).filter(|position| !used.contains(position));
         let skipped: Vec<_> = skipped.map(|position| tests[position]).collect();
-        let low = self.after_operands(name, &skipped, low);
+        let low = self.after_operands(name, &skipped, low)?;
 
         let is_exact = (0..test_count).all(|position| used.contains(&position));
         let operands = vec![

@@ -1,7 +1,7 @@
 //! The shape of a recursion, on which the back end and the cost analysis must agree.
 
 use super::effects::{has_effect, reaches};
-use super::terms::{as_loop, builtin, children, is_name, is_same};
+use super::terms::{as_loop, builtin, children, is_name, is_same, mentions};
 use crate::base::operators::Op;
 use crate::ir::resolved::{Expr, ExprKind, Model, OperatorId};
 
@@ -86,18 +86,32 @@ fn divides_input(model: &Model, id: OperatorId) -> bool {
     let is_parameter = |e: &Expr| definition.parameters.iter().any(|name| is_name(e, *name));
     let arguments = calls.into_iter().flat_map(children);
     let changed: Vec<_> = arguments.filter(|e| !is_parameter(e)).collect();
-    if changed
-        .iter()
-        .all(|e| matches!(&e.kind, ExprKind::Field(whole, _) if is_parameter(whole)))
-    {
+    let is_field = |e: &&Expr| matches!(&e.kind, ExprKind::Field(whole, _) if is_parameter(whole));
+    if changed.iter().all(is_field) {
         return true;
     }
 
-    let is_step = |e: &&Expr| {
-        matches!(e.kind, ExprKind::Field(..) | ExprKind::Index(..))
-            || matches!(builtin(e), Some((Op::Plus | Op::Minus | Op::Div | Op::Tail | Op::Difference, [first, ..])) if is_parameter(first))
+    let is_step = |e: &&Expr| match builtin(e) {
+        Some((Op::Plus | Op::Minus | Op::Div | Op::Tail | Op::Difference, [first, ..])) => {
+            is_parameter(first)
+        }
+        _ => matches!(e.kind, ExprKind::Field(..) | ExprKind::Index(..)),
     };
-    !changed.iter().any(is_step) && halves(model, &definition.body)
+
+    let mut middles = Vec::new();
+    definition.body.any(&mut |e| {
+        if let ExprKind::Let(locals, _) = &e.kind {
+            let halved = locals.iter().filter(|local| halves(model, &local.body));
+            middles.extend(halved.map(|local| local.bound));
+        }
+        false
+    });
+    let is_halved = |e: &Expr| halves(model, e) || middles.iter().any(|name| mentions(e, *name));
+    let takes_half = |call: &Expr| children(call).into_iter().any(is_halved);
+
+    // Two calls that take no half may overlap.
+    let other_count = fan_out(&definition.body, &|e| is_call_of(e, id) && !takes_half(e));
+    other_count <= 1 && !changed.iter().any(is_step) && changed.iter().any(|e| is_halved(e))
 }
 
 /// Returns `true` if `e` or an operator that it calls has `x \div 2`.

@@ -5,6 +5,7 @@
 use std::collections::HashSet;
 
 use crate::base::source::Sources;
+use crate::front::community::built_in_name;
 use crate::ir::resolved::Bound;
 
 pub(crate) struct SmallNames<'s> {
@@ -39,5 +40,6 @@ impl<'s> SmallNames<'s> {
                 })
             })
             .copied()
+            .filter(|_| built_in_name(self.sources.file(bound.span)).is_none())
     }
 }

@@ -141,7 +141,7 @@ impl Planner<'_> {
             return false;
         };
         if !self.is_planned(value)
-            || self.is_small(*bound)
+            || self.is_small(*bound, value)
             || self.ty(value) != self.bound_type(*bound)
             || node_count(value) > MAX_MOVED_NODES
         {

@@ -7,7 +7,7 @@ use std::sync::{Mutex, PoisonError};
 use super::recurse;
 use crate::Eval;
 
-/// The number of results at which a table is emptied, so that a search without repeated calls needs bounded memory.
+/// The number of results in one generation. The older of two generations is dropped, so memory stays bounded.
 const MAX_RESULTS: usize = 1 << 22;
 
 type Body<'r, A, T> = dyn Fn(&Recursion<'_, A, T>, A) -> Eval<T> + Sync + 'r;
@@ -16,8 +16,8 @@ type Body<'r, A, T> = dyn Fn(&Recursion<'_, A, T>, A) -> Eval<T> + Sync + 'r;
 pub struct Recursion<'r, A, T> {
     operator: &'r str,
     body: &'r Body<'r, A, T>,
-    /// The lock is never contended, but a deep recursion continues on another thread.
-    results: Mutex<BTreeMap<A, T>>,
+    /// The newer and the older generation. The lock is never contended, but a deep recursion changes threads.
+    results: Mutex<[BTreeMap<A, T>; 2]>,
 }
 
 /// Evaluates `body` for `arguments`. The results of its recursive calls are kept until it returns.
@@ -38,17 +38,18 @@ impl<A: Clone + Ord + Send + Sync, T: Clone + Send> Recursion<'_, A, T> {
     /// Returns the operator's value for `arguments`.
     pub fn call(&self, arguments: A) -> Eval<T> {
         let lock = || self.results.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(known) = lock().get(&arguments) {
+        if let Some(known) = lock().iter().find_map(|results| results.get(&arguments)) {
             return Ok(known.clone());
         }
 
         let result = recurse(self.operator, || (self.body)(self, arguments.clone()))?;
 
         let mut results = lock();
-        if results.len() >= MAX_RESULTS {
-            results.clear();
+        let [newer, older] = &mut *results;
+        if newer.len() >= MAX_RESULTS {
+            *older = std::mem::take(newer);
         }
-        results.insert(arguments, result.clone());
+        newer.insert(arguments, result.clone());
         Ok(result)
     }
 }
