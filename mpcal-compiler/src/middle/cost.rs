@@ -79,6 +79,10 @@ pub(crate) fn analyze(
                 "this set is exponential in state that grows",
                 "construct the one subset or function that the step needs, or compare a `Cardinality`",
             ),
+            Excess::Search => (
+                "this recursion can be exponential in state that grows",
+                "index the recursion by integers alone, so that its results can be reused",
+            ),
             Excess::Deep => (
                 "this value is nested ever deeper, which can overflow a node's stack",
                 "keep the items in a sequence, or link them by the keys of a function",
@@ -89,7 +93,7 @@ pub(crate) fn analyze(
             ),
         };
         let help = match excess {
-            Excess::Nested | Excess::Exponential | Excess::Deep => {
+            Excess::Nested | Excess::Exponential | Excess::Search | Excess::Deep => {
                 format!("{remedy}; if a variable stays small, write `\\* @small: NAME;`")
             }
             Excess::Branching => remedy.to_owned(),

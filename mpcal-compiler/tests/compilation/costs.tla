@@ -8,7 +8,15 @@ Limit == 50000
 Clash(brief) == \E x, y \in brief : x * y = 6
 fib[i \in Nat] == IF i < 2 THEN i ELSE fib[i - 1] + fib[i - 2]
 
-RECURSIVE Join(_), Ping(_), Pong(_), Subsets(_), Probe(_, _), Walk(_, _)
+RECURSIVE Join(_), Ping(_), Pong(_), Subsets(_), Probe(_, _), Walk(_, _), Unique(_), Insert(_, _), Sort(_), Best(_, _)
+Insert(x, list) == IF list = <<>> \/ x >= Head(list) THEN <<x>> \o list ELSE <<Head(list)>> \o Insert(x, Tail(list))
+Sort(list) == IF list = <<>> THEN <<>> ELSE Insert(Head(list), Sort(Tail(list)))
+Best(list, taken) == IF list = <<>> THEN Len(taken) ELSE Best(Tail(list), taken) + Best(Tail(list), Append(taken, 1))
+Unique(list) == IF list = <<>> THEN <<>> ELSE IF Contains(Unique(Front(list)), Last(list)) THEN Unique(Front(list))
+                ELSE Append(Unique(Front(list)), Last(list))
+Sum(all) == LET sum[left \in SUBSET all] ==
+                  IF left = {} THEN 0 ELSE LET x == CHOOSE y \in left : TRUE IN x + sum[left \ {x}]
+            IN sum[all]
 Join(list) == IF list = <<>> THEN "" ELSE ToString(Head(list) > 0) \o Join(Tail(list))
 Ping(i) == IF i < 2 THEN i ELSE Pong(i - 1) + Pong(i - 2)
 Pong(i) == Ping(i)
@@ -53,10 +61,14 @@ Walk(edges, at) == IF \E e \in edges : e[2] = at THEN Walk(edges, at * at - 1) E
 
     vary: held := IF b THEN ToString(k) ELSE s;
     wrapped: held := held \cup {k}; \* O(1)
-    linked: undo := [item |-> k, rest |-> undo]; \* O(1) !
+    linked: undo := [item |-> k, rest |-> undo]; \* O(|undo| * |undo[_]| + |undo.rest|) !
     chained: undo := FoldLeft(LAMBDA rest, x : [item |-> x, rest |-> rest], <<>>, q); \* O(|q|) !
 
     memoized: n := fib[k]; \* O(|k|)
+    summed: n := Sum(s); \* O(|s|)
+    unique: n := Len(Unique(q)); \* O(|q|^2) !
+    sorted: n := Len(Sort(q)); \* O(|Sort| * |q|) !
+    searched: n := Best(q, <<>>); \* O(exp(|q|)) !
     mutual: n := Ping(k); \* O(calls(Ping)) !
     doubled: n := Cardinality(Subsets(k)); \* O(|Subsets| * |k|^2)
     rising: n := Probe(q, k); \* O(calls(Probe))

@@ -152,11 +152,12 @@ impl<'p> Analysis<'p> {
         );
         let (work, result, next) = self.level(id, &first, assumed);
         let marker = (site, arguments.len());
-        let mut accumulators = next.iter().flatten().chain([&result]).enumerate();
-        let is_nesting = accumulators.any(|(position, size)| {
+        let accumulators = next.iter().flatten().chain([&result]);
+        let is_nesting = accumulators.enumerate().any(|(position, size)| {
             size.has_part(&|part| part.accumulators.contains(&(site, position)))
         });
-        let is_extended = result.is_extended && !result.count.multiplies(marker);
+        let is_multiplied = result.count.multiplies(marker);
+        let is_extended = result.is_extended && !is_multiplied;
         let result = Size {
             is_extended,
             ..result
@@ -171,6 +172,11 @@ impl<'p> Analysis<'p> {
         let rounds = counted
             .clone()
             .unwrap_or_else(|| self.uncounted_calls(id, arguments));
+        if is_multiplied && counted.is_some() && self.grows(&rounds) {
+            // The size of the result has only the operator's name, but a scan of it is one of growing state.
+            self.growing.insert(definition.name.to_string());
+        }
+
         let largest: Vec<_> = parameters()
             .zip(next)
             .map(|((position, (name, first)), next)| {
@@ -182,7 +188,14 @@ impl<'p> Analysis<'p> {
             self.level(id, &largest, result.accumulated(&Size::default(), &rounds));
 
         let total = self.repeated(&rounds, &work);
-        self.report(&rounds);
+        if let Some((excess, term)) = rounds.excess(&self.growing) {
+            let excess = if matches!(excess, Excess::Exponential) {
+                Excess::Search
+            } else {
+                excess
+            };
+            self.warn(excess, term);
+        }
         if counted.is_none() {
             self.report_overlap(id, &total);
         } else if is_nesting && self.may_be_large(&rounds) {

@@ -11,7 +11,7 @@ use crate::ir::types::Type;
 use crate::middle::plan::recursion::{
     fan_out, halves, is_call_of, is_memoized, leads_to, self_calls,
 };
-use crate::middle::plan::terms::{as_filter, builtin, children, is_name, mentions};
+use crate::middle::plan::terms::{as_filter, builtin, children, is_name, is_same, mentions};
 use crate::middle::plan::Intrinsic;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -113,14 +113,21 @@ impl Analysis<'_> {
             return Some(depth);
         }
 
-        // A memoized recursion runs once for each combination of its arguments. An integer or a suffix has few values.
+        // A memoized recursion runs once for each combination of its arguments. An integer has few values, and so has
+        // a collection that every call shortens in the same way.
         let is_linear = |position: &usize| {
-            let is_suffix = |call: &&Expr| {
-                !changes(call, *position)
-                    || matches!(builtin(children(call)[*position]), Some((Op::Tail, _)))
-            };
+            let mut steps = calls
+                .iter()
+                .filter(|call| changes(call, *position))
+                .map(|call| children(call)[*position]);
+            let is_chain = steps.next().is_some_and(|first| {
+                let is_determined = changed.len() == 1 || children(first).len() == 1;
+                is_determined
+                    && fan_out(&definition.body, &|e| e.id == first.id) == 1
+                    && steps.all(|other| is_same(first, other))
+            });
             self.plan.types.bounds[definition.parameters[*position].index()] == Type::Int
-                || calls.iter().all(is_suffix)
+                || is_chain
         };
         if is_memoized(model, id)
             && measures.len() == changed.len()
@@ -131,6 +138,13 @@ impl Analysis<'_> {
                     .iter()
                     .fold(Cost::default(), |count, (_, length)| count.times(length)),
             );
+        }
+
+        // Calls that take or skip each item differ in another argument, so a table need not help.
+        if measures.len() < changed.len()
+            && measures.iter().all(|(position, _)| is_linear(position))
+        {
+            return Some(depth.exponential());
         }
 
         // A loop that removes each element in turn visits every subset.

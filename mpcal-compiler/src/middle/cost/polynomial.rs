@@ -41,6 +41,8 @@ pub(super) enum Excess {
     Nested,
     Exponential,
     Branching,
+    /// A recursion has exponentially many different calls.
+    Search,
     /// A value becomes a part of itself. The cost is its depth.
     Deep,
 }

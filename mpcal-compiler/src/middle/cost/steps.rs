@@ -107,7 +107,16 @@ impl<'p> Analysis<'p> {
 
     fn step(&mut self, step: &'p Step, cost: &mut Cost) {
         let types = &self.plan.types;
-        self.is_stored = matches!(step, Step::Assign { value, .. } | Step::Write { value, .. } | Step::Let { value, author: false, .. } if !types.of(value.id).is_copy());
+        self.is_stored = match step {
+            Step::Assign { value, .. }
+            | Step::Write { value, .. }
+            | Step::Let {
+                value,
+                author: false,
+                ..
+            } => !types.of(value.id).is_copy(),
+            _ => false,
+        };
         let mut last = Size::default();
         step.each_expr(&mut |e| {
             self.enter(e);

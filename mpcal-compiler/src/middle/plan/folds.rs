@@ -10,7 +10,7 @@
 
 use super::recursion::is_call_of;
 use super::terms::{
-    as_emptiness_test, as_loop, as_simple_loop, builtin, children, is_name, mentions,
+    as_emptiness_test, as_loop, as_simple_loop, builtin, children, conjuncts, is_name, mentions,
 };
 use super::{Intrinsic, Planner};
 use crate::base::operators::Op;
@@ -26,6 +26,18 @@ fn is_removal(e: &Expr, set: BoundId, element: BoundId) -> bool {
         && matches!(&removed.kind, ExprKind::Set(items) if matches!(&items[..], [only] if is_name(only, element)))
 }
 
+/// Returns `true` if `guard` is `set \in SUBSET S`, as the domain of a recursive function. One test covers all levels.
+fn holds_for_subsets(guard: &Expr, set: BoundId) -> bool {
+    conjuncts(guard).into_iter().all(|test| {
+        let Some((Op::In, [element, domain])) = builtin(test) else {
+            return false;
+        };
+        is_name(element, set)
+            && !mentions(domain, set)
+            && matches!(builtin(domain), Some((Op::PowerSet, _)))
+    })
+}
+
 /// Replaces each outermost node of `e` for which `replacement` has a result.
 fn replace(e: &mut Expr, replacement: &dyn Fn(&Expr) -> Option<Expr>) {
     match replacement(e) {
@@ -38,9 +50,11 @@ impl Planner<'_> {
     /// Returns the body of the operator `id` as a fold, if it has one of the forms above.
     pub(super) fn fold(&self, id: OperatorId) -> Option<Expr> {
         let definition = &self.written.model.operators[id.index()];
-        let (ExprKind::If(test, then, otherwise), true) =
-            (&definition.body.kind, definition.recursive)
-        else {
+        let (guard, body) = match &definition.body.kind {
+            ExprKind::Case(arms, None) if arms.len() == 1 => (Some(&arms[0].0), &arms[0].1),
+            _ => (None, &definition.body),
+        };
+        let (ExprKind::If(test, then, otherwise), true) = (&body.kind, definition.recursive) else {
             return None;
         };
         let canonical = self.canonical(test);
@@ -79,7 +93,11 @@ impl Planner<'_> {
         };
         let fold = |source, initial, accumulator, next: Expr| {
             let ty = self.bound_type(accumulator);
-            let is_closed = !mentions(&next, *set) && !mentions(base, *set);
+            let is_closed = !mentions(&next, *set)
+                && !mentions(base, *set)
+                && guard.is_none_or(|guard| {
+                    holds_for_subsets(guard, *set) && !mentions(guard, accumulator)
+                });
             let step = self.copy(&self.lambda(vec![chosen.bound, accumulator], next));
             is_closed.then(|| self.intrinsic(Intrinsic::Fold, vec![source, initial, step], ty))
         };
@@ -104,6 +122,13 @@ impl Planner<'_> {
             let descending =
                 self.intrinsic(Intrinsic::Reversed, vec![source.clone()], self.ty(source));
             fold(descending, (**base).clone(), rest, next)?
+        };
+        let folded = match guard {
+            Some(guard) => self.node(
+                ExprKind::Case(vec![(guard.clone(), folded)], None),
+                self.ty(&definition.body),
+            ),
+            None => folded,
         };
         (!super::effects::reaches(&self.written.model, &folded, &|e| is_call_of(e, id)))
             .then_some(folded)
