@@ -67,4 +67,5 @@ Without(f, k) == [x \in DOMAIN f \ {k} |-> f[x]]
     mapping cell via Own;
 }
 *)
+\* @small: seen;
 ====
