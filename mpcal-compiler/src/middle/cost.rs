@@ -83,6 +83,10 @@ pub(crate) fn analyze(
                 "this recursion can be exponential in state that grows",
                 "index the recursion by integers alone, so that its results can be reused",
             ),
+            Excess::Indirect => (
+                "this recursion is not memoized, and can be exponential in state that grows",
+                "let the operator call itself directly, as in `[x \\in S |-> F(x)]`, and combine the results afterwards",
+            ),
             Excess::Deep => (
                 "this value is nested ever deeper, which can overflow a node's stack",
                 "keep the items in a sequence, or link them by the keys of a function",
@@ -93,7 +97,11 @@ pub(crate) fn analyze(
             ),
         };
         let help = match excess {
-            Excess::Nested | Excess::Exponential | Excess::Search | Excess::Deep => {
+            Excess::Nested
+            | Excess::Exponential
+            | Excess::Search
+            | Excess::Indirect
+            | Excess::Deep => {
                 format!("{remedy}; if a variable stays small, write `\\* @small: NAME;`")
             }
             Excess::Branching => remedy.to_owned(),

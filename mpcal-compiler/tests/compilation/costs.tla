@@ -24,6 +24,11 @@ Subsets(i) == IF i = 0 THEN {{}} ELSE LET rest == Subsets(i - 1) IN rest \cup {x
 Probe(list, i) == IF i = 0 \/ list[i] = 0 THEN i ELSE Probe(list, i + 1)
 Walk(edges, at) == IF \E e \in edges : e[2] = at THEN Walk(edges, at * at - 1) ELSE at
 
+RECURSIVE Paths(_, _), Below(_, _), Drain(_)
+Paths(next, at) == FoldLeft(LAMBDA sum, to : sum + Paths(next, to), 1, SubSeq(next, at, at + 1))
+Below(next, at) == {at} \cup UNION {Below(next, to) : to \in 1..next[at]}
+Drain(left) == IF BagCardinality(left) = 0 THEN 0 ELSE 1 + Drain(left (-) SetToBag({CHOOSE x \in DOMAIN left : TRUE}))
+
 (* --mpcal costs {
   procedure Search(items) variables found = FALSE;
   {
@@ -73,6 +78,10 @@ Walk(edges, at) == IF \E e \in edges : e[2] = at THEN Walk(edges, at * at - 1) E
     doubled: n := Cardinality(Subsets(k)); \* O(|Subsets| * |k|^2)
     rising: n := Probe(q, k); \* O(calls(Probe))
     rescanned: n := Walk(pairs, k); \* O(|pairs| * calls(Walk)) !
+    folded: n := Paths(q, k); \* O(calls(From) * calls(Paths)) !
+    collected: n := Cardinality(Below(q, k)); \* O(|Below| * |q[_]| * calls(Below)) !
+    drained: n := Drain(bag); \* O(|bag| * calls(Drain)) !
+    prefixes: n := Cardinality(Prefixes(q) \cap Prefixes(Tail(q))); \* O(|q|^2) !
     orders: n := Cardinality(SetToSeqs(s)); \* O(|Orders| * |s| * exp(|s|)) !
   }
 

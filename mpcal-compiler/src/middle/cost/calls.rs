@@ -7,6 +7,7 @@ use std::collections::HashMap;
 
 use super::{Analysis, Cost, Excess, Size};
 use crate::ir::resolved::{BoundId, Expr, ExprKind, OperatorId};
+use crate::middle::plan::recursion::leads_to;
 
 /// The number of operator bodies that are analyzed for one label.
 const MAX_CALLS: usize = 2_000;
@@ -172,7 +173,7 @@ impl<'p> Analysis<'p> {
         let rounds = counted
             .clone()
             .unwrap_or_else(|| self.uncounted_calls(id, arguments));
-        if is_multiplied && counted.is_some() && self.grows(&rounds) {
+        if is_multiplied && self.grows(&rounds) {
             // The size of the result has only the operator's name, but a scan of it is one of growing state.
             self.growing.insert(definition.name.to_string());
         }
@@ -197,6 +198,12 @@ impl<'p> Analysis<'p> {
             self.warn(excess, term);
         }
         if counted.is_none() {
+            let model = &self.plan.model;
+            let is_in_cycle =
+                |outer: &ActiveCall| definition.body.any(&mut |e| leads_to(model, e, outer.id));
+            if !self.calls.active.iter().any(is_in_cycle) {
+                self.report_indirect_branching(id, arguments, &total);
+            }
             self.report_overlap(id, &total);
         } else if is_nesting && self.may_be_large(&rounds) {
             self.warn(Excess::Deep, rounds);

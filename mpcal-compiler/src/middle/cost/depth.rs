@@ -9,7 +9,7 @@ use crate::base::operators::Op;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, OperatorId};
 use crate::ir::types::Type;
 use crate::middle::plan::recursion::{
-    fan_out, halves, is_call_of, is_memoized, leads_to, self_calls,
+    branches_indirectly, fan_out, halves, is_call_of, is_memoized, leads_to, self_calls,
 };
 use crate::middle::plan::terms::{as_filter, builtin, children, is_name, is_same, mentions};
 use crate::middle::plan::Intrinsic;
@@ -245,32 +245,45 @@ impl Analysis<'_> {
         }
     }
 
-    /// Names the number of calls of a recursion without a measure. If it passes a growing collection on, as a walk along
-    /// links does, it counts as a scan of that collection.
+    /// Warns about a recursion over growing state that branches through other operators.
+    pub(super) fn report_indirect_branching(
+        &mut self,
+        id: OperatorId,
+        arguments: &[Size],
+        total: &Cost,
+    ) {
+        let model = &self.plan.model;
+        if arguments.iter().any(|size| self.grows(&size.count))
+            && branches_indirectly(model, id)
+            && !halves(model, &model.operators[id.index()].body)
+        {
+            self.warn(Excess::Indirect, total.clone());
+        }
+    }
+
+    /// Names the number of calls of a recursion without a measure. It counts as a scan of a growing collection among its
+    /// arguments, because it may walk along that collection's links, or consume it.
     pub(super) fn uncounted_calls(&self, id: OperatorId, arguments: &[Size]) -> Cost {
         let model = &self.plan.model;
         let definition = &model.operators[id.index()];
 
-        let calls = self_calls(model, id);
-        let is_passed_on = |position: &usize| {
-            !calls.is_empty()
-                && calls.iter().all(|call| {
-                    is_name(children(call)[*position], definition.parameters[*position])
-                })
-        };
         let is_collection = |position: &usize| {
             !self.plan.types.bounds[definition.parameters[*position].index()].is_copy()
         };
-        let mut paths = (0..arguments.len())
-            .filter(is_passed_on)
+        let scanned = (0..arguments.len())
             .filter(is_collection)
-            .flat_map(|position| &arguments[position].paths);
+            .find_map(|position| {
+                let count = &arguments[position].count;
+                self.growing
+                    .iter()
+                    .find(|path| count.mentions(&|name| name == *path))
+            });
 
         // A binary search or a heap halves or doubles its index.
         let is_two = |e: &Expr| matches!(e.kind, ExprKind::Int(2));
         let mut doubles = |e: &Expr| matches!(builtin(e), Some((Op::Times, factors)) if factors.iter().any(is_two));
         let is_logarithmic = halves(model, &definition.body) || definition.body.any(&mut doubles);
-        match paths.find(|path| self.growing.contains(*path)) {
+        match scanned {
             Some(path) if !is_logarithmic => Cost::traversal(&definition.name, path),
             _ => Cost::count(format!("calls({})", definition.name)),
         }

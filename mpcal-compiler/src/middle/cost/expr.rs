@@ -487,7 +487,7 @@ impl<'p> Analysis<'p> {
                     Type::Function(key, _) => self.comparison(&visited.part(KEY), key),
                     _ => Cost::default(),
                 };
-                cost.add(&smaller.times(&search));
+                cost.add(&self.repeated(&smaller, &search));
             }
 
             // A subtraction drops invalid counts. Its result is known to have none, so a stored bag is checked once.

@@ -43,6 +43,8 @@ pub(super) enum Excess {
     Branching,
     /// A recursion has exponentially many different calls.
     Search,
+    /// A recursion branches through another operator, such as a fold, so no table prevents repeated calls.
+    Indirect,
     /// A value becomes a part of itself. The cost is its depth.
     Deep,
 }

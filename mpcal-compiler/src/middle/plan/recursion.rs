@@ -73,6 +73,16 @@ pub(crate) fn is_memoized(model: &Model, id: OperatorId) -> bool {
         && !divides_input(model, id)
 }
 
+/// Returns `true` if `id` calls itself through other operators, and some operator on that cycle can continue it twice.
+pub(crate) fn branches_indirectly(model: &Model, id: OperatorId) -> bool {
+    let body = |id: OperatorId| &model.operators[id.index()].body;
+    let continues = |e: &Expr| leads_to(model, e, id);
+    let calls_branching = |e: &Expr| matches!(e.kind, ExprKind::Call(callee, _) if fan_out(body(callee), &continues) > 1);
+
+    body(id).any(&mut |e| !is_call_of(e, id) && continues(e))
+        && reaches(model, body(id), &calls_branching)
+}
+
 /// Returns `true` if the calls of `id` work on disjoint parts, so that a table would only slow them down: the halves of
 /// a range, or the fields of a record.
 fn divides_input(model: &Model, id: OperatorId) -> bool {
