@@ -10,6 +10,7 @@ mod calls;
 mod depth;
 mod expr;
 mod growth;
+mod operators;
 mod polynomial;
 mod size;
 mod steps;

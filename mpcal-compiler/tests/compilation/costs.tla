@@ -58,6 +58,7 @@ Drain(left) == IF BagCardinality(left) = 0 THEN 0 ELSE 1 + Drain(left (-) SetToB
     listed: n := Cardinality({e \in pairs : e[1] \in {k, 2}}); \* O(matches)
     subtract: bag := bag (-) SetToBag({k}); \* O(once(bag))
     discard: n := CopiesIn(k, bag (-) SetToBag({k})); \* O(|bag|)
+    copies: b := \E x \in s : CopiesIn(Append(q, x), SetToBag({q})) = x; \* O(|q| * |s|) !
     printed: print s; \* O(|s|)
     retried: b := \E x \in s : x * x = k; with (i \in DOMAIN q) { await q[i] > 5; }; \* O(|q| * |s|) !
 

@@ -1,7 +1,7 @@
 //! The cost and the size of each kind of expression. The costs mirror the back end and `mpcal-values`.
 
 use super::size::{part_name, position_name, ITEM, KEY};
-use super::{Analysis, Cost, Excess, Size};
+use super::{Analysis, Cost, Size};
 use crate::base::operators::Op;
 use crate::ir::resolved::{Binding, Expr, ExprKind, PathStep};
 use crate::ir::types::Type;
@@ -35,15 +35,6 @@ fn is_short(low: &Expr, high: &Expr) -> bool {
     }
 }
 
-/// Returns `true` if a sequence operator may visit all of a value of type `ty`.
-fn is_flat(ty: &Type) -> bool {
-    match ty {
-        Type::Optional(_, payload) => is_flat(payload),
-        Type::Kinds(_, kinds) => kinds.iter().any(is_flat),
-        other => matches!(other, Type::Str | Type::Value),
-    }
-}
-
 /// Returns the number of elements of `set`, if its form shows that there are at most four.
 fn tiny_size(set: &Expr) -> Option<usize> {
     match (&set.kind, builtin(set)) {
@@ -66,13 +57,13 @@ fn is_decided_at_once(set: &Expr, predicate: &Expr) -> bool {
 }
 
 impl<'p> Analysis<'p> {
-    fn type_of(&self, e: &Expr) -> &'p Type {
+    pub(super) fn type_of(&self, e: &Expr) -> &'p Type {
         self.plan.types.of(e.id)
     }
 
     /// Returns `true` if a range on the `LAMBDA` `prefix` fixes a component with many values, so that few elements match.
     /// `is_last_fixed` is `false` if the last component only has limits.
-    fn is_selective(&self, prefix: &Expr, is_last_fixed: bool) -> bool {
+    pub(super) fn is_selective(&self, prefix: &Expr, is_last_fixed: bool) -> bool {
         let key = children(prefix)[0];
         let mut fixed = if matches!(key.kind, ExprKind::Tuple(_)) {
             children(key)
@@ -88,16 +79,26 @@ impl<'p> Analysis<'p> {
     }
 
     /// Returns the cost of comparing `key`, of type `ty`, with the keys of a tree.
-    fn comparison(&self, key: &Size, ty: &Type) -> Cost {
+    pub(super) fn comparison(&self, key: &Size, ty: &Type) -> Cost {
         key.total(ty, &self.plan.types.records)
     }
 
-    fn total(&self, e: &Expr, size: &Size) -> Cost {
+    /// Adds the cost of one search for each key of `collection`, which has the type `ty`.
+    pub(super) fn search_each(&mut self, collection: &Size, ty: &Type, cost: &mut Cost) {
+        let search = match ty {
+            Type::Set(element) => self.comparison(&collection.part(ITEM), element),
+            Type::Function(key, _) => self.comparison(&collection.part(KEY), key),
+            _ => Cost::default(),
+        };
+        cost.add(&self.repeated(&collection.count, &search));
+    }
+
+    pub(super) fn total(&self, e: &Expr, size: &Size) -> Cost {
         size.total(self.type_of(e), &self.plan.types.records)
     }
 
     /// Returns the more useful of two bounds that both hold.
-    fn smaller(&self, first: &Cost, second: &Cost) -> Cost {
+    pub(super) fn smaller(&self, first: &Cost, second: &Cost) -> Cost {
         let prefers_first = first.is_constant() || (!self.grows(first) && self.grows(second));
         if prefers_first {
             first.clone()
@@ -185,7 +186,7 @@ impl<'p> Analysis<'p> {
     }
 
     /// Evaluates the set of a membership test, and returns `true` if the test visits the element's parts.
-    fn tested(&mut self, set: &'p Expr, cost: &mut Cost) -> bool {
+    pub(super) fn tested(&mut self, set: &'p Expr, cost: &mut Cost) -> bool {
         let op = builtin(set).map(|(op, _)| op);
         let is_structured = matches!(set.kind, ExprKind::RecordSet(_) | ExprKind::FunctionSet(..))
             || matches!(op, Some(Op::Seq | Op::PowerSet));
@@ -298,7 +299,8 @@ impl<'p> Analysis<'p> {
                 for update in updates {
                     for step in &update.path {
                         if let PathStep::Index(key) = step {
-                            self.expr(key, cost);
+                            let size = self.expr(key, cost);
+                            cost.add(&self.comparison(&size, self.type_of(key)));
                         }
                     }
                     let names = update.path.iter().map(part_name);
@@ -330,27 +332,27 @@ impl<'p> Analysis<'p> {
         }
     }
 
-    fn operands(&mut self, e: &'p Expr, cost: &mut Cost) -> Vec<Size> {
+    pub(super) fn operands(&mut self, e: &'p Expr, cost: &mut Cost) -> Vec<Size> {
         children(e)
             .into_iter()
             .map(|operand| self.expr(operand, cost))
             .collect()
     }
 
-    fn joined(&mut self, e: &'p Expr, cost: &mut Cost) -> Size {
+    pub(super) fn joined(&mut self, e: &'p Expr, cost: &mut Cost) -> Size {
         self.operands(e, cost)
             .into_iter()
             .fold(Size::default(), Size::join)
     }
 
     /// Returns the size of a set that is built element by element.
-    fn enumerated(&mut self, count: Cost, element: Size, cost: &mut Cost) -> Size {
+    pub(super) fn enumerated(&mut self, count: Cost, element: Size, cost: &mut Cost) -> Size {
         self.report(&count);
         cost.add(&count);
         Size::collection(count, element)
     }
 
-    fn product(&mut self, e: &'p Expr, cost: &mut Cost) -> Size {
+    pub(super) fn product(&mut self, e: &'p Expr, cost: &mut Cost) -> Size {
         let factors = self.operands(e, cost);
         let count = factors
             .iter()
@@ -424,271 +426,6 @@ impl<'p> Analysis<'p> {
                 is_extended: set.is_extended,
                 ..Size::collection(rounds, value).with_part(KEY, set.part(ITEM))
             },
-        }
-    }
-
-    /// Applies `operator` to items of `sequence`, in `rounds` rounds.
-    fn for_items(&mut self, sequence: &Size, rounds: &Cost, operator: &'p Expr, cost: &mut Cost) {
-        let mut work = Cost::default();
-        self.apply(operator, vec![sequence.part(ITEM); 2], &mut work);
-        cost.add(&self.repeated(rounds, &work));
-    }
-
-    fn builtin(&mut self, e: &'p Expr, op: Op, operands: &'p [Expr], cost: &mut Cost) -> Size {
-        match op {
-            Op::Domain | Op::Range => {
-                // A function shares its keys with its domain.
-                let size = self.source(e, cost);
-                if !matches!(self.type_of(&operands[0]), Type::Function(..)) {
-                    cost.add(&size.count);
-                }
-                return size;
-            }
-            Op::Cardinality => return Size::of(self.source(&operands[0], cost).count),
-            Op::Product => return self.product(e, cost),
-            Op::In | Op::NotIn => {
-                let element = self.expr(&operands[0], cost);
-                cost.add(&self.comparison(&element, self.type_of(&operands[0])));
-                if self.tested(&operands[1], cost) {
-                    cost.add(&self.total(&operands[0], &element));
-                }
-                return Size::default();
-            }
-            _ => {}
-        }
-        if let Some((set, _)) = crate::middle::plan::terms::as_emptiness_test(e) {
-            return self.source(set, cost);
-        }
-
-        let mut sizes = self.operands(e, cost).into_iter();
-        let first = sizes.next().unwrap_or_default();
-        let second = sizes.next().unwrap_or_default();
-        let smaller = self.smaller(&first.count, &second.count);
-        match op {
-            Op::Equal | Op::NotEqual => {
-                cost.add(&self.smaller(
-                    &self.total(&operands[0], &first),
-                    &self.total(&operands[1], &second),
-                ));
-            }
-            Op::Union
-            | Op::Merge
-            | Op::BagPlus
-            | Op::Intersection
-            | Op::Difference
-            | Op::SubsetEq => {
-                let visited = if smaller == second.count {
-                    &second
-                } else {
-                    &first
-                };
-                let search = match self.type_of(&operands[0]) {
-                    Type::Set(element) => self.comparison(&visited.part(ITEM), element),
-                    Type::Function(key, _) => self.comparison(&visited.part(KEY), key),
-                    _ => Cost::default(),
-                };
-                cost.add(&self.repeated(&smaller, &search));
-            }
-
-            // A subtraction drops invalid counts. Its result is known to have none, so a stored bag is checked once.
-            Op::BagMinus if self.is_stored && self.loop_depth == 0 && !first.paths.is_empty() => {
-                cost.add(&smaller);
-                for path in &first.paths {
-                    cost.add(&Cost::count(format!("once({path})")));
-                }
-            }
-
-            // A string is one buffer, and a dynamic value is converted.
-            Op::Concat | Op::Len | Op::Tail | Op::SubSeq
-                if operands
-                    .iter()
-                    .any(|operand| is_flat(self.type_of(operand))) =>
-            {
-                cost.add(&first.count);
-                if op == Op::Concat {
-                    cost.add(&second.count);
-                }
-            }
-            Op::BagMinus
-            | Op::SetToBag
-            | Op::IsABag
-            | Op::BagCardinality
-            | Op::BagSubsetEq
-            | Op::BagToSet => cost.add(&first.count),
-            Op::ToString | Op::Print | Op::PrintT => cost.add(&self.total(&operands[0], &first)),
-            Op::SelectSeq => self.for_items(&first, &first.count, &operands[1], cost),
-            Op::BagOfAll => self.for_items(&second, &second.count, &operands[0], cost),
-            Op::SortSeq => {
-                let pairs = self.repeated(&first.count, &first.count);
-                self.for_items(&first, &pairs, &operands[1], cost);
-            }
-            _ => {}
-        }
-
-        match op {
-            Op::Union | Op::Concat => {
-                let mut both = first;
-                both.count.append(&second.count);
-                both.join(second).extended()
-            }
-            Op::Merge | Op::BagPlus | Op::Plus => first.join(second).extended(),
-            Op::Minus if first.count.is_constant() => second,
-            Op::ToString => {
-                let mut length = self.total(&operands[0], &first);
-                if is_flat(self.type_of(&operands[0])) {
-                    length.add(&first.count);
-                }
-                Size::of(length)
-            }
-            Op::SetToBag => Size::of(first.count.clone()).with_part(KEY, first.part(ITEM)),
-            Op::BagToSet => Size::collection(first.count.clone(), first.part(KEY)),
-            Op::BagCardinality => Size::of(first.count.times(&first.part(ITEM).count)),
-            Op::Append => first.with_part(ITEM, second).extended(),
-            Op::Intersection => Size {
-                count: smaller,
-                ..first
-            },
-            Op::Single => Size::collection(Cost::default(), second).with_part(KEY, first),
-            Op::Head => first.part(ITEM),
-            Op::CopiesIn => second.part(ITEM),
-            Op::Len => Size::of(first.count),
-            Op::Times => Size::of(first.count.times(&second.count)),
-            Op::Power => Size::of(match operands[1].kind {
-                ExprKind::Int(exponent @ 0..=4) => first.count.power(exponent as usize),
-                _ => first.count.times(&second.count).exponential(),
-            }),
-            Op::Mod | Op::Print | Op::BagOfAll => second,
-            Op::PowerSet | Op::Permutations | Op::SubBag => {
-                self.enumerated(first.count.exponential(), first, cost)
-            }
-            Op::BigUnion | Op::BagUnion => self.flattened(&first, cost),
-            _ => first,
-        }
-    }
-
-    fn flattened(&mut self, parts: &Size, cost: &mut Cost) -> Size {
-        let part = parts.part(ITEM);
-        let count = self.repeated(&parts.count, &part.count);
-        cost.add(&count);
-        Size { count, ..part }
-    }
-
-    fn intrinsic(
-        &mut self,
-        e: &'p Expr,
-        intrinsic: Intrinsic,
-        operands: &'p [Expr],
-        cost: &mut Cost,
-    ) -> Size {
-        use Intrinsic as I;
-
-        match intrinsic {
-            // A fallback runs only if an operand has no value.
-            I::Cast | I::Try | I::Reversed => self.expr(&operands[0], cost),
-            I::Either | I::HasFields | I::Lowest | I::Highest | I::Least | I::Descending => {
-                self.joined(e, cost)
-            }
-            I::Has => {
-                self.expr(&operands[0], cost);
-                self.source(&operands[1], cost)
-            }
-            I::Within => {
-                let size = self.source(e, cost);
-                cost.add(&size.count);
-                size
-            }
-            I::Among => {
-                let whole = self.source(&operands[0], cost);
-                let wanted = self.source(&operands[2], cost);
-                let count = if self.smaller(&whole.count, &wanted.count) == whole.count {
-                    whole.count.clone()
-                } else if self.is_selective(&operands[1], true) {
-                    wanted.count.times(&Cost::count("matches".to_owned()))
-                } else {
-                    whole.count.share()
-                };
-                cost.add(&count);
-                Size { count, ..whole }
-            }
-            I::Common | I::IsSmaller => {
-                let [first, second] = [0, 1].map(|position| self.source(&operands[position], cost));
-                let count = self.smaller(&first.count, &second.count);
-                cost.add(&count);
-                Size { count, ..first }
-            }
-            I::Fold => {
-                let set = self.source(&operands[0], cost);
-                let initial = self.expr(&operands[1], cost);
-                let marker = (e.id.index(), 0);
-                let first =
-                    initial
-                        .clone()
-                        .marked(marker, self.type_of(e), &self.plan.types.records);
-                let once = self.apply(
-                    &operands[2],
-                    vec![set.part(ITEM), first],
-                    &mut Cost::default(),
-                );
-                if once.has_part(&|part| part.accumulators.contains(&marker))
-                    && self.may_be_large(&set.count)
-                {
-                    self.warn(Excess::Deep, set.count.clone());
-                }
-                let once = once.settled(marker, "accumulator");
-                let largest = once.join(initial.clone()).accumulated(&initial, &set.count);
-
-                let mut work = Cost::default();
-                self.apply(
-                    &operands[2],
-                    vec![set.part(ITEM), largest.clone()],
-                    &mut work,
-                );
-                cost.add(&self.repeated(&set.count, &work));
-                largest
-            }
-            I::Without | I::Patch => {
-                let mut sizes = self.operands(e, cost);
-                cost.add(&sizes[1].count);
-                let items = if intrinsic == I::Patch {
-                    sizes[1].part(ITEM)
-                } else {
-                    Size::default()
-                };
-                sizes.swap_remove(0).with_part(ITEM, items)
-            }
-            I::MergeSort => {
-                let sequence = self.expr(&operands[0], cost);
-                self.for_items(&sequence, &sequence.count, &operands[1], cost);
-                sequence
-            }
-            I::ToBag | I::FromPairs => {
-                let size = self.expr(&operands[0], cost);
-                cost.add(&size.count);
-
-                let item = size.part(ITEM);
-                let (key, value) = match intrinsic == I::ToBag {
-                    true => (item, Size::of(size.count.clone())),
-                    false => (item.part(ITEM), item.part(ITEM)),
-                };
-                Size::collection(size.count, value).with_part(KEY, key)
-            }
-            I::SetToSeq => {
-                let size = self.expr(&operands[0], cost);
-                cost.add(&size.count);
-                size
-            }
-            I::FlattenSeq | I::LongestCommonPrefix => {
-                let parts = self.expr(&operands[0], cost);
-                self.flattened(&parts, cost)
-            }
-            I::KSubset => {
-                let set = self.operands(e, cost).swap_remove(1);
-                let count = match operands[0].kind {
-                    ExprKind::Int(size @ 0..=4) => set.count.power(size as usize),
-                    _ => set.count.exponential(),
-                };
-                self.enumerated(count, set, cost)
-            }
         }
     }
 }

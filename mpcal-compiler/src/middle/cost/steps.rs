@@ -121,6 +121,11 @@ impl<'p> Analysis<'p> {
         step.each_expr(&mut |e| {
             self.enter(e);
             last = self.expr(e, cost);
+
+            // Every other expression of an assignment is a key, which a search compares.
+            if matches!(step, Step::Assign { value, .. } if value.id != e.id) {
+                cost.add(&last.total(types.of(e.id), &types.records));
+            }
         });
         self.is_stored = false;
 
