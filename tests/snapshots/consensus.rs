@@ -684,9 +684,9 @@ mod model {
                                 &rt::interval(1, self.constants.num_servers).enumerable()?,
                             )
                             .function(|s| Ok(0))?;
-                        let to = rt::difference(
+                        let to = rt::without_element(
                             &rt::range(1, self.constants.num_servers)?,
-                            &rt::Set::<i64>::from([self.id]),
+                            &self.id,
                         );
                         self.copy(section, &to)?;
                     }
@@ -711,9 +711,9 @@ mod model {
                 self.join(section, self.constants.next_term(self.state.term, self.id)?)?;
                 self.state.promised = rt::Set::<i64>::from([self.id]);
                 let value = rt::function(
-                    &rt::difference(
+                    &rt::without_element(
                         &rt::range(1, self.constants.num_servers)?,
-                        &rt::Set::<i64>::from([self.id]),
+                        &self.id,
                     ),
                     |s| Ok(Message::Elect {
                         from: self.id,
@@ -770,9 +770,9 @@ mod model {
                 let heartbeat = self.heartbeat.read(section, &())?;
                 section.guard(heartbeat, "heartbeat", "consensus.tla:189:17")?;
                 let value = rt::function(
-                    &rt::difference(
+                    &rt::without_element(
                         &rt::range(1, self.constants.num_servers)?,
-                        &rt::Set::<i64>::from([self.id]),
+                        &self.id,
                     ),
                     |s| Ok(Message::Beat {
                         from: self.id,

@@ -232,7 +232,7 @@ mod model {
                         ),
                         |key| -> rt::Eval<One> {
                             Ok(
-                                if !ours.get(key).is_some() {
+                                if ours.get(key).is_none() {
                                     theirs.at(key)?.clone()
                                 } else if theirs.get(key).is_some()
                                     && self.is_later(theirs.at(key)?, ours.at(key)?)
@@ -740,9 +740,9 @@ mod model {
                 let me = rt::negate(self.id)?;
                 let other = section
                     .pick(
-                        &rt::difference(
+                        &rt::without_element(
                             &rt::range(1, self.constants.num_nodes)?,
-                            &rt::Set::<i64>::from([me]),
+                            &me,
                         ),
                     )?;
                 match section.either(3) {

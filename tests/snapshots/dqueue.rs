@@ -21,13 +21,16 @@
 #[allow(clippy::blocks_in_conditions, clippy::clone_on_copy, clippy::manual_map, clippy::needless_borrow,
     clippy::needless_question_mark, clippy::redundant_closure, clippy::unnecessary_to_owned,
     clippy::useless_conversion, reason = "the same code is generated for every type")]
+#[allow(clippy::manual_unwrap_or, clippy::manual_unwrap_or_default, clippy::match_single_binding,
+    clippy::needless_match, clippy::partialeq_to_none, clippy::unneeded_struct_pattern,
+    reason = "options, structs and enums are matched alike")]
 mod model {
     use ::mpcal_runtime::generated as rt;
 
     const _: () = rt::assert_version("0.1.4");
 
     /// The hash that identifies this model. A node rejects peers whose hash differs.
-    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0x72d9_9fcb_5f11_13a4);
+    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0x78b3_dd2c_eab2_65d3);
 
     /// `Producer == 0`, dqueue.tla:14
     pub const PRODUCER: i64 = 0;
@@ -432,12 +435,7 @@ mod model {
             pub fn new(constants: &Constants) -> rt::Eval<Self> {
                 let network = rt::function(
                     &constants.nodes()?,
-                    |node| -> rt::Eval<rt::Function<i64, rt::Seq<Request>>> {
-                        rt::convert::<
-                            rt::Seq<rt::Value>,
-                            rt::Function<i64, rt::Seq<Request>>,
-                        >(&rt::Seq::<rt::Value>::new())
-                    },
+                    |node| Ok(rt::Function::<i64, rt::Seq<Request>>::new()),
                 )?;
                 let done = rt::function(
                     &constants.consumers()?,

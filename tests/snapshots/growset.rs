@@ -298,9 +298,9 @@ mod model {
                         let tick = self.tick.read(section, &())?;
                         section.guard(tick, "tick", "growset.tla:98:17")?;
                         let value = rt::function(
-                            &rt::difference(
+                            &rt::without_element(
                                 &rt::range(1, self.constants.num_replicas)?,
-                                &rt::Set::<i64>::from([self.id]),
+                                &self.id,
                             ),
                             |other| Ok(self.state.elements.clone()),
                         )?;

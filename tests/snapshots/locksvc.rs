@@ -21,13 +21,16 @@
 #[allow(clippy::blocks_in_conditions, clippy::clone_on_copy, clippy::manual_map, clippy::needless_borrow,
     clippy::needless_question_mark, clippy::redundant_closure, clippy::unnecessary_to_owned,
     clippy::useless_conversion, reason = "the same code is generated for every type")]
+#[allow(clippy::manual_unwrap_or, clippy::manual_unwrap_or_default, clippy::match_single_binding,
+    clippy::needless_match, clippy::partialeq_to_none, clippy::unneeded_struct_pattern,
+    reason = "options, structs and enums are matched alike")]
 mod model {
     use ::mpcal_runtime::generated as rt;
 
     const _: () = rt::assert_version("0.1.4");
 
     /// The hash that identifies this model. A node rejects peers whose hash differs.
-    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0x53cc_edec_8639_ae06);
+    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0xcbe5_03fe_d910_79a7);
 
     /// `Server == 0`, locksvc.tla:17
     pub const SERVER: i64 = 0;
@@ -457,12 +460,7 @@ mod model {
             pub fn new(constants: &Constants) -> rt::Eval<Self> {
                 let network = rt::function(
                     &constants.nodes()?,
-                    |node| -> rt::Eval<rt::Function<i64, rt::Seq<Message>>> {
-                        rt::convert::<
-                            rt::Seq<rt::Value>,
-                            rt::Function<i64, rt::Seq<Message>>,
-                        >(&rt::Seq::<rt::Value>::new())
-                    },
+                    |node| Ok(rt::Function::<i64, rt::Seq<Message>>::new()),
                 )?;
                 let holding = rt::function(&constants.clients()?, |client| Ok(false))?;
                 let rounds = rt::OwnVariable::new(

@@ -1233,14 +1233,11 @@ mod model {
                     changed_2
                 } else if order.operation == REMOVE {
                     Configuration {
-                        voters: rt::difference(
-                            &configuration.voters,
-                            &rt::Set::<i64>::from([s]),
-                        ),
+                        voters: rt::without_element(&configuration.voters, &s),
                         members: rt::function(
-                            &rt::difference(
+                            &rt::without_element(
                                 &rt::domain(&configuration.members),
-                                &rt::Set::<i64>::from([s]),
+                                &s,
                             ),
                             |other| -> rt::Eval<Member> {
                                 Ok(configuration.members.at(other)?.clone())
@@ -1248,9 +1245,9 @@ mod model {
                         )?,
                         retired: rt::union(
                             &configuration.retired,
-                            &rt::difference(
+                            &rt::without_element(
                                 &rt::Set::<i64>::from([self.disk_of(&configuration, s)?]),
-                                &rt::Set::<i64>::from([0]),
+                                &0,
                             ),
                         ),
                         ..configuration
@@ -1853,11 +1850,11 @@ mod model {
             Ok(
                 if action.op() == ActionOp::Put {
                     if *action.lease()? != 0
-                        && !store.leases.get(action.lease()?).is_some()
+                        && store.leases.get(action.lease()?).is_none()
                     {
                         Failure::LeaseNotFound
                     } else if (*action.keeps_value()? || *action.keeps_lease()?)
-                        && !store.keys.get(action.key()?).is_some()
+                        && store.keys.get(action.key()?).is_none()
                     {
                         Failure::KeyNotFound
                     } else {
@@ -1894,7 +1891,7 @@ mod model {
                         Failure::LeaseNotFound
                     }
                 } else if action.op() == ActionOp::Expire {
-                    if !store.leases.get(action.lease()?).is_some() {
+                    if store.leases.get(action.lease()?).is_none() {
                         Failure::LeaseNotFound
                     } else if *action.renewals()?
                         == store.leases.at(action.lease()?)?.renewals
@@ -2293,9 +2290,9 @@ mod model {
                 leases
             } else {
                 let mut changed_2 = leases;
-                changed_2.at_mut(&from)?.keys = rt::difference(
+                changed_2.at_mut(&from)?.keys = rt::without_element(
                     &changed_2.at(&from)?.keys,
-                    &rt::Set::<Blob>::from([key.clone()]),
+                    key,
                 );
                 changed_2
             };
@@ -2325,10 +2322,10 @@ mod model {
                 } else {
                     rt::merge(
                         rt::function(
-                            &rt::difference(
+                            &rt::without_element(
                                 &rt::scan_entries(&effect.found)
                                     .map(|key, entry_2| Ok(entry_2.lease))?,
-                                &rt::Set::<i64>::from([0]),
+                                &0,
                             ),
                             |lease| -> rt::Eval<Lease> {
                                 let mut changed_2 = leases.at(lease)?.clone();
@@ -4616,9 +4613,9 @@ mod model {
                 if regular {
                     let configuration = self.configuration.read(section, &())?;
                     let messages = rt::function(
-                        &rt::difference(
+                        &rt::without_element(
                             &rt::domain(&configuration.members),
-                            &rt::Set::<i64>::from([self.id]),
+                            &self.id,
                         ),
                         |s| Ok(Message::Hello {
                             from: self.id,
@@ -4848,7 +4845,7 @@ mod model {
                     self.send(section, messages)?;
                     let settled = self.settled.read(section, &())?;
                     if settled.index != before.index
-                        || !settled.members.get(&self.id).is_some()
+                        || settled.members.get(&self.id).is_none()
                     {
                         self.announce_removals(section, &before)?;
                     }
@@ -5360,7 +5357,7 @@ mod model {
                         &rt::scan(&self.state.next).filter(|s| Ok(true))?,
                         |s| -> rt::Eval<i64> {
                             Ok(
-                                if !self.state.next.get(s).is_some() {
+                                if self.state.next.get(s).is_none() {
                                     *self.state.next.at(s)?
                                 } else if *self.state.next.at(s)? <= snapshot.from {
                                     rt::add(snapshot.index, 1)?
@@ -5417,10 +5414,7 @@ mod model {
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
                 let messages = rt::function(
-                    &rt::difference(
-                        &configuration.voters,
-                        &rt::Set::<i64>::from([self.id]),
-                    ),
+                    &rt::without_element(&configuration.voters, &self.id),
                     |s| -> rt::Eval<Message> {
                         Ok(Message::RequestVote {
                             from: self.id,
@@ -5496,9 +5490,9 @@ mod model {
                     .newest(&configuration, &rt::Seq::<Entry>::from([entry.clone()]))?;
                 self.configuration.write(section, &(), value)?;
                 let configuration = self.configuration.read(section, &())?;
-                let others = rt::difference(
+                let others = rt::without_element(
                     &rt::domain(&configuration.members),
-                    &rt::Set::<i64>::from([self.id]),
+                    &self.id,
                 );
                 self.state.next = rt::function(
                     &others,
@@ -5592,9 +5586,9 @@ mod model {
                     .newest(&configuration_2, &rt::Seq::<Entry>::from([entry.clone()]))?;
                 self.configuration.write(section, &(), value)?;
                 let configuration_3 = self.configuration.read(section, &())?;
-                let others = rt::difference(
+                let others = rt::without_element(
                     &rt::domain(&configuration_3.members),
-                    &rt::Set::<i64>::from([self.id]),
+                    &self.id,
                 );
                 self.state.next = rt::function(
                     &others,
@@ -5693,9 +5687,9 @@ mod model {
                     .newest(&configuration, &rt::Seq::<Entry>::from([entry.clone()]))?;
                 self.configuration.write(section, &(), value)?;
                 let configuration = self.configuration.read(section, &())?;
-                let others = rt::difference(
+                let others = rt::without_element(
                     &rt::domain(&configuration.members),
-                    &rt::Set::<i64>::from([self.id]),
+                    &self.id,
                 );
                 self.state.next = rt::function(
                     &others,
@@ -5782,9 +5776,9 @@ mod model {
                     .newest(&configuration, &rt::Seq::<Entry>::from([entry.clone()]))?;
                 self.configuration.write(section, &(), value)?;
                 let configuration = self.configuration.read(section, &())?;
-                let others = rt::difference(
+                let others = rt::without_element(
                     &rt::domain(&configuration.members),
-                    &rt::Set::<i64>::from([self.id]),
+                    &self.id,
                 );
                 self.state.next = rt::function(
                     &others,
@@ -6389,26 +6383,22 @@ mod model {
                                                         && self.constants.disk_of(&configuration, *v)? != 0,
                                                 ),
                                             )?,
-                                            &rt::difference(
+                                            &rt::without_element(
                                                 &configuration.voters,
-                                                &rt::Set::<
-                                                    i64,
-                                                >::from([self.constants.new_order(&PROMOTE, m_from).server]),
+                                                &self.constants.new_order(&PROMOTE, m_from).server,
                                             ),
                                         ),
                                     )
                                 },
                             )?
                                 > rt::cardinality(
-                                    &rt::difference(
+                                    &rt::without_element(
                                         &configuration.voters,
-                                        &rt::Set::<
-                                            i64,
-                                        >::from([self.constants.new_order(&PROMOTE, m_from).server]),
+                                        &self.constants.new_order(&PROMOTE, m_from).server,
                                     ),
                                 ))
                     {
-                        if !configuration.members.get(&s).is_some() {
+                        if configuration.members.get(&s).is_none() {
                             self.begin_round(section)?;
                         }
                         // AppendChange(<<Reconfigured(configuration, order)>>)
@@ -6475,22 +6465,16 @@ mod model {
                                                         && self.constants.disk_of(&configuration, *v)? != 0,
                                                 ),
                                             )?,
-                                            &rt::difference(
-                                                &configuration.voters,
-                                                &rt::Set::<i64>::from([order.server]),
-                                            ),
+                                            &rt::without_element(&configuration.voters, &order.server),
                                         ),
                                     )
                                 },
                             )?
                                 > rt::cardinality(
-                                    &rt::difference(
-                                        &configuration.voters,
-                                        &rt::Set::<i64>::from([order.server]),
-                                    ),
+                                    &rt::without_element(&configuration.voters, &order.server),
                                 ))
                     {
-                        if !configuration.members.get(&s).is_some() {
+                        if configuration.members.get(&s).is_none() {
                             self.begin_round(section)?;
                         }
                         // AppendChange(<<Reconfigured(configuration, order)>>)
@@ -6548,21 +6532,15 @@ mod model {
                                                     && self.constants.disk_of(&configuration, *v)? != 0,
                                             ),
                                         )?,
-                                        &rt::difference(
-                                            &configuration.voters,
-                                            &rt::Set::<i64>::from([order.server]),
-                                        ),
+                                        &rt::without_element(&configuration.voters, &order.server),
                                     ),
                                 ),
                             )?
                                 > rt::cardinality(
-                                    &rt::difference(
-                                        &configuration.voters,
-                                        &rt::Set::<i64>::from([order.server]),
-                                    ),
+                                    &rt::without_element(&configuration.voters, &order.server),
                                 ))
                     {
-                        if !configuration.members.get(&s).is_some() {
+                        if configuration.members.get(&s).is_none() {
                             self.begin_round(section)?;
                         }
                         // AppendChange(<<Reconfigured(configuration, order)>>)
@@ -6592,10 +6570,7 @@ mod model {
                     &self.state.active,
                     &rt::Set::<i64>::from([m_from]),
                 );
-                let value_3 = rt::difference(
-                    &self.state.silent,
-                    &rt::Set::<i64>::from([m_from]),
-                );
+                let value_3 = rt::without_element(&self.state.silent, &m_from);
                 self.state.active = value_2;
                 self.state.silent = value_3;
                 if self.constants.lease_reads {
@@ -6994,14 +6969,14 @@ mod model {
                 let identity = self.identity.read(section, &())?;
                 let configuration = self.configuration.read(section, &())?;
                 if theirs.retired.contains(&identity.disk)
-                    && !theirs.members.get(&self.id).is_some()
+                    && theirs.members.get(&self.id).is_none()
                     && theirs.index >= configuration.index
                 {
                     self.halt(section, DISMISSED.clone())?;
                 } else {
                     let snapshot = self.snapshot.read(section, &())?;
                     let log = self.log.read(section, &())?;
-                    if theirs.cluster != 0 && !theirs.members.get(&self.id).is_some()
+                    if theirs.cluster != 0 && theirs.members.get(&self.id).is_none()
                         && self.constants.last(&snapshot, &log)? == 0
                     {
                         self.configuration
@@ -7241,9 +7216,9 @@ mod model {
                             self.halt(section, OLD_COPY.clone())?;
                         } else {
                             if self.state.strangers.contains(message.from()) {
-                                self.state.strangers = rt::difference(
+                                self.state.strangers = rt::without_element(
                                     &self.state.strangers,
-                                    &rt::Set::<i64>::from([*message.from()]),
+                                    message.from(),
                                 );
                             }
                             self.handle_message(section, &message, envelope.disk)?;
@@ -7283,8 +7258,8 @@ mod model {
                 self.send(section, messages)?;
                 let settled = self.settled.read(section, &())?;
                 let configuration = self.configuration.read(section, &())?;
-                if !settled.members.get(&self.id).is_some()
-                    && !configuration.members.get(&self.id).is_some()
+                if settled.members.get(&self.id).is_none()
+                    && configuration.members.get(&self.id).is_none()
                 {
                     // Replicate(DOMAIN next)
                     self.replicate_2(section)?;

@@ -400,9 +400,9 @@ mod model {
                         );
                         *self.state.waiting.at_mut(&self.id)? = value;
                         let value = rt::function(
-                            &rt::difference(
+                            &rt::without_element(
                                 &rt::range(1, self.constants.num_replicas)?,
-                                &rt::Set::<i64>::from([self.id]),
+                                &self.id,
                             ),
                             |other| Ok(Message::Asked {
                                 from: self.id,
@@ -438,9 +438,9 @@ mod model {
                             )?;
                             *self.state.clocks.at_mut(&self.id)? = value;
                             let value = rt::function(
-                                &rt::difference(
+                                &rt::without_element(
                                     &rt::range(1, self.constants.num_replicas)?,
-                                    &rt::Set::<i64>::from([self.id]),
+                                    &self.id,
                                 ),
                                 |other| -> rt::Eval<Message> {
                                     Ok(Message::Heard {
@@ -621,7 +621,7 @@ mod model {
                         &rt::common_keys(&variable, &value),
                         |receiver| -> rt::Eval<rt::Function<i64, rt::Seq<Message>>> {
                             Ok(
-                                if !value.get(receiver).is_some() {
+                                if value.get(receiver).is_none() {
                                     variable.at(receiver)?.clone()
                                 } else {
                                     rt::with_entry(

@@ -189,7 +189,7 @@ mod model {
 
         /// `MayClaim(s, w) == s.queue # <<>> /\ w \notin DOMAIN s.running`, scheduler.tla:20
         pub fn may_claim(&self, s: &StateRead, w: i64) -> bool {
-            !s.queue.is_empty() && !s.running.get(&w).is_some()
+            !s.queue.is_empty() && s.running.get(&w).is_none()
         }
 
         /// `Accept`, scheduler.tla:23
@@ -244,7 +244,7 @@ mod model {
             f: rt::Function<i64, Grant>,
             key: i64,
         ) -> rt::Function<i64, Grant> {
-            rt::without(f, &rt::Set::<i64>::from([key]))
+            rt::without_key(f, &key)
         }
 
         /// `Requeue(s, w) == [s EXCEPT !.running = Without(@, w), !.queue = Append(@, s.running[w].job)]`, scheduler.tla:32
@@ -1535,10 +1535,7 @@ mod model {
                 match section.either(2) {
                     0 => {
                         let result_2 = section.pick(&results)?;
-                        variable = rt::without(
-                            variable.clone(),
-                            &rt::Set::<i64>::from([process]),
-                        );
+                        variable = rt::without_key(variable.clone(), &process);
                         result = Some(ResultRecord::Ok {
                             value: result_2,
                         });
@@ -1551,17 +1548,11 @@ mod model {
                         *self.global_faults.get_mut(section) = new;
                         match section.either(2) {
                             0 => {
-                                variable = rt::without(
-                                    variable.clone(),
-                                    &rt::Set::<i64>::from([process]),
-                                );
+                                variable = rt::without_key(variable.clone(), &process);
                                 result = Some(ResultRecord::Failed);
                             }
                             _ => {
-                                variable = rt::without(
-                                    variable.clone(),
-                                    &rt::Set::<i64>::from([process]),
-                                );
+                                variable = rt::without_key(variable.clone(), &process);
                                 result = Some(ResultRecord::Timeout);
                             }
                         }
@@ -1693,6 +1684,7 @@ mod model {
                 constants: &::std::sync::Arc<Constants>,
             ) -> rt::Eval<()> {
                 constants.check()?;
+                node.expect_crashes();
                 for id in (&constants.coordinators()?).iter().cloned() {
                     let parameters = CoordinatorParameters {
                         log: ReplicatedLogOverLog::new(&self.log, constants),

@@ -347,9 +347,9 @@ mod model {
                         }
                         // Tell(IF agreed THEN Commit ELSE Abort)
                         let value = rt::function(
-                            &rt::difference(
+                            &rt::without_element(
                                 &rt::range(1, self.constants.num_nodes)?,
-                                &rt::Set::<i64>::from([self.id]),
+                                &self.id,
                             ),
                             |other| Ok(Message {
                                 kind: if self.state.agreed {
@@ -378,9 +378,9 @@ mod model {
             /// Macro `Tell(what)`, shcounter.tla:42
             fn tell(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let value = rt::function(
-                    &rt::difference(
+                    &rt::without_element(
                         &rt::range(1, self.constants.num_nodes)?,
-                        &rt::Set::<i64>::from([self.id]),
+                        &self.id,
                     ),
                     |other| Ok(Message {
                         kind: MessageKind::Prepare,
@@ -399,9 +399,9 @@ mod model {
                     self.state.promised = NOBODY;
                 } else {
                     self.state.promised = self.constants.smallest(&self.state.waiting)?;
-                    self.state.waiting = rt::difference(
+                    self.state.waiting = rt::without_element(
                         &self.state.waiting,
-                        &rt::Set::<i64>::from([self.state.promised]),
+                        &self.state.promised,
                     );
                     let value = Message {
                         kind: MessageKind::Yes,
@@ -544,7 +544,7 @@ mod model {
                         &rt::common_keys(&variable, &value),
                         |receiver| -> rt::Eval<rt::Function<i64, rt::Seq<Message>>> {
                             Ok(
-                                if !value.get(receiver).is_some() {
+                                if value.get(receiver).is_none() {
                                     variable.at(receiver)?.clone()
                                 } else {
                                     rt::with_entry(

@@ -408,10 +408,7 @@ mod model {
                                 .write(
                                     section,
                                     &self.id,
-                                    rt::difference(
-                                        &cart,
-                                        &rt::Set::<rt::Str>::from([change.item.clone()]),
-                                    ),
+                                    rt::without_element(&cart, &change.item),
                                 )?;
                         }
                         let cart = self.cart.read(section, &self.id)?;

@@ -244,7 +244,7 @@ mod model {
             rt::recurse(
                 "Path",
                 || Ok(
-                    if slot <= start || !blocks.get(&slot).is_some() {
+                    if slot <= start || blocks.get(&slot).is_none() {
                         rt::Seq::<i64>::from([slot])
                     } else {
                         rt::append(

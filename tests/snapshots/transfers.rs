@@ -109,10 +109,7 @@ mod model {
         /// `Orders(b) == [to : Branches \ {b}, amount : Amounts]`, transfers.tla:28
         pub fn orders(&self, b: i64) -> rt::Eval<rt::Set<Payment>> {
             Ok({
-                let set1 = rt::difference(
-                    &rt::range(1, self.num_branches)?,
-                    &rt::Set::<i64>::from([b]),
-                );
+                let set1 = rt::without_element(&rt::range(1, self.num_branches)?, &b);
                 let set2 = self.amounts.clone();
                 rt::enumerable(&[set1.len(), set2.len()])?;
                 let mut all = Vec::new();
