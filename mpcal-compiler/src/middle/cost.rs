@@ -194,9 +194,22 @@ impl<'p> Analysis<'p> {
     fn repeated(&mut self, count: &Cost, body: &Cost) -> Cost {
         let total = count.times(body);
         if count.excess(&self.growing).is_none() && body.excess(&self.growing).is_none() {
+            if self.rescans_owner(count, body) {
+                self.warn(Excess::Nested, total.clone());
+            }
             self.report(&total);
         }
         total
+    }
+
+    /// Returns `true` if a loop over one item of a collection scans the whole collection in each round. The product of
+    /// the two sizes looks like a single pass over all items, so only the order of the loops tells them apart.
+    fn rescans_owner(&self, count: &Cost, body: &Cost) -> bool {
+        body.mentions(&|whole| {
+            let item = format!("{whole}{}", size::ITEM);
+            self.growing.contains(whole)
+                && count.mentions(&|part| part.starts_with(&item) && self.growing.contains(part))
+        })
     }
 
     fn report(&mut self, cost: &Cost) {
