@@ -54,6 +54,7 @@ fn dependencies_are_confined_to_wrapper_modules() {
             "postcard::",
             &[
                 "mpcal-values/src/steps.rs",
+                "mpcal-values/src/value/nesting.rs",
                 "mpcal-values/src/value/schema/probe.rs",
                 "mpcal-values/src/value/opaque/codec.rs",
             ],
