@@ -357,7 +357,7 @@ struct Emitter<'m> {
     /// The definitions that the plan evaluates even if they are not used.
     eager: HashSet<BoundId>,
     /// The expressions whose values are converted through `Value`.
-    conversions: RefCell<HashSet<ExprId>>,
+    conversions: RefCell<cost::Conversions>,
     /// `true` to disable the optimizations that only make the module faster or shorter: definite assignment, moves at
     /// last uses, struct update syntax, `match` on record tags, idioms, and running local steps without a transaction.
     unoptimized: bool,

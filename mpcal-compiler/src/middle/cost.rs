@@ -38,11 +38,20 @@ pub(crate) struct LabelCost {
     pub(crate) cost: Cost,
 }
 
+/// The expressions whose values the back end converts.
+#[derive(Default)]
+pub(crate) struct Conversions {
+    /// The values that are converted part by part.
+    pub(crate) whole: HashSet<ExprId>,
+    /// The sequences that become functions. A program builds their indices once.
+    pub(crate) indexed: HashSet<ExprId>,
+}
+
 /// Returns the cost of each label of `plan`, and warns about the excessive ones.
 pub(crate) fn analyze(
     sources: &Sources,
     plan: &TypedModel,
-    converted: &HashSet<ExprId>,
+    converted: &Conversions,
     out: &mut Diagnostics,
 ) -> Vec<LabelCost> {
     let mut analysis = Analysis {
@@ -124,7 +133,7 @@ pub(crate) fn analyze(
 struct Analysis<'p> {
     sources: &'p Sources,
     plan: &'p TypedModel,
-    converted: &'p HashSet<ExprId>,
+    converted: &'p Conversions,
     /// The `ref` parameters that are plain variables.
     unmapped: HashSet<VariableId>,
     /// The variables and bound names that the author declares to stay small.

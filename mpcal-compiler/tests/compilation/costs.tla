@@ -43,7 +43,7 @@ Drain(left) == IF BagCardinality(left) = 0 THEN 0 ELSE 1 + Drain(left (-) SetToB
 
   archetype Writer(ref shared)
   variables k = 1; n = 0; b = FALSE; s = {}; q = <<>>; pairs = {}; text = ""; bag = EmptyBag;
-            box = [items |-> {}]; copy = [items |-> {}]; undo = <<>>; held = Nil; rows = <<>>;
+            box = [items |-> {}]; copy = [items |-> {}]; undo = <<>>; held = Nil; rows = <<>>; table = [x \in {1} |-> 0];
   {
     grow: s := s \cup {k}; q := Append(q, k); pairs := pairs \cup {<<k, k>>}; shared := s;
           box.items := s; copy := box; bag := bag (+) SetToBag({k}); call Search(s);
@@ -62,6 +62,7 @@ Drain(left) == IF BagCardinality(left) = 0 THEN 0 ELSE 1 + Drain(left (-) SetToB
     add_row: rows := Append(rows, s);
     one_pass: b := \E i \in DOMAIN rows : \E x \in rows[i] : x * i = 6; \* O(|rows| * |rows[_]|)
     owner: b := \E x \in rows[k] : \E i \in DOMAIN rows : x * i = 6; \* O(|rows| * |rows[_]|) !
+    indexed: table := Append(table, k); \* O(once(indices))
     printed: print s; \* O(|s|)
     retried: b := \E x \in s : x * x = k; with (i \in DOMAIN q) { await q[i] > 5; }; \* O(|q| * |s|) !
 

@@ -91,6 +91,7 @@ impl Emitter<'_> {
             (Type::Seq(item), Type::Function(key, value))
                 if **key == Type::Int && value == item && !self.is_for_signatures =>
             {
+                self.conversions.borrow_mut().indexed.extend(code.origin);
                 let sequence = code.into_ref();
                 return Code::owned(rust!(rt::as_function(#sequence)), want.clone());
             }
@@ -104,7 +105,7 @@ impl Emitter<'_> {
     fn converted(&self, code: Code, want: &Type) -> Code {
         self.converts_argument
             .set(self.converts_argument.get() || code.is_computed);
-        self.conversions.borrow_mut().extend(code.origin);
+        self.conversions.borrow_mut().whole.extend(code.origin);
         let to = self.rust_type(want);
         let from = self.rust_type(&code.ty);
         let value = code.into_ref();

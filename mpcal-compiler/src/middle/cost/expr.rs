@@ -111,8 +111,11 @@ impl<'p> Analysis<'p> {
     pub(super) fn expr(&mut self, e: &'p Expr, cost: &mut Cost) -> Size {
         let outer = self.enter(e);
         let size = self.node(e, cost);
-        if self.converted.contains(&e.id) {
+        if self.converted.whole.contains(&e.id) {
             cost.add(&self.total(e, &size));
+        }
+        if self.converted.indexed.contains(&e.id) && !size.count.is_constant() {
+            cost.add(&Cost::count("once(indices)".to_owned()));
         }
         self.location = outer;
 
@@ -127,7 +130,8 @@ impl<'p> Analysis<'p> {
         match (builtin(set), Intrinsic::of(set)) {
             (Some((Op::Domain, [function])), _) => {
                 let whole = self.expr(function, cost);
-                if *self.type_of(function) == Type::Value || self.converted.contains(&set.id) {
+                if *self.type_of(function) == Type::Value || self.converted.whole.contains(&set.id)
+                {
                     cost.add(&whole.count);
                 }
                 let key = match self.type_of(function) {
