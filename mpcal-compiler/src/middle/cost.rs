@@ -97,6 +97,10 @@ pub(crate) fn analyze(
                 "this recursion is not memoized, and can be exponential in state that grows",
                 "let the operator call itself directly, as in `[x \\in S |-> F(x)]`, and combine the results afterwards",
             ),
+            Excess::Combinations => (
+                "this recursion can visit every combination of its arguments, over state that grows",
+                "index the recursion by one key, or keep the answer in a variable",
+            ),
             Excess::Deep => (
                 "this value is nested ever deeper, which can overflow a node's stack",
                 "keep the items in a sequence, or link them by the keys of a function",
@@ -111,6 +115,7 @@ pub(crate) fn analyze(
             | Excess::Exponential
             | Excess::Search
             | Excess::Indirect
+            | Excess::Combinations
             | Excess::Deep => {
                 format!("{remedy}; if a variable stays small, write `\\* @small: NAME;`")
             }

@@ -24,7 +24,8 @@ Subsets(i) == IF i = 0 THEN {{}} ELSE LET rest == Subsets(i - 1) IN rest \cup {x
 Probe(list, i) == IF i = 0 \/ list[i] = 0 THEN i ELSE Probe(list, i + 1)
 Walk(edges, at) == IF \E e \in edges : e[2] = at THEN Walk(edges, at * at - 1) ELSE at
 
-RECURSIVE Paths(_, _), Below(_, _), Drain(_)
+RECURSIVE Paths(_, _), Below(_, _), Drain(_), Ends(_, _)
+Ends(low, high) == IF low >= high THEN 0 ELSE Ends(low + 1, high) * Ends(low, high - 1)
 Paths(next, at) == FoldLeft(LAMBDA sum, to : sum + Paths(next, to), 1, SubSeq(next, at, at + 1))
 Below(next, at) == {at} \cup UNION {Below(next, to) : to \in 1..next[at]}
 Drain(left) == IF BagCardinality(left) = 0 THEN 0 ELSE 1 + Drain(left (-) SetToBag({CHOOSE x \in DOMAIN left : TRUE}))
@@ -87,6 +88,7 @@ Drain(left) == IF BagCardinality(left) = 0 THEN 0 ELSE 1 + Drain(left (-) SetToB
     collected: n := Cardinality(Below(q, k)); \* O(|Below| * |q[_]| * calls(Below)) !
     drained: n := Drain(bag); \* O(|bag| * calls(Drain)) !
     prefixes: n := Cardinality(Prefixes(q) \cap Prefixes(Tail(q))); \* O(|q|^2) !
+    intervals: n := Ends(1, Len(q)); \* O(calls(Ends)) !
     orders: n := Cardinality(SetToSeqs(s)); \* O(|Orders| * |s| * exp(|s|)) !
   }
 

@@ -202,7 +202,7 @@ impl<'p> Analysis<'p> {
             let is_in_cycle =
                 |outer: &ActiveCall| definition.body.any(&mut |e| leads_to(model, e, outer.id));
             if !self.calls.active.iter().any(is_in_cycle) {
-                self.report_indirect_branching(id, arguments, &total);
+                self.report_branching(id, arguments, &total);
             }
             self.report_overlap(id, &total);
         } else if is_nesting && self.may_be_large(&rounds) {

@@ -245,19 +245,35 @@ impl Analysis<'_> {
         }
     }
 
-    /// Warns about a recursion over growing state that branches through other operators.
-    pub(super) fn report_indirect_branching(
-        &mut self,
-        id: OperatorId,
-        arguments: &[Size],
-        total: &Cost,
-    ) {
+    /// Warns about an uncounted recursion over growing state that branches, unless its calls are known to be few.
+    pub(super) fn report_branching(&mut self, id: OperatorId, arguments: &[Size], total: &Cost) {
         let model = &self.plan.model;
-        if arguments.iter().any(|size| self.grows(&size.count))
-            && branches_indirectly(model, id)
-            && !halves(model, &model.operators[id.index()].body)
+        let definition = &model.operators[id.index()];
+        if !arguments.iter().any(|size| self.grows(&size.count)) || halves(model, &definition.body)
         {
-            self.warn(Excess::Indirect, total.clone());
+            return;
+        }
+        if branches_indirectly(model, id) {
+            return self.warn(Excess::Indirect, total.clone());
+        }
+
+        // A table bounds the calls by the combinations of the arguments that change. Only a single key has few.
+        let calls = self_calls(model, id);
+        let changed: Vec<_> = (0..)
+            .zip(&definition.parameters)
+            .filter(|(position, name)| {
+                calls
+                    .iter()
+                    .any(|call| !is_name(children(call)[*position], **name))
+            })
+            .map(|(_, name)| &self.plan.types.bounds[name.index()])
+            .collect();
+        let is_combination = matches!(
+            changed[..],
+            [_, _, ..] | [Type::Set(_) | Type::Seq(_) | Type::Function(..) | Type::Tuple(_)]
+        );
+        if is_combination && is_memoized(model, id) {
+            self.warn(Excess::Combinations, total.clone());
         }
     }
 

@@ -45,6 +45,8 @@ pub(super) enum Excess {
     Search,
     /// A recursion branches through another operator, such as a fold, so no table prevents repeated calls.
     Indirect,
+    /// A memoized recursion has an unknown number of different calls.
+    Combinations,
     /// A value becomes a part of itself. The cost is its depth.
     Deep,
 }
