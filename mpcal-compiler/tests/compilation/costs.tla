@@ -89,6 +89,7 @@ Drain(left) == IF BagCardinality(left) = 0 THEN 0 ELSE 1 + Drain(left (-) SetToB
     drained: n := Drain(bag); \* O(|bag| * calls(Drain)) !
     prefixes: n := Cardinality(Prefixes(q) \cap Prefixes(Tail(q))); \* O(|q|^2) !
     intervals: n := Ends(1, Len(q)); \* O(calls(Ends)) !
+    rebuilt: n := Len(FoldLeft(LAMBDA row, x : [i \in 1..(Len(row) + 1) |-> x], <<>>, q)); \* O(|q|^2) !
     orders: n := Cardinality(SetToSeqs(s)); \* O(|Orders| * |s| * exp(|s|)) !
   }
 

@@ -138,7 +138,7 @@ impl<'p> Analysis<'p> {
                     Type::Seq(_) => Size::of(whole.count.clone()),
                     _ => whole.part(KEY),
                 };
-                Size::collection(whole.count, key)
+                whole.length().with_part(ITEM, key)
             }
             (Some((Op::Range, [low, high])), _) => {
                 let start = self.expr(low, cost);
@@ -165,12 +165,12 @@ impl<'p> Analysis<'p> {
                     magnitude.add(&Cost::size(owner.to_owned()));
                 }
 
-                let count = if is_short(low, high) {
-                    Cost::default()
-                } else {
-                    magnitude.clone()
-                };
-                Size::collection(count, Size::of(magnitude))
+                let mut range = Size::default();
+                if !is_short(low, high) {
+                    range.count = magnitude.clone();
+                    range.is_extended = limit.is_extended;
+                }
+                range.with_part(ITEM, Size::of(magnitude))
             }
             (_, Some((Intrinsic::Reversed, [set]))) => self.source(set, cost),
             (_, Some((Intrinsic::Within, [whole, key, low, high, _]))) => {

@@ -40,7 +40,7 @@ impl<'p> Analysis<'p> {
                 }
                 return size;
             }
-            Op::Cardinality => return Size::of(self.source(&operands[0], cost).count),
+            Op::Cardinality => return self.source(&operands[0], cost).length(),
             Op::Product => return self.product(e, cost),
             Op::In | Op::NotIn => {
                 let element = self.expr(&operands[0], cost);
@@ -137,8 +137,8 @@ impl<'p> Analysis<'p> {
                 }
                 Size::of(length)
             }
-            Op::SetToBag => Size::of(first.count.clone()).with_part(KEY, first.part(ITEM)),
-            Op::BagToSet => Size::collection(first.count.clone(), first.part(KEY)),
+            Op::SetToBag => first.length().with_part(KEY, first.part(ITEM)),
+            Op::BagToSet => first.length().with_part(ITEM, first.part(KEY)),
             Op::BagCardinality => Size::of(first.count.times(&first.part(ITEM).count)),
             Op::Append => first.with_part(ITEM, second).extended(),
             Op::Intersection => Size {
@@ -148,7 +148,7 @@ impl<'p> Analysis<'p> {
             Op::Single => Size::collection(Cost::default(), second).with_part(KEY, first),
             Op::Head => first.part(ITEM),
             Op::CopiesIn => second.part(ITEM),
-            Op::Len => Size::of(first.count),
+            Op::Len => first.length(),
             Op::Times => Size::of(first.count.times(&second.count)),
             Op::Power => Size::of(match operands[1].kind {
                 ExprKind::Int(exponent @ 0..=4) => first.count.power(exponent as usize),
@@ -273,7 +273,7 @@ impl<'p> Analysis<'p> {
                     true => (item, Size::of(size.count.clone())),
                     false => (item.part(ITEM), item.part(ITEM)),
                 };
-                let function = Size::collection(size.count, value).with_part(KEY, key);
+                let function = size.length().with_part(ITEM, value).with_part(KEY, key);
                 self.search_each(&function, self.type_of(e), cost);
                 function
             }

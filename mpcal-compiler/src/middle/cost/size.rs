@@ -73,6 +73,14 @@ impl Size {
         }
     }
 
+    /// Returns the size of this value's length, or of any value that is as large but has no parts.
+    pub(super) fn length(&self) -> Self {
+        Self {
+            is_extended: self.is_extended,
+            ..Self::of(self.count.clone())
+        }
+    }
+
     /// Returns the size of a collection of `count` values.
     pub(super) fn collection(count: Cost, item: Self) -> Self {
         Self::of(count).with_part(ITEM, item)
