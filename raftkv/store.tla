@@ -560,6 +560,7 @@ IsSound(store) ==
      /\ store.live = TotalSize(store.keys)
      /\ store.past = ReplacedSize(past)
 
-\* The effect of one command is small beside the store, and one revision has few steps.
-\* @small: effect, steps;
+\* The effect of one command is small beside the store, and one revision has few steps. Each entry is applied once,
+\* however the entries are batched.
+\* @small: effect, steps, entries;
 ==============================================================================

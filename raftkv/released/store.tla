@@ -214,6 +214,6 @@ CarryOutAll(machine, index, entries) ==
   IF entries = <<>> THEN machine
   ELSE CarryOutAll(CarryOut(machine, index, Head(entries).request), index + 1, Tail(entries))
 
-\* One command concerns few leases.
-\* @small: concerned;
+\* One command concerns few leases. Each entry is applied once, however the entries are batched.
+\* @small: concerned, entries;
 ==============================================================================

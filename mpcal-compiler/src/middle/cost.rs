@@ -66,6 +66,7 @@ pub(crate) fn analyze(
         flows: Vec::new(),
         growing: BTreeSet::new(),
         findings: BTreeMap::new(),
+        has_warned: false,
         location: Span::default(),
         is_reported: false,
         is_stored: false,
@@ -150,6 +151,8 @@ struct Analysis<'p> {
     /// The paths of the collections and counters that a step extends.
     growing: BTreeSet<String>,
     findings: BTreeMap<Span, (Excess, Cost)>,
+    /// `true` if the current label has a finding.
+    has_warned: bool,
     /// The innermost expression that is being evaluated and that the user wrote.
     location: Span,
     /// `true` in the code of a declared archetype. Plain processes describe an algorithm or its environment.
@@ -185,6 +188,7 @@ impl<'p> Analysis<'p> {
             self.is_reported = is_reported;
             for section in &body.sections {
                 self.calls = calls::Calls::default();
+                self.has_warned = false;
                 costs.push(LabelCost {
                     name: format!("{owner}.{}", section.label),
                     span: section.span,
@@ -207,7 +211,11 @@ impl<'p> Analysis<'p> {
     /// Returns the cost of `count` rounds of `body`, and reports it if the repetition makes it excessive.
     fn repeated(&mut self, count: &Cost, body: &Cost) -> Cost {
         let total = count.times(body);
-        if count.excess(&self.growing).is_none() && body.excess(&self.growing).is_none() {
+
+        // An excessive operand usually has its own warning. One that is only the bound of an accumulator has none.
+        let is_inherited =
+            count.excess(&self.growing).is_some() || body.excess(&self.growing).is_some();
+        if !is_inherited || !self.has_warned {
             if self.rescans_owner(count, body) {
                 self.warn(Excess::Nested, total.clone());
             }
@@ -234,6 +242,7 @@ impl<'p> Analysis<'p> {
 
     fn warn(&mut self, excess: Excess, cost: Cost) {
         if self.is_reported {
+            self.has_warned = true;
             self.findings.insert(self.location, (excess, cost));
         }
     }

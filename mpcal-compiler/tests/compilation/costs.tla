@@ -24,7 +24,8 @@ Subsets(i) == IF i = 0 THEN {{}} ELSE LET rest == Subsets(i - 1) IN rest \cup {x
 Probe(list, i) == IF i = 0 \/ list[i] = 0 THEN i ELSE Probe(list, i + 1)
 Walk(edges, at) == IF \E e \in edges : e[2] = at THEN Walk(edges, at * at - 1) ELSE at
 
-RECURSIVE Paths(_, _), Below(_, _), Drain(_), Ends(_, _)
+RECURSIVE Paths(_, _), Below(_, _), Drain(_), Ends(_, _), Distinct(_)
+Distinct(list) == IF list = <<>> THEN list ELSE <<Head(list)>> \o Remove(Distinct(Tail(list)), Head(list)) \* !
 Ends(low, high) == IF low >= high THEN 0 ELSE Ends(low + 1, high) * Ends(low, high - 1)
 Paths(next, at) == FoldLeft(LAMBDA sum, to : sum + Paths(next, to), 1, SubSeq(next, at, at + 1))
 Below(next, at) == {at} \cup UNION {Below(next, to) : to \in 1..next[at]}
@@ -90,6 +91,8 @@ Drain(left) == IF BagCardinality(left) = 0 THEN 0 ELSE 1 + Drain(left (-) SetToB
     prefixes: n := Cardinality(Prefixes(q) \cap Prefixes(Tail(q))); \* O(|q|^2) !
     intervals: n := Ends(1, Len(q)); \* O(calls(Ends)) !
     rebuilt: n := Len(FoldLeft(LAMBDA row, x : [i \in 1..(Len(row) + 1) |-> x], <<>>, q)); \* O(|q|^2) !
+    distinct: n := Len(Distinct(q)); \* O(|q|^3)
+    split: n := Cardinality(FoldLeft(LAMBDA all, x : UNION {{2 * y, 2 * y + 1} : y \in all}, {0}, q)); \* O(|acc| * |q|) !
     orders: n := Cardinality(SetToSeqs(s)); \* O(|Orders| * |s| * exp(|s|)) !
   }
 

@@ -181,7 +181,8 @@ impl<'p> Analysis<'p> {
         let largest: Vec<_> = parameters()
             .zip(next)
             .map(|((position, (name, first)), next)| {
-                let next = next.settled((site, position), &self.plan.model.bound(*name).name);
+                let name = &self.plan.model.bound(*name).name;
+                let next = self.settle(next, (site, position), name, &rounds);
                 first.clone().join(next).accumulated(first, &rounds)
             })
             .collect();

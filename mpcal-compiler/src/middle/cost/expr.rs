@@ -374,7 +374,7 @@ impl<'p> Analysis<'p> {
                     };
                     tuple.with_part(&name, factor.part(ITEM))
                 });
-        self.enumerated(count, tuple, cost)
+        self.enumerated(count.scaled(), tuple, cost)
     }
 
     fn loop_over(
@@ -403,6 +403,10 @@ impl<'p> Analysis<'p> {
                 }
             }
         }
+        if bindings.len() > 1 {
+            rounds = rounds.scaled();
+        }
+
         let is_search = matches!(
             e.kind,
             ExprKind::Choose(..) | ExprKind::Quantified(Quantifier::Exists, ..)

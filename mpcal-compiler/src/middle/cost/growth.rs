@@ -1,5 +1,6 @@
 //! The parts of the state that steps extend, under each name that they have.
 
+use super::polynomial::Marker;
 use super::size::{self, ITEM};
 use super::{Analysis, Cost, Excess, Size};
 use crate::ir::normal::Step;
@@ -178,6 +179,14 @@ impl<'p> Analysis<'p> {
         if !is_finite && (extends_itself || self.grows(&value.count)) {
             self.growing.insert(path.clone());
         }
+    }
+
+    /// [Settles](Size::settled) an accumulator. If each of many `rounds` multiplies it, it counts as growing state.
+    pub(super) fn settle(&mut self, size: Size, marker: Marker, name: &str, rounds: &Cost) -> Size {
+        if size.count.multiplies(marker) && self.grows(rounds) {
+            self.growing.insert(name.to_owned());
+        }
+        size.settled(marker, name)
     }
 
     fn is_small(&self, path: &str) -> bool {

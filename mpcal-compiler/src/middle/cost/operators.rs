@@ -169,7 +169,7 @@ impl<'p> Analysis<'p> {
 
     fn flattened(&mut self, parts: &Size, cost: &mut Cost) -> Size {
         let part = parts.part(ITEM);
-        let count = self.repeated(&parts.count, &part.count);
+        let count = self.repeated(&parts.count.scaled(), &part.count);
         cost.add(&count);
         Size { count, ..part }
     }
@@ -237,7 +237,7 @@ impl<'p> Analysis<'p> {
                 {
                     self.warn(Excess::Deep, set.count.clone());
                 }
-                let once = once.settled(marker, "accumulator");
+                let once = self.settle(once, marker, "accumulator", &set.count);
                 let largest = once.join(initial.clone()).accumulated(&initial, &set.count);
 
                 let mut work = Cost::default();

@@ -136,6 +136,13 @@ impl Cost {
         }
     }
 
+    /// Returns a constant multiple of this size, which differs from it only for an accumulator.
+    pub(super) fn scaled(&self) -> Self {
+        let mut multiple = self.clone();
+        multiple.append(self);
+        multiple
+    }
+
     /// Returns the terms that `other` lacks.
     pub(super) fn beyond(&self, other: &Self) -> Self {
         Self {
