@@ -189,6 +189,7 @@ impl<'p> Analysis<'p> {
             for section in &body.sections {
                 self.calls = calls::Calls::default();
                 self.has_warned = false;
+                self.location = section.span;
                 costs.push(LabelCost {
                     name: format!("{owner}.{}", section.label),
                     span: section.span,

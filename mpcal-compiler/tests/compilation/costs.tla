@@ -24,7 +24,8 @@ Subsets(i) == IF i = 0 THEN {{}} ELSE LET rest == Subsets(i - 1) IN rest \cup {x
 Probe(list, i) == IF i = 0 \/ list[i] = 0 THEN i ELSE Probe(list, i + 1)
 Walk(edges, at) == IF \E e \in edges : e[2] = at THEN Walk(edges, at * at - 1) ELSE at
 
-RECURSIVE Paths(_, _), Below(_, _), Drain(_), Ends(_, _), Distinct(_)
+RECURSIVE Paths(_, _), Below(_, _), Drain(_), Ends(_, _), Distinct(_), Height(_, _)
+Height(tree, at) == IF at = 0 THEN 0 ELSE 1 + Height(tree, tree.parent[at])
 Distinct(list) == IF list = <<>> THEN list ELSE <<Head(list)>> \o Remove(Distinct(Tail(list)), Head(list)) \* !
 Ends(low, high) == IF low >= high THEN 0 ELSE Ends(low + 1, high) * Ends(low, high - 1)
 Paths(next, at) == FoldLeft(LAMBDA sum, to : sum + Paths(next, to), 1, SubSeq(next, at, at + 1))
@@ -93,6 +94,7 @@ Drain(left) == IF BagCardinality(left) = 0 THEN 0 ELSE 1 + Drain(left (-) SetToB
     rebuilt: n := Len(FoldLeft(LAMBDA row, x : [i \in 1..(Len(row) + 1) |-> x], <<>>, q)); \* O(|q|^2) !
     distinct: n := Len(Distinct(q)); \* O(|q|^3)
     split: n := Cardinality(FoldLeft(LAMBDA all, x : UNION {{2 * y, 2 * y + 1} : y \in all}, {0}, q)); \* O(|acc| * |q|) !
+    heights: b := \E i \in DOMAIN q : Height([parent |-> q], i) = i; \* O(|q| * calls(Height)) !
     orders: n := Cardinality(SetToSeqs(s)); \* O(|Orders| * |s| * exp(|s|)) !
   }
 

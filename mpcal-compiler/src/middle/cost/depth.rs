@@ -249,7 +249,10 @@ impl Analysis<'_> {
     pub(super) fn report_branching(&mut self, id: OperatorId, arguments: &[Size], total: &Cost) {
         let model = &self.plan.model;
         let definition = &model.operators[id.index()];
-        if !arguments.iter().any(|size| self.grows(&size.count)) || halves(model, &definition.body)
+        if arguments
+            .iter()
+            .all(|size| self.growing_part(size).is_none())
+            || halves(model, &definition.body)
         {
             return;
         }
@@ -288,12 +291,7 @@ impl Analysis<'_> {
         };
         let scanned = (0..arguments.len())
             .filter(is_collection)
-            .find_map(|position| {
-                let count = &arguments[position].count;
-                self.growing
-                    .iter()
-                    .find(|path| count.mentions(&|name| name == *path))
-            });
+            .find_map(|position| self.growing_part(&arguments[position]));
 
         // A binary search or a heap halves or doubles its index.
         let is_two = |e: &Expr| matches!(e.kind, ExprKind::Int(2));

@@ -199,6 +199,30 @@ impl<'p> Analysis<'p> {
         count.mentions(&|path| !self.is_small(path))
     }
 
+    /// Returns a growing path that bounds `value` or one of its parts.
+    pub(super) fn growing_part(&self, value: &Size) -> Option<&String> {
+        let is_stored_part = |path: &&String| {
+            let mut rests = value
+                .paths
+                .iter()
+                .filter_map(|whole| path.strip_prefix(whole));
+            rests.any(|rest| rest.starts_with(['.', '[']))
+        };
+
+        let bound = self
+            .growing
+            .iter()
+            .find(|path| value.count.mentions(&|name| name == *path));
+        bound
+            .or_else(|| self.growing.iter().find(is_stored_part))
+            .or_else(|| {
+                value
+                    .parts
+                    .values()
+                    .find_map(|part| self.growing_part(part))
+            })
+    }
+
     pub(super) fn grows(&self, count: &Cost) -> bool {
         count.mentions(&|name| self.growing.contains(name))
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use super::size::ITEM;
+use super::size::{ITEM, KEY};
 
 /// The limits beyond which a cost is stated as unknown.
 const MAX_TERMS: usize = 64;
@@ -236,7 +236,7 @@ impl Cost {
 
             let is_item = |whole: &String, part: &String| {
                 part.strip_prefix(whole)
-                    .is_some_and(|rest| rest.starts_with(ITEM))
+                    .is_some_and(|rest| rest.starts_with(ITEM) || rest.starts_with(KEY))
             };
             paths.windows(2).any(|pair| !is_item(pair[0], pair[1]))
         };

@@ -137,7 +137,9 @@ impl<'p> Analysis<'p> {
 
     /// Adds `work` to each attempt.
     fn charge(&mut self, work: &Cost, progress: &mut Progress) {
-        self.location = progress.choice;
+        if progress.choice != Span::default() {
+            self.location = progress.choice;
+        }
         progress.work.add(work);
         progress.total.add(&self.repeated(&progress.attempts, work));
     }
