@@ -6,6 +6,8 @@
 
 mod deltas;
 mod names;
+#[doc(hidden)]
+pub mod order;
 
 /// Implements `Data` for a struct that represents a record: `rt::record!(Message { from = "from", kind = "kind" });`
 ///
@@ -249,7 +251,15 @@ macro_rules! __kinds {
             fn cmp(&self, other: &Self) -> ::std::cmp::Ordering {
                 match (self, other) {
                     $((Self::$variant(left), Self::$variant(right)) => left.cmp(right),)*
-                    _ => $crate::Data::to_value(self).cmp(&$crate::Data::to_value(other)),
+                    _ => {
+                        let stand_in = |value: &Self| match value {
+                            $(Self::$variant(payload) => $crate::generated::order::stand_in(payload),)*
+                        };
+                        match (stand_in(self), stand_in(other)) {
+                            (Some(left), Some(right)) if left != right => left.cmp(&right),
+                            _ => $crate::Data::to_value(self).cmp(&$crate::Data::to_value(other)),
+                        }
+                    }
                 }
             }
         }
@@ -320,7 +330,22 @@ macro_rules! __shapes {
                         )*
                         ::std::cmp::Ordering::Equal
                     })*
-                    _ => $crate::Data::to_value(self).cmp(&$crate::Data::to_value(other)),
+                    _ => {
+                        fn with_fields(
+                            record: &$name,
+                            visit: &mut dyn ::std::ops::FnMut(&mut $crate::generated::order::Fields<'_>) -> ::std::cmp::Ordering,
+                        ) -> ::std::cmp::Ordering {
+                            match record {
+                                $($name::$variant { $($field),* } => visit(&mut [
+                                    $(($key, $field),)*
+                                    $(($tag, &$tag_value))?
+                                ]),)*
+                            }
+                        }
+                        with_fields(self, &mut |left| {
+                            with_fields(other, &mut |right| $crate::generated::order::compare_records(left, right))
+                        })
+                    }
                 }
             }
         }
