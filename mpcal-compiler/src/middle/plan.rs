@@ -38,6 +38,7 @@ mod simplify;
 mod small;
 mod statements;
 pub(crate) mod terms;
+mod unbuilt;
 mod updates;
 
 use std::cell::{Cell, RefCell};

@@ -66,6 +66,8 @@ Drain(left) == IF BagCardinality(left) = 0 THEN 0 ELSE 1 + Drain(left (-) SetToB
     one_pass: b := \E i \in DOMAIN rows : \E x \in rows[i] : x * i = 6; \* O(|rows| * |rows[_]|)
     owner: b := \E x \in rows[k] : \E i \in DOMAIN rows : x * i = 6; \* O(|rows| * |rows[_]|) !
     indexed: table := Append(table, k); \* O(once(indices))
+    infinite: n := LET distance[x, y \in Int] == x - y IN distance[k, 2]; \* O(1)
+    family: b := s \in UNION {SUBSET Nat, {{-1}}}; \* O(|s|)
     printed: print s; \* O(|s|)
     retried: b := \E x \in s : x * x = k; with (i \in DOMAIN q) { await q[i] > 5; }; \* O(|q| * |s|) !
 

@@ -10,6 +10,7 @@ use super::terms::{
     as_emptiness_test, as_filter, as_loop, builtin, children, is_name, is_path, mentions,
     node_count,
 };
+use super::unbuilt::is_infinite_function;
 use super::{Callee, Intrinsic, Planner};
 use crate::base::operators::Op;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition};
@@ -344,7 +345,10 @@ impl Planner<'_> {
             }
             let is_substituted = self.should_substitute(&definition.body, &uses)
                 && self.spend(node_count(&definition.body) * (uses.len() - 1));
-            if !is_substituted {
+            let is_unbuildable = is_lazy
+                && is_infinite_function(&definition.body)
+                && self.spend(node_count(&definition.body));
+            if !is_substituted && !is_unbuildable {
                 position += 1;
                 continue;
             }
@@ -371,7 +375,7 @@ fn relocate(e: &mut Expr, call: &Expr) {
 }
 
 /// Returns `true` if the form of `set` suggests that it cannot be built at all.
-fn is_infinite(set: &Expr) -> bool {
+pub(super) fn is_infinite(set: &Expr) -> bool {
     let is_unbounded = |e: &Expr| {
         matches!(
             builtin(e),

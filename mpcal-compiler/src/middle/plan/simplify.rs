@@ -33,7 +33,11 @@ impl Planner<'_> {
         if as_loop(e).is_some() {
             return self.with_single_names(e);
         }
+        if let ExprKind::Index(function, key) = &e.kind {
+            return Some(self.cast(self.apply_infinite(function, key)?, &self.ty(e)));
+        }
         match builtin(e)? {
+            (Op::BigUnion, [family]) => self.spread_union(e, family),
             (Op::BagToSet, [bag]) => self.domain(bag),
             (Op::Range, [low, high]) => match (&low.kind, builtin(high)?) {
                 (ExprKind::Int(1), (Op::Len, [sequence]))
