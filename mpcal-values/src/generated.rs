@@ -253,7 +253,10 @@ macro_rules! __kinds {
                     $((Self::$variant(left), Self::$variant(right)) => left.cmp(right),)*
                     _ => {
                         let stand_in = |value: &Self| match value {
-                            $(Self::$variant(payload) => $crate::generated::order::stand_in(payload),)*
+                            $(Self::$variant(payload) => {
+                                static SCHEMA: ::std::sync::OnceLock<Option<$crate::Schema>> = ::std::sync::OnceLock::new();
+                                $crate::generated::order::stand_in(payload, &SCHEMA)
+                            })*
                         };
                         match (stand_in(self), stand_in(other)) {
                             (Some(left), Some(right)) if left != right => left.cmp(&right),

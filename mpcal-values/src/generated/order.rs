@@ -4,6 +4,7 @@
 
 use std::any::Any;
 use std::cmp::Ordering;
+use std::sync::OnceLock;
 
 use crate::{Data, Schema, Seq, Set, Value};
 
@@ -50,10 +51,10 @@ pub fn compare_records(left: &mut Fields<'_>, right: &mut Fields<'_>) -> Orderin
 }
 
 /// Returns a scalar itself, and otherwise an empty value of the same kind. If two stand-ins differ, they are ordered
-/// like their values. Returns `None` if the type does not determine the kind.
-pub fn stand_in<T: Data>(value: &T) -> Option<Value> {
+/// like their values. Returns `None` if the type does not determine the kind. `schema` caches that of `T`.
+pub fn stand_in<T: Data>(value: &T, schema: &OnceLock<Option<Schema>>) -> Option<Value> {
     let is_record = |schema: &Schema| matches!(schema, Schema::Record(..));
-    match T::schema()? {
+    match schema.get_or_init(T::schema).as_ref()? {
         Schema::Bool | Schema::Int | Schema::Str | Schema::Model => Some(value.to_value()),
         Schema::Set(_) => Some(Value::Set(Set::new())),
         Schema::Seq(_) | Schema::Function(_) | Schema::Tuple(_) | Schema::Record(..) => {
