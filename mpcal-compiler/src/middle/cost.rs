@@ -190,11 +190,15 @@ impl<'p> Analysis<'p> {
                 self.calls = calls::Calls::default();
                 self.has_warned = false;
                 self.location = section.span;
+
+                // An accumulator counts as growing only in its label, because other labels can reuse its name.
+                let growing = self.growing.clone();
                 costs.push(LabelCost {
                     name: format!("{owner}.{}", section.label),
                     span: section.span,
                     cost: self.section(&section.block),
                 });
+                self.growing = growing;
             }
         }
         costs
@@ -225,13 +229,13 @@ impl<'p> Analysis<'p> {
         total
     }
 
-    /// Returns `true` if a loop over one item of a collection scans the whole collection in each round. The product of
+    /// Returns `true` if a loop over one item or key of a collection scans the whole collection in each round. The product of
     /// the two sizes looks like a single pass over all items, so only the order of the loops tells them apart.
     fn rescans_owner(&self, count: &Cost, body: &Cost) -> bool {
         body.mentions(&|whole| {
-            let item = format!("{whole}{}", size::ITEM);
+            let prefix = format!("{whole}[");
             self.growing.contains(whole)
-                && count.mentions(&|part| part.starts_with(&item) && self.growing.contains(part))
+                && count.mentions(&|part| part.starts_with(&prefix) && self.growing.contains(part))
         })
     }
 
