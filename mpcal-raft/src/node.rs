@@ -4,6 +4,7 @@ mod membership;
 mod recovery;
 mod replica;
 mod server;
+mod status;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -16,7 +17,8 @@ use mpcal_runtime::wal::Wal;
 use tokio::sync::Mutex;
 use tokio::task::JoinSet;
 
-pub use self::replica::{Replica, Status};
+pub use self::replica::Replica;
+pub use self::status::Status;
 use crate::applier::Applier;
 use crate::config::{Config, Settings};
 use crate::error::{Error, Result};

@@ -1,6 +1,5 @@
 //! The handle through which a program proposes commands and reads the state.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
@@ -13,8 +12,7 @@ use crate::config::Config;
 use crate::digest::Digest;
 use crate::error::{Error, Result};
 use crate::group::Group;
-use crate::ledger::Member;
-use crate::model::{Order, NOBODY};
+use crate::model::Order;
 use crate::requests::Requests;
 use crate::state_machine::StateMachine;
 
@@ -30,26 +28,6 @@ pub struct Replica<S> {
     pub(super) state: Arc<RwLock<S>>,
     pub(super) requests: Requests,
     pub(super) orders: InputSender<Order>,
-}
-
-/// A replica's own view of its group, which may be outdated.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Status {
-    /// The id of this node.
-    pub id: u64,
-    /// The id of the leader, or `None` if the replica knows none or has stopped.
-    pub leader: Option<u64>,
-    /// The current Raft term.
-    pub term: u64,
-    /// The index of the last applied log entry. An entry can hold many commands.
-    pub applied_index: u64,
-    /// The index of the last entry in the replica's snapshot, or 0 if it has none.
-    pub snapshot_index: u64,
-    /// The members as of `applied_index`, by id.
-    pub members: BTreeMap<u64, Member>,
-    /// The first sign since this replica's start that the same commands had different results on two replicas.
-    pub divergence: Option<String>,
 }
 
 impl<S: StateMachine> Replica<S> {
@@ -157,25 +135,6 @@ impl<S: StateMachine> Replica<S> {
 }
 
 impl<S> Replica<S> {
-    /// Returns the replica's view of its group, without contacting a peer.
-    #[must_use]
-    pub fn status(&self) -> Status {
-        let group = &self.group;
-        let progress = group.progress.borrow().clone();
-        let leader = group.leader.load();
-        let has_leader = leader != NOBODY && group.check_running().is_ok();
-
-        Status {
-            id: group.settings.id.cast_unsigned(),
-            leader: has_leader.then_some(leader.cast_unsigned()),
-            term: group.storage.term.load().cast_unsigned(),
-            applied_index: progress.applied.cast_unsigned(),
-            snapshot_index: group.storage.snapshot.load().index.cast_unsigned(),
-            members: progress.membership.members.clone(),
-            divergence: progress.divergence.as_deref().map(str::to_owned),
-        }
-    }
-
     /// Waits until the replica stops, and returns the reason. A service should await this, and then exit.
     pub async fn stopped(&self) -> Error {
         self.group.stopped().await

@@ -1,0 +1,48 @@
+//! A replica's view of its group.
+
+use std::collections::BTreeMap;
+
+use super::Replica;
+use crate::ledger::Member;
+use crate::model::NOBODY;
+
+/// A replica's own view of its group, which may be outdated.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Status {
+    /// The id of this node.
+    pub id: u64,
+    /// The id of the leader, or `None` if the replica knows none or has stopped.
+    pub leader: Option<u64>,
+    /// The current Raft term.
+    pub term: u64,
+    /// The index of the last applied log entry. An entry can hold many commands.
+    pub applied_index: u64,
+    /// The index of the last entry in the replica's snapshot, or 0 if it has none.
+    pub snapshot_index: u64,
+    /// The members as of `applied_index`, by id.
+    pub members: BTreeMap<u64, Member>,
+    /// The first sign since this replica's start that the same commands had different results on two replicas.
+    pub divergence: Option<String>,
+}
+
+impl<S> Replica<S> {
+    /// Returns the replica's view of its group, without contacting a peer.
+    #[must_use]
+    pub fn status(&self) -> Status {
+        let group = &self.group;
+        let progress = group.progress.borrow().clone();
+        let leader = group.leader.load();
+        let has_leader = leader != NOBODY && group.check_running().is_ok();
+
+        Status {
+            id: group.settings.id.cast_unsigned(),
+            leader: has_leader.then_some(leader.cast_unsigned()),
+            term: group.storage.term.load().cast_unsigned(),
+            applied_index: progress.applied.cast_unsigned(),
+            snapshot_index: group.storage.snapshot.load().index.cast_unsigned(),
+            members: progress.membership.members.clone(),
+            divergence: progress.divergence.as_deref().map(str::to_owned),
+        }
+    }
+}
