@@ -1,8 +1,7 @@
-//! The build script, which compiles the model to Rust.
+//! The build script, which tells dependent crates where the model libraries are.
 
 fn main() {
     let directory = std::env::var("CARGO_MANIFEST_DIR").expect("Cargo runs this script");
     println!("cargo::metadata=models={directory}");
-
-    mpcal_build::build("replica.tla");
+    println!("cargo::rerun-if-changed=build.rs");
 }

@@ -1,9 +1,8 @@
 //! The code that is generated from `replica.tla`, and the values of its constants in a deployment.
 
 #[allow(unnameable_types, unreachable_pub, reason = "generated code")]
-mod generated {
-    mpcal_runtime::include_model!("replica");
-}
+#[rustfmt::skip]
+mod generated;
 
 pub(crate) use self::generated::*;
 

@@ -3,5 +3,6 @@
 mod book;
 mod cookbook;
 mod examples;
+mod packaged;
 mod reference;
 mod tidy;
