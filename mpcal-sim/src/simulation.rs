@@ -50,6 +50,7 @@
 //! });
 //! ```
 
+mod bandwidth;
 mod compat;
 mod datagrams;
 mod deployment;

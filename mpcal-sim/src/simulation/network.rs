@@ -20,6 +20,7 @@ use tokio::sync::Notify;
 use tokio::task::AbortHandle;
 use tokio::time::{sleep_until, timeout, Instant};
 
+use super::bandwidth::Bandwidth;
 use super::host::SimulatedHost;
 use super::names::Names;
 use super::trace::checksum;
@@ -47,6 +48,7 @@ type Packet = (Instant, Vec<u8>);
 #[derive(Default)]
 pub(super) struct Network {
     pub(super) names: Mutex<Names>,
+    pub(super) bandwidth: Mutex<Bandwidth>,
     listeners: Mutex<BTreeMap<SocketAddr, ListenerEntry>>,
     /// For each directed link, as a pair of sender and receiver, the number of active faults that block it.
     blocked: Mutex<BTreeMap<(NodeId, NodeId), usize>>,
@@ -288,7 +290,7 @@ impl World {
     }
 
     /// Carries one direction of a simulated connection, by moving packets from `in_flight` to `writer`. Each packet
-    /// waits until its arrival time, and then until no fault blocks traffic between the two nodes in that direction.
+    /// waits until its arrival time, then until no fault blocks that direction, and then for its share of the bandwidth.
     async fn deliver_packets(
         &self,
         from: NodeId,
@@ -299,6 +301,7 @@ impl World {
         while let Some((due, bytes)) = in_flight.recv().await {
             sleep_until(due).await;
             self.network().wait_until_open(from, to).await;
+            self.transmit(from, to, bytes.len()).await;
             self.log_delivery(&bytes, from, to);
             writer.write_all(&bytes).await?;
             self.on_delivery(from);
