@@ -79,6 +79,7 @@ mod endpoint;
 mod handshake;
 mod inbox;
 mod incarnations;
+mod inflow;
 mod link;
 mod notify;
 mod outbox;
@@ -453,6 +454,14 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
             .outboxes()
             .iter()
             .any(|(other, outbox)| other == index && outbox.is_sending_bulk())
+    }
+
+    /// Returns the last time at which an incomplete message grew on an open connection with the host of the mailbox
+    /// `index`. A recent time means that the peer's later messages are waiting for the link.
+    #[doc(hidden)]
+    pub fn last_partial_read(&self, index: &K) -> Option<tokio::time::Instant> {
+        let endpoint = self.inner.endpoint.as_ref()?;
+        endpoint.inflows.last_partial_read(&wire::encode(index))
     }
 
     /// Queues a message for a remote mailbox. The message is sent once the log positions in `marks` are on disk. This

@@ -10,6 +10,7 @@ use tokio::task::JoinSet;
 
 use super::endpoint::Endpoint;
 use super::incarnations::Incarnations;
+use super::inflow::Inflows;
 use super::payload::{MAX_MESSAGE, MAX_RETRANSMITTED};
 use super::persistence::MailboxWal;
 use super::routes::{RouteOptions, Routes};
@@ -410,6 +411,7 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
                     .map(|(index, inbox)| (wire::encode(index), inbox.clone() as _))
                     .collect(),
                 links: Mutex::default(),
+                inflows: Inflows::default(),
                 members: Arc::default(),
                 sessions: Mutex::default(),
                 incarnations,

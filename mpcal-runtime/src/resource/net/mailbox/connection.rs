@@ -21,6 +21,7 @@ use super::arrivals::{unserved, Arrivals, Destination};
 use super::endpoint::Endpoint;
 use super::handshake::Handshake;
 use super::inbox::SUPERSEDED;
+use super::inflow::Inflow;
 use super::outbox::{Outbox, SendStatus, Target};
 use super::peer::Peer;
 use super::schema::Translator;
@@ -80,6 +81,7 @@ pub(super) struct Connection<'n> {
     incoming: Option<ReceiveHalf>,
     /// The sending half, or `None` if this node sends no messages over this connection.
     outgoing: Option<SendHalf>,
+    inflow: Arc<Inflow>,
     heartbeat_timer: Sleep,
     /// The waker that the connection's timers wake when they expire. It is kept so that the timers are registered again
     /// only if the task's waker changes.
@@ -232,6 +234,7 @@ impl<'n> Connection<'n> {
             arrivals,
             incoming,
             outgoing,
+            inflow: endpoint.inflows.register(remote.mailboxes.clone()),
             heartbeat_timer: sleep(endpoint.config.heartbeat),
             waker: None,
             bytes_read: 0,
@@ -270,7 +273,14 @@ impl<'n> Connection<'n> {
                 return Err(io::ErrorKind::ConnectionAborted.into());
             }
         }
+
+        let buffered_before = self.reader.read_buffer().len();
         self.read(cx)?;
+        let buffered = self.reader.read_buffer().len();
+        if buffered > 0 && (buffered != buffered_before || self.bytes_read > 0) {
+            self.inflow.record_partial_read();
+        }
+
         if let Some(arrivals) = &mut self.arrivals {
             arrivals.poll(cx)?;
         }

@@ -17,6 +17,7 @@ use super::connection::Connection;
 use super::handshake::{ConnectionRole, Handshake};
 use super::inbox::Inbox;
 use super::incarnations::Incarnations;
+use super::inflow::Inflows;
 use super::link::{Link, Traffic};
 use super::session::{ReceiverSession, Sessions, MAX_SESSIONS};
 use super::transport;
@@ -59,6 +60,7 @@ pub(super) struct Endpoint {
     /// The total number of messages from other nodes that are waiting in this node's inboxes.
     pub(super) message_count: Arc<AtomicUsize>,
     pub(super) unread: UnreadBytes,
+    pub(super) inflows: Inflows,
     /// The number of open inbound connections that have passed authentication. It is limited to
     /// `config.max_connections`.
     pub(super) accepted: AtomicUsize,
