@@ -49,6 +49,14 @@ impl AddressBook {
         }
     }
 
+    /// Records that a long message from the peer `id` was still arriving at the time `at`.
+    pub(crate) fn refresh(&mut self, id: i64, at: Instant) {
+        let heard_at = self.heard.get_mut(&id).map(|(_, time)| time);
+        for time in heard_at.into_iter().chain(self.needed_at.get_mut(&id)) {
+            *time = at.max(*time);
+        }
+    }
+
     /// Enters the members of `configuration`, and keeps them from being pruned.
     pub(crate) fn follow(&mut self, configuration: &Configuration) {
         let now = host::now();

@@ -73,6 +73,7 @@ impl Node {
         if let Some(transport) = &transport {
             tasks.spawn(host::task(transport.clone().demultiplex()));
             tasks.spawn(host::task(transport.clone().prune()));
+            tasks.spawn(host::task(transport.clone().keep_alive()));
             tasks.spawn(host::task(transfer::serve(transport.clone())));
         }
 

@@ -5,6 +5,7 @@
 pub mod compaction;
 pub mod followers;
 pub mod heartbeat;
+pub mod keepalive;
 pub mod link;
 pub mod recovery;
 pub mod signal;

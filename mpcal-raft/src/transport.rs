@@ -1,4 +1,4 @@
-//! The two links that all groups of a node share: one for Raft's messages, and one for the chunks of snapshots.
+//! The three links that all groups of a node share: for Raft's messages, for keepalives, and for the chunks of snapshots.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -17,8 +17,10 @@ use crate::codec::Encoded;
 use crate::config::{Config, Port, Settings};
 use crate::error::{Error, Result};
 use crate::group::Group;
-use crate::model::Envelope;
+use crate::model::{Envelope, Message};
+use crate::parts::keepalive::{GroupView, Keepalive};
 use crate::parts::link::{Link, RaftEnvelope};
+use crate::parts::timer::{ElectionTimer, HEARTBEATS_PER_TIMEOUT};
 use crate::resources::inbox::InboxSender;
 
 /// The version of the protocol, which nodes compare when they connect. Raise it after an incompatible change.
@@ -40,6 +42,7 @@ pub(crate) struct Route {
     pub inbox: InboxSender,
     /// The queue for `InstallSnapshot`, which reaches the inbox after its file has been downloaded.
     pub downloads: mpsc::Sender<Envelope>,
+    pub timer: ElectionTimer,
 }
 
 pub(crate) struct Transport {
@@ -47,6 +50,8 @@ pub(crate) struct Transport {
     pub address: Str,
     pub mailboxes: Mailboxes<i64, Packet>,
     pub chunks: Rpc<i64, ChunkRequest, Result<Encoded, String>>,
+    keepalive: Keepalive,
+    heartbeat_interval: Duration,
     peers: Peers<i64>,
     pub book: Mutex<AddressBook>,
     pub routes: Mutex<BTreeMap<String, Arc<Route>>>,
@@ -91,12 +96,21 @@ impl Transport {
             &book.peers,
             &config,
         );
+        let keepalive = Keepalive::open(
+            id,
+            &port,
+            &format!("{name}-keepalive"),
+            &book.peers,
+            &config,
+        );
 
         Ok(Some(Arc::new(Self {
             id,
             address: address.to_string().into(),
             mailboxes: mailboxes.map_err(Error::failed)?,
             chunks: chunks.map_err(Error::failed)?,
+            keepalive: keepalive.map_err(Error::failed)?,
+            heartbeat_interval: settings.election_timeout / HEARTBEATS_PER_TIMEOUT,
             peers: book.peers.clone(),
             book: Mutex::new(book),
             routes: Mutex::default(),
@@ -139,10 +153,29 @@ impl Transport {
         }
     }
 
+    /// Prevents timeouts while heartbeats wait behind data. Never returns.
+    pub(crate) async fn keep_alive(self: Arc<Self>) {
+        let groups = || {
+            let routes: Vec<_> = self.routes.lock().values().cloned().collect();
+            routes.iter().filter_map(|route| route.view()).collect()
+        };
+        self.keepalive
+            .run(&self.mailboxes, self.heartbeat_interval, groups)
+            .await;
+    }
+
     /// Removes the peers that no running group needs. Never returns.
     pub(crate) async fn prune(self: Arc<Self>) {
         loop {
             host::sleep(PRUNING_INTERVAL).await;
+
+            // Dropping or changing a peer's address would break the connection, and restart a long message forever.
+            for peer in self.peers.to_map().into_keys() {
+                if let Some(at) = self.mailboxes.last_partial_read(&peer) {
+                    self.book.lock().refresh(peer, at);
+                }
+            }
+
             let mut routes = self.routes.lock();
             routes.retain(|_, route| route.group.check_running().is_ok());
 
@@ -179,6 +212,20 @@ async fn listen(address: &Address) -> io::Result<Listener> {
 }
 
 impl Route {
+    /// Returns the server's view of its group, or `None` if it has stopped.
+    fn view(&self) -> Option<GroupView> {
+        let group = &self.group;
+        group.check_running().ok()?;
+        Some(GroupView {
+            name: group.name.as_str().into(),
+            cluster: group.settled.inspect(|settled| settled.cluster),
+            term: group.storage.term.load(),
+            leader: group.leader.load(),
+            voters: group.configuration.inspect(|now| now.voters.clone()),
+            timer: self.timer.clone(),
+        })
+    }
+
     /// Queues a message for the server. The model tolerates its loss, so a full queue drops it.
     fn deliver(&self, envelope: Envelope) {
         let group = &self.group;
@@ -203,6 +250,9 @@ impl Route {
 
         if !is_foreign {
             envelope.report_to(&group.followers);
+            if let Message::Appended { from, .. } = envelope.message {
+                self.timer.observe_response(from);
+            }
         }
 
         if envelope.offered_snapshot().is_none() {

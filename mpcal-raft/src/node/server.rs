@@ -20,7 +20,7 @@ use crate::model::{
 use crate::parts::compaction::GatedSnapshot;
 use crate::parts::heartbeat;
 use crate::parts::link::Outbox;
-use crate::parts::timer::ElectionTimer;
+use crate::parts::timer::{ElectionTimer, HEARTBEATS_PER_TIMEOUT};
 use crate::requests::Requests;
 use crate::resources::compaction::{FileGate, Marker};
 use crate::resources::inbox::{self, InboxSender};
@@ -30,7 +30,6 @@ use crate::{storage, transfer};
 
 /// The capacity of a group's queues, other than its inbox.
 const MAX_QUEUED: usize = 64;
-const HEARTBEATS_PER_TIMEOUT: u32 = 10;
 
 /// The queues to and from a running server.
 pub(super) struct ServerQueues {
@@ -120,7 +119,7 @@ impl RunningNode {
             Driver::new(Server::new(id, &group.constants, parameters).map_err(Error::bug)?);
         let (requests, batching) = Requests::start(group, submit, answers);
 
-        self.connect(group, inbox, orders.clone());
+        self.connect(group, inbox, timer.clone(), orders.clone());
         self.spawn(
             group,
             async move { driver.run().await.map_err(Error::failed) },
@@ -140,7 +139,13 @@ impl RunningNode {
     }
 
     /// Routes the group's messages to `inbox`.
-    fn connect(&mut self, group: &Arc<Group>, inbox: InboxSender, orders: InputSender<Order>) {
+    fn connect(
+        &mut self,
+        group: &Arc<Group>,
+        inbox: InboxSender,
+        timer: ElectionTimer,
+        orders: InputSender<Order>,
+    ) {
         let Some(transport) = self.transport.clone() else {
             return;
         };
@@ -149,6 +154,7 @@ impl RunningNode {
             group: group.clone(),
             inbox,
             downloads,
+            timer,
         });
         transport
             .routes

@@ -3,15 +3,18 @@
 //! The model lets these events happen at any time, so nothing here affects safety. The timer counts only the time in
 //! which the server could have heard from its peers: a server that was busy has not yet read their messages.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use mpcal_runtime::host;
 use mpcal_runtime::resource::{InputSender, Shared};
+use mpcal_runtime::value::Set;
 use mpcal_runtime::{MappingMacro, Section, StepResult};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
+pub(crate) const HEARTBEATS_PER_TIMEOUT: u32 = 10;
 /// The longest time by which a busy server, this one or a peer, can postpone a timeout.
 const MAX_POSTPONEMENT: Duration = Duration::from_secs(10);
 
@@ -35,6 +38,10 @@ struct Schedule {
     deadline: Instant,
     /// The time of the last read. An idle server reads the timer once in each heartbeat interval.
     polled: Instant,
+    /// The followers that have responded since the restart, which the model calls `active`.
+    responders: BTreeSet<i64>,
+    /// The last time since the restart at which each follower's response was known to wait behind data.
+    excused: BTreeMap<i64, Instant>,
 }
 
 impl Schedule {
@@ -55,6 +62,8 @@ impl ElectionTimer {
             started: now,
             deadline: if is_alone { now } else { now + length },
             polled: now,
+            responders: BTreeSet::new(),
+            excused: BTreeMap::new(),
         };
         Self {
             heartbeat_interval,
@@ -67,6 +76,41 @@ impl ElectionTimer {
     /// Keeps the timer from expiring for another timeout, because a peer has reported that it is busy.
     pub fn postpone(&self) {
         self.schedule.lock().postpone(host::now() + self.timeout);
+    }
+
+    /// Records that `follower` has responded to this leader.
+    pub fn observe_response(&self, follower: i64) {
+        self.schedule.lock().responders.insert(follower);
+    }
+
+    /// Restarts a follower's timeout, because the leader's heartbeats are waiting behind data.
+    pub(super) fn excuse_leader(&self) {
+        let mut schedule = self.schedule.lock();
+        schedule.deadline = schedule.deadline.max(host::now() + schedule.length);
+    }
+
+    /// Records that the response of `follower` is waiting behind data, and delays the quorum check of `leader` if that
+    /// would fail only for want of such responses.
+    pub(super) fn excuse_follower(&self, follower: i64, leader: i64, voters: &Set<i64>) {
+        let now = host::now();
+        let mut schedule = self.schedule.lock();
+        schedule.excused.insert(follower, now);
+        schedule.excused.retain(|_, at| now - *at < self.timeout);
+
+        let is_silent = |voter: &&i64| **voter != leader && !schedule.responders.contains(*voter);
+        let silent = || voters.iter().filter(is_silent);
+        let unexcused = silent().filter(|voter| !schedule.excused.contains_key(*voter));
+        let breaks_quorum = |count: usize| 2 * count >= voters.len();
+
+        // A check that would pass must run on time, because it also ends a stuck transfer of the leadership.
+        if breaks_quorum(silent().count()) && !breaks_quorum(unexcused.count()) {
+            schedule.deadline = schedule.deadline.max(now + self.timeout);
+        }
+    }
+
+    /// Returns `true` if the server has taken no regular step for so long that its peers should give up on it.
+    pub(super) fn is_hung(&self) -> bool {
+        host::now() - self.schedule.lock().polled >= MAX_POSTPONEMENT + self.timeout
     }
 
     /// Returns `true` if the server has been too busy to take its regular steps, but not for so long that its peers
@@ -121,6 +165,8 @@ impl MappingMacro for ElectionTimer {
             schedule.length = host::between(&(self.timeout..2 * self.timeout));
         }
         (schedule.started, schedule.deadline, schedule.polled) = (now, now + schedule.length, now);
+        schedule.responders.clear();
+        schedule.excused.clear();
         Ok(())
     }
 }
