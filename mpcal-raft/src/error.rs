@@ -14,7 +14,8 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 
 /// The reason why a call has failed or a replica has stopped.
 ///
-/// After [`Invalid`](Self::Invalid), a command has had no effect. After any other error, its outcome is unknown.
+/// After [`Invalid`](Self::Invalid) or [`Overloaded`](Self::Overloaded), a command has had no effect. After any other
+/// error, its outcome is unknown.
 ///
 /// `Debug` prints the same text as `Display`, so that a `main` that returns this error shows the remedy.
 #[derive(Clone, PartialEq, Eq, thiserror::Error)]
@@ -29,6 +30,10 @@ pub enum Error {
          and that this node, and any that the call names, is a reachable member with the right id and secret"
     )]
     TimedOut,
+    /// The replica has more commands than it can complete within the request timeout. This one was not proposed, so it is
+    /// safe to retry.
+    #[error("the group is overloaded, and the command has had no effect: retry after a pause")]
+    Overloaded,
     /// The node has been shut down.
     #[error("the node has been shut down")]
     ShutDown,

@@ -9,6 +9,7 @@ use mpcal_runtime::host;
 use mpcal_runtime::resource::Shared;
 use mpcal_runtime::wal::Wal;
 
+use crate::admission::ApplyCost;
 use crate::audit::Report;
 use crate::config::Settings;
 use crate::error::{Error, Result};
@@ -45,6 +46,7 @@ pub(crate) struct Group {
     pub saved_index: Shared<i64>,
     pub snapshot_bytes: AtomicU64,
     pub followers: Followers,
+    pub apply_cost: ApplyCost,
     pub progress: signal::Sender<Progress>,
     /// The nodes whose digests have differed from this replica's since its start.
     pub disputed: signal::Sender<BTreeSet<i64>>,
@@ -74,6 +76,7 @@ impl Group {
             saved_index: Shared::new(0),
             snapshot_bytes: AtomicU64::new(0),
             followers: Followers::default(),
+            apply_cost: ApplyCost::default(),
             progress: signal::Sender::default(),
             disputed: signal::Sender::default(),
             pool: pool.clone(),

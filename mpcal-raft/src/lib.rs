@@ -4,6 +4,7 @@
 #![warn(unnameable_types, unreachable_pub)]
 
 mod address_book;
+mod admission;
 mod applier;
 mod audit;
 mod codec;

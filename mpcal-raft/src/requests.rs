@@ -1,28 +1,34 @@
-//! The tasks that batch a replica's commands and reads, and repeat each batch until it is answered.
+//! The tasks that batch a replica's commands and reads, and repeat each batch until it is answered or abandoned.
 //!
 //! One batch of each kind is in flight, and the calls that arrive meanwhile form the next.
 
+mod batch;
+
+use std::convert::Infallible;
 use std::future::Future;
 use std::sync::Arc;
+use std::time::Duration;
 
 use mpcal_runtime::host;
 use mpcal_runtime::resource::{InputSender, OutputReceiver};
 use mpcal_runtime::value::Seq;
-use tokio::sync::{mpsc, oneshot};
+use parking_lot::Mutex;
+use tokio::sync::{mpsc, oneshot, Notify};
 
+use self::batch::Batch;
+use crate::admission::{Call, CommandQueue};
 use crate::codec::{self, Encoded};
 use crate::error::{Error, Result};
 use crate::group::{Group, Progress};
-use crate::ledger::{KeyedCommand, Proposal, Receipt};
+use crate::ledger::{KeyedCommand, Proposal};
 use crate::model::{Command, Payload, Request, NOBODY};
 use crate::storage::random_id;
 
-/// The number of calls of one kind that can be queued. Further callers wait.
+/// The number of reads that can be queued. Further callers wait.
 const MAX_QUEUED: usize = 4096;
-/// The size at which a proposal takes no further command.
-const MAX_PROPOSAL_BYTES: usize = 256 << 10;
+/// The delay of a refusal, which keeps a caller that retries at once from spinning.
+const REFUSAL_DELAY: Duration = Duration::from_millis(10);
 
-type QueuedCommand = (KeyedCommand, oneshot::Sender<Encoded>);
 /// The number of a read request, and its read index.
 pub(crate) type ReadIndex = (i64, i64);
 
@@ -31,7 +37,8 @@ pub(crate) type ReadIndex = (i64, i64);
 pub(crate) struct Requests {
     group: Arc<Group>,
     server: InputSender<Request>,
-    commands: mpsc::Sender<QueuedCommand>,
+    commands: Arc<Mutex<CommandQueue>>,
+    command_queued: Arc<Notify>,
     reads: mpsc::Sender<oneshot::Sender<()>>,
 }
 
@@ -42,21 +49,22 @@ impl Requests {
         server: InputSender<Request>,
         answers: OutputReceiver<ReadIndex>,
     ) -> (Self, impl Future<Output = Result<()>>) {
-        let (commands, queued_commands) = mpsc::channel(MAX_QUEUED);
+        let commands = CommandQueue::new(group.settings.request_timeout);
         let (reads, queued_reads) = mpsc::channel(MAX_QUEUED);
         let requests = Self {
             group: group.clone(),
             server,
-            commands,
+            commands: Arc::new(Mutex::new(commands)),
+            command_queued: Arc::default(),
             reads,
         };
 
-        let own = requests.clone();
+        let batcher = requests.clone();
         let task = async move {
             tokio::select! {
                 biased;
-                result = own.serve_commands(queued_commands) => result,
-                result = own.serve_reads(queued_reads, answers) => result,
+                result = batcher.serve_commands() => result,
+                result = batcher.serve_reads(queued_reads, answers) => result,
             }
         };
         (requests, task)
@@ -65,8 +73,20 @@ impl Requests {
     /// Replicates `command`, and returns its output.
     pub(crate) async fn propose(&self, command: KeyedCommand) -> Result<Encoded> {
         let (reply, output) = oneshot::channel();
-        drop(self.commands.send((command, reply)).await);
-        self.reply(output).await
+        let call = Call {
+            command,
+            reply,
+            started: host::now(),
+        };
+
+        let admission = self.commands.lock().push(call);
+        if let Err(refusal) = admission {
+            host::sleep(REFUSAL_DELAY.min(self.group.settings.request_timeout / 4)).await;
+            return Err(refusal);
+        }
+
+        self.command_queued.notify_one();
+        self.reply(output).await?
     }
 
     /// Waits until the state machine has applied every entry that was committed before this call.
@@ -83,66 +103,90 @@ impl Requests {
         }
     }
 
-    async fn serve_commands(&self, mut queue: mpsc::Receiver<QueuedCommand>) -> Result<()> {
+    async fn serve_commands(&self) -> Result<()> {
         let mut token = random_id()?;
         let mut disputed = self.group.disputed.subscribe();
         let mut announced_count = 0;
         loop {
             // A new dispute must reach the log even if this replica has no callers.
-            let first = tokio::select! {
+            let is_required = tokio::select! {
                 biased;
                 nodes = disputed.wait_for(|nodes| nodes.len() > announced_count) => {
                     announced_count = nodes.map_err(Error::failed)?.len();
-                    None
+                    true
                 }
-                Some(first) = queue.recv() => Some(first),
+                () = self.has_commands() => false,
             };
-            let has_dispute = first.is_none();
-
             self.group.leader_changed(NOBODY).await;
-            let (commands, replies) = take_batch(first, &mut queue);
-            if commands.is_empty() && !has_dispute {
-                continue;
-            }
 
-            token += 1;
-            let receipt = self.replicate(token, commands).await?;
-            for (reply, output) in replies.into_iter().zip(&receipt.outputs) {
-                let _ = reply.send(output.clone());
-            }
+            let apply_time = self.group.apply_cost.take();
+            let calls = self.commands.lock().take_batch(host::now(), apply_time);
+            self.replicate(&mut token, calls, is_required).await?;
+            self.commands.lock().finish_batch(host::now());
         }
     }
 
-    async fn replicate(&self, token: i64, mut commands: Vec<KeyedCommand>) -> Result<Arc<Receipt>> {
-        loop {
-            // A dispute is found within a batch, before its digests and their version are published.
-            let disputed = self.group.disputed.borrow().clone();
-            let is_current = |now: &Progress| disputed.is_empty() || now.divergence.is_some();
-            let progress = self.group.progressed(is_current).await;
+    async fn has_commands(&self) {
+        while self.commands.lock().is_empty() {
+            self.command_queued.notified().await;
+        }
+    }
 
-            let base = progress.applied;
-            let proposal = Proposal {
-                token,
-                base,
-                report: progress.report,
-                disputed,
-                commands,
-            };
-            let encoded = codec::encode(&proposal).map_err(Error::failed)?;
+    /// Returns the next proposal, as yet without its token and commands.
+    async fn empty_proposal(&self) -> Proposal {
+        // A dispute is found within a batch, before its digests and their version are published.
+        let disputed = self.group.disputed.borrow().clone();
+        let is_current = |now: &Progress| disputed.is_empty() || now.divergence.is_some();
+        let progress = self.group.progressed(is_current).await;
+
+        Proposal {
+            token: 0,
+            base: progress.applied,
+            report: progress.report,
+            disputed,
+            commands: Vec::new(),
+        }
+    }
+
+    /// Proposes `calls` and answers them. It gives up once all callers have, unless the proposal itself `is_required`.
+    ///
+    /// A retry omits the abandoned commands, but an earlier attempt may still arrive. All attempts therefore have the same
+    /// base, so that at most one takes effect, and different tokens, so that the receipt shows which.
+    async fn replicate(&self, token: &mut i64, calls: Vec<Call>, is_required: bool) -> Result<()> {
+        let mut batch = Batch::new(self.empty_proposal().await, calls);
+        loop {
+            *token += 1;
+            batch.begin_attempt(*token);
+            if batch.proposal.commands.is_empty() && !is_required {
+                return Ok(());
+            }
+
+            let encoded = codec::encode(&batch.proposal).map_err(Error::failed)?;
             let command = Command {
                 reads: false,
                 payloads: Seq::from([Payload::new(encoded.into_vec().into())]),
             };
+            let leader = self.submit(0, command);
 
-            let decided = self.group.progressed(|now| now.receipt.index > base);
-            let receipt = self.submit_until(0, command, decided).await?.receipt;
-            if receipt.token == token {
-                return Ok(receipt);
+            let base = batch.proposal.base;
+            let is_decided = |now: &Progress| now.receipt.index > base;
+            tokio::select! {
+                biased;
+                _ = self.group.progressed(is_decided) => {}
+                result = self.write_is_lost(leader) => result?,
             }
 
-            // A proposal from before this node's restart came first, so no copy of this one can take effect.
-            commands = proposal.commands;
+            let receipt = self.group.progress.borrow().receipt.clone();
+            if receipt.index <= base {
+                continue;
+            }
+            if batch.answer(&receipt) {
+                return Ok(());
+            }
+
+            // An abandoned proposal, or one from before a restart, came first. No attempt so far can take effect.
             self.read_barrier().await?;
+            batch.rebase(self.empty_proposal().await);
         }
     }
 
@@ -164,11 +208,11 @@ impl Requests {
                     }
                 }
             };
-            let command = Command {
-                reads: true,
-                payloads: Seq::new(),
+            let index = tokio::select! {
+                biased;
+                index = answered => index,
+                never = self.repeat_read(number) => match never {},
             };
-            let index = self.submit_until(number, command, answered).await?;
 
             self.group.progressed(|now| now.applied >= index).await;
             for reply in replies.drain(..) {
@@ -178,66 +222,56 @@ impl Requests {
         Ok(())
     }
 
-    /// Waits until a request that was submitted to `leader` has probably been lost.
-    async fn retry_is_due(&self, leader: i64, is_read: bool) -> Result<()> {
-        let timeout = self.group.settings.election_timeout;
-        let _ = host::timeout(timeout, self.group.leader_changed(leader)).await;
+    /// Waits until a write that was submitted to `leader` would have been applied, had it not been lost.
+    ///
+    /// A timeout alone would send copies of a write that is merely slow. A read follows the write over the same FIFO
+    /// links, so it takes as long as the links and the state machine need.
+    async fn write_is_lost(&self, leader: i64) -> Result<()> {
+        self.retry_is_due(leader).await;
 
-        // Each copy of a write takes room in the log, so a replica that merely lags catches up first.
-        if !is_read {
+        // The first read shows only that the leader has seen the write. In its window, that may wait behind one proposal
+        // of each member, and each further read waits for at least one of those.
+        let member_count = self.group.configuration.inspect(|now| now.members.len());
+        for _ in 0..=member_count {
+            let has_new_leader = self.group.leader.load() != leader;
             self.read_barrier().await?;
+
+            // A new leader serves reads only after it has committed all entries that it inherited.
+            if has_new_leader {
+                break;
+            }
         }
         Ok(())
     }
 
-    /// Submits a request to each new leader, and again after each election timeout, until `outcome` completes.
-    async fn submit_until<T>(
-        &self,
-        number: i64,
-        command: Command,
-        outcome: impl Future<Output = T>,
-    ) -> Result<T> {
-        let settings = &self.group.settings;
-        let request = Request {
-            client: settings.id,
-            number,
-            command,
-        };
-        let mut outcome = std::pin::pin!(outcome);
-
+    /// Submits the read `number` to each new leader, and again after each election timeout.
+    async fn repeat_read(&self, number: i64) -> Infallible {
         loop {
-            let leader = self.group.leader.load();
-            if leader != NOBODY {
-                let _ = self.server.try_send(request.clone());
-            }
-            tokio::select! {
-                biased;
-                outcome = &mut outcome => return Ok(outcome),
-                result = self.retry_is_due(leader, request.command.reads) => result?,
-            }
+            let command = Command {
+                reads: true,
+                payloads: Seq::new(),
+            };
+            let leader = self.submit(number, command);
+            self.retry_is_due(leader).await;
         }
     }
-}
 
-/// Takes the commands of one proposal, and drops those whose callers have given up.
-fn take_batch(
-    first: Option<QueuedCommand>,
-    queue: &mut mpsc::Receiver<QueuedCommand>,
-) -> (Vec<KeyedCommand>, Vec<oneshot::Sender<Encoded>>) {
-    let mut commands = Vec::new();
-    let mut replies = Vec::new();
-    let mut size = 0;
-
-    let queued = first
-        .into_iter()
-        .chain(std::iter::from_fn(|| queue.try_recv().ok()));
-    for ((key, command), reply) in queued.filter(|(_, reply)| !reply.is_closed()) {
-        size += command.len();
-        commands.push((key, command));
-        replies.push(reply);
-        if size >= MAX_PROPOSAL_BYTES {
-            break;
-        }
+    async fn retry_is_due(&self, leader: i64) {
+        let timeout = self.group.settings.election_timeout;
+        let _ = host::timeout(timeout, self.group.leader_changed(leader)).await;
     }
-    (commands, replies)
+
+    /// Hands a request to the server, which may lose it. Returns the known leader.
+    fn submit(&self, number: i64, command: Command) -> i64 {
+        let leader = self.group.leader.load();
+        if leader != NOBODY {
+            let client = self.group.settings.id;
+            let _ = self.server.try_send(Request {
+                client,
+                number,
+                command,
+            });
+        }
+        leader
+    }
 }

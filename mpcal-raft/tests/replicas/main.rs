@@ -2,6 +2,7 @@
 
 mod cluster;
 mod commands;
+mod congestion;
 mod disks;
 mod divergence;
 mod members;
