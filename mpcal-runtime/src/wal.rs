@@ -9,7 +9,7 @@
 //! archetypes that read them, and on to the cells and messages that those archetypes write.
 //!
 //! **Failure.** If an fsync fails, output that waits for it is never released, and the next use of a durable resource
-//! stops the node.
+//! stops the node. A compaction that lacks space or file descriptors is only postponed.
 //!
 //! **Schemas.** The log stores the schema of each resource. If a type has changed, a stored value is converted by field
 //! and variant name, [migrated](Wal::migrate) or refused.
@@ -26,6 +26,7 @@ mod entry;
 mod extent;
 mod files;
 mod format2;
+mod import;
 mod log_file;
 mod opaque_sets;
 mod read;
@@ -156,6 +157,11 @@ trait CompactingStorage: Storage {
 
     /// Returns `true` if a compaction is running or should be started.
     fn is_due(&self) -> bool {
+        false
+    }
+
+    /// Tells a running compaction to give up and free its space. Returns `false` if none has run since the last write.
+    fn cancel_compaction(&mut self) -> bool {
         false
     }
 
@@ -397,6 +403,21 @@ impl Wal {
     #[must_use]
     pub fn flushed(&self) -> u64 {
         self.0.flushed()
+    }
+
+    /// Waits until all critical sections that have committed so far are on disk.
+    ///
+    /// # Errors
+    /// Fails if the log fails first.
+    ///
+    /// # Cancel safety
+    /// This method is cancel safe.
+    pub async fn sync(&self) -> io::Result<()> {
+        if self.0.wait_flushed(self.0.committed()).await {
+            Ok(())
+        } else {
+            Err(io::Error::other(self.error().to_string()))
+        }
     }
 
     /// Returns the names of the stored values that no resource has open. Such a name may be misspelt in the program, or

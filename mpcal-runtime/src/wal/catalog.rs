@@ -158,6 +158,23 @@ impl Catalog {
             .clone()
     }
 
+    /// Adds an unclaimed value under a new `name`. `append` logs it, before a compaction can see it.
+    pub(super) fn insert(
+        &self,
+        name: &str,
+        content: Arc<ResourceContent>,
+        append: impl FnOnce(),
+    ) -> io::Result<()> {
+        let mut names = self.names.lock();
+        if names.claims.contains_key(name) || names.unclaimed.contains_key(name) {
+            return Err(name_in_use(name));
+        }
+
+        append();
+        names.unclaimed.insert(name.to_owned(), content);
+        Ok(())
+    }
+
     /// Returns `true` if an open resource owns `name`.
     pub(super) fn is_claimed(&self, name: &str) -> bool {
         self.names.lock().claims.contains_key(name)

@@ -72,6 +72,18 @@ pub(super) fn with_path(path: &Path) -> impl Fn(io::Error) -> io::Error + '_ {
     move |error| io::Error::new(error.kind(), format!("{}: {error}", path.display()))
 }
 
+/// Returns `true` if `error` reports a lack of space, memory or file descriptors, which may pass.
+pub(super) fn is_shortage(error: &io::Error) -> bool {
+    use io::ErrorKind::{OutOfMemory, QuotaExceeded, StorageFull};
+
+    // `ERROR_TOO_MANY_OPEN_FILES`, `ENFILE` and `EMFILE` have no `ErrorKind`.
+    let descriptor_codes: &[i32] = if cfg!(windows) { &[4] } else { &[23, 24] };
+    matches!(error.kind(), OutOfMemory | QuotaExceeded | StorageFull)
+        || error
+            .raw_os_error()
+            .is_some_and(|code| descriptor_codes.contains(&code))
+}
+
 impl LogFiles {
     pub(super) fn new(path: &Path) -> Self {
         Self {
@@ -141,12 +153,24 @@ impl LogFiles {
         Ok(numbers)
     }
 
-    /// Creates and syncs a file that holds only `header`.
+    /// Creates and syncs a file that holds only `header`. After a [shortage](is_shortage), the file is absent or empty.
     pub(super) fn create(&self, path: &Path, header: FileHeader) -> io::Result<ActiveSegment> {
         let mut file = self.disk.open(path, Access::Create)?;
-        file.write_all(&header.bytes())?;
-        file.sync()?;
-        self.sync()?;
+        let mut initialize = || {
+            file.write_all(&header.bytes())?;
+            file.sync()?;
+            self.sync()
+        };
+
+        if let Err(error) = initialize() {
+            if is_shortage(&error) {
+                // The log continues in the previous file, and recovery would ignore those records if this header
+                // survived. Truncating needs no further descriptor. Its failure must not pass for a shortage.
+                let emptied = file.set_length(0).and_then(|()| file.sync());
+                emptied.map_err(io::Error::other)?;
+            }
+            return Err(error);
+        }
         Ok(ActiveSegment {
             file,
             header,

@@ -9,7 +9,7 @@ use futures_util::FutureExt;
 use tokio::sync::oneshot::{self, error::TryRecvError};
 
 use super::compact::compact;
-use super::files::{ActiveSegment, LogFiles, OpenedLog};
+use super::files::{is_shortage, ActiveSegment, LogFiles, OpenedLog};
 use super::record::{FileHeader, FILE_HEADER_LEN};
 use super::watermark::WatermarkFile;
 use super::{BoxedFuture, CompactingStorage, Storage, WalConfig, WalInner};
@@ -19,6 +19,9 @@ use crate::host;
 /// The number of zero bytes that are preallocated after the records. Overwriting them leaves the file's length
 /// unchanged, so the fsync need not update that metadata.
 const PREALLOCATED_BYTES: u64 = 1 << 20;
+
+/// The number of attempts to start a postponed compaction while the log grows by `WalConfig::compact_at`.
+const ATTEMPTS_PER_THRESHOLD: u64 = 16;
 
 /// A test hook that is called before each step of a compaction.
 pub(super) type Observer = Arc<dyn Fn() + Send + Sync>;
@@ -38,6 +41,8 @@ pub(super) struct LogFile {
     /// The receiver for the result of the running compaction, or `None` if no compaction is running. A successful
     /// result is the length of the new snapshot.
     compaction: Option<oneshot::Receiver<io::Result<u64>>>,
+    /// The sender that makes the running compaction give up.
+    cancel: Option<oneshot::Sender<()>>,
     /// The sequence number of the last record that the log held when it was opened.
     opened_at: u64,
     /// The test hook that is called before each step of a compaction.
@@ -72,6 +77,7 @@ impl LogFile {
             bytes_since_snapshot,
             compaction_threshold,
             compaction: None,
+            cancel: None,
             opened_at,
             observer,
             watermark: None,
@@ -136,32 +142,51 @@ impl LogFile {
 
     fn start_compaction(&mut self, inner: &Arc<WalInner>) -> io::Result<()> {
         let requests = std::mem::take(&mut *inner.compaction_requests.lock());
-        let header = self.start_segment(inner.flushed())?;
+        let header = match self.start_segment(inner.flushed()) {
+            Err(error) if is_shortage(&error) => {
+                self.postpone(&error);
+                answer(requests, Err(&error));
+                return Ok(());
+            }
+            started => started?,
+        };
         self.bytes_since_snapshot = 0;
+
         let inner = inner.clone();
         let files = self.files.clone();
         let observer = self.observer.clone();
         let (done, compaction) = oneshot::channel();
         self.compaction = Some(compaction);
-        host::run_apart("wal-compact", async move {
+        let (cancel, cancelled) = oneshot::channel();
+        self.cancel = Some(cancel);
+
+        let spawned = host::run_apart("wal-compact", async move {
             let mut keep_going = || {
                 observer();
                 !inner.has_stopped()
             };
-            let result = AssertUnwindSafe(compact(&inner, &files, header, &mut keep_going))
-                .catch_unwind()
-                .await;
-            let result = result.unwrap_or_else(|panic| Err(io::Error::other(panic_text(&*panic))));
+            let compacted = AssertUnwindSafe(compact(&inner, &files, header, &mut keep_going));
+            let result = tokio::select! {
+                biased;
+                result = compacted.catch_unwind() => {
+                    result.unwrap_or_else(|panic| Err(io::Error::other(panic_text(&*panic))))
+                }
+                Ok(()) = cancelled => {
+                    let removed = files.remove(&files.temporary_path());
+                    removed.and(Err(io::ErrorKind::StorageFull.into()))
+                }
+            };
 
-            for request in requests {
-                let outcome = result
-                    .as_ref()
-                    .map_err(|error| io::Error::new(error.kind(), error.to_string()));
-                let _ = request.send(outcome.map(drop));
-            }
+            answer(requests, result.as_ref().map(|_| ()));
             // The receiver may have been dropped if the log is closed.
             let _ = done.send(result);
-        })
+        });
+
+        if let Err(error) = spawned {
+            self.compaction = None;
+            self.postpone(&error);
+        }
+        Ok(())
     }
 
     fn finish_compaction(&mut self, result: io::Result<u64>) {
@@ -170,6 +195,14 @@ impl LogFile {
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
             Err(error) => self.failed(&error.to_string()),
         }
+    }
+
+    /// Reports a compaction that could not start, and schedules the next attempt.
+    fn postpone(&mut self, error: &io::Error) {
+        let path = self.files.first().display();
+        tracing::warn!(%path, %error, "the compaction of the write-ahead log is postponed");
+        self.compaction_threshold =
+            self.bytes_since_snapshot + self.compact_at / ATTEMPTS_PER_THRESHOLD;
     }
 
     /// Handles a failed compaction: reports `error`, and doubles the log size that triggers the next attempt. The
@@ -181,13 +214,29 @@ impl LogFile {
     }
 }
 
+/// Passes the outcome of a compaction to the callers that have requested it.
+fn answer(requests: Vec<oneshot::Sender<io::Result<()>>>, outcome: Result<(), &io::Error>) {
+    for request in requests {
+        let _ =
+            request.send(outcome.map_err(|error| io::Error::new(error.kind(), error.to_string())));
+    }
+}
+
 impl Storage for LogFile {
     fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
         // A log of an older format stays readable by its release until its first record is appended.
         if self.active.header.older_format.is_some() && !bytes.is_empty() {
             self.start_segment(self.opened_at)?;
         }
-        self.active.file.write_all(bytes)?;
+        if let Err(error) = self.active.file.write_all(bytes) {
+            // A second attempt must overwrite the part that was written.
+            let rewound = self.active.file.seek(SeekFrom::Start(self.active.length));
+            return Err(if rewound.is_ok() {
+                error
+            } else {
+                io::Error::other(error)
+            });
+        }
         self.active.length += bytes.len() as u64;
         self.bytes_since_snapshot += bytes.len() as u64;
         let ahead = PREALLOCATED_BYTES.min(self.compact_at);
@@ -195,8 +244,13 @@ impl Storage for LogFile {
             self.allocated_length = self.active.length;
             // Preallocation does not pay after a large write, whose fsync is slow anyway.
             if (bytes.len() as u64) < ahead / 8 {
-                self.active.file.write_all(&vec![0; ahead as usize])?;
-                self.active.file.seek(SeekFrom::Start(self.active.length))?;
+                match self.active.file.write_all(&vec![0; ahead as usize]) {
+                    Err(error) if is_shortage(&error) => {}
+                    written => written?,
+                }
+                // The records are written, so an error must not lead to a second attempt.
+                let rewound = self.active.file.seek(SeekFrom::Start(self.active.length));
+                rewound.map_err(io::Error::other)?;
                 self.allocated_length += ahead;
             }
         }
@@ -237,6 +291,13 @@ impl CompactingStorage for LogFile {
 
     fn is_due(&self) -> bool {
         self.compaction.is_some() || self.bytes_since_snapshot >= self.compaction_threshold
+    }
+
+    fn cancel_compaction(&mut self) -> bool {
+        if let Some(cancel) = self.cancel.take() {
+            let _ = cancel.send(());
+        }
+        self.compaction.is_some()
     }
 
     fn join_compaction(&mut self) -> BoxedFuture<'_> {

@@ -16,6 +16,7 @@ use futures_util::FutureExt;
 use parking_lot::MutexGuard;
 use tokio::time::Instant;
 
+use super::files::is_shortage;
 use super::record::RecordBody;
 use super::{CompactingStorage, Wal, WalInner, WriteBuffer};
 use crate::base::error::panic_text;
@@ -55,11 +56,11 @@ impl WalWriter {
     /// batch's last record.
     async fn write(&mut self, log: &Arc<WalInner>, last: u64) -> io::Result<()> {
         let start = host::now();
-        self.storage.append(&self.bytes)?;
+        append(&mut *self.storage, &self.bytes).await?;
         host::pause().await;
         self.flush(log, last, start)?;
         self.storage.compact(log)?;
-        self.storage.append(&log.flush_marker())
+        append(&mut *self.storage, &log.flush_marker()).await
     }
 
     /// Writes and flushes the buffered records on the calling thread. Unlike [`write`](Self::write), it never yields
@@ -87,6 +88,17 @@ impl WalWriter {
         });
         log.progress.notify_waiters();
         Ok(())
+    }
+}
+
+/// Appends `bytes`. If a compaction has filled the disk, takes that space back, because only the compaction can wait.
+async fn append(storage: &mut dyn CompactingStorage, bytes: &[u8]) -> io::Result<()> {
+    match storage.append(bytes) {
+        Err(error) if is_shortage(&error) && storage.cancel_compaction() => {
+            storage.join_compaction().await;
+            storage.append(bytes)
+        }
+        result => result,
     }
 }
 

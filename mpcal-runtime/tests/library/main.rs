@@ -23,6 +23,7 @@ mod resources;
 mod rings;
 mod schema_edits;
 mod serializability;
+mod shortages;
 #[cfg(feature = "signatures")]
 mod signed;
 mod stepper;
