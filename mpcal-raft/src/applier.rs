@@ -44,8 +44,7 @@ impl<S: StateMachine> Applier<S> {
     /// Recovers the state machine from the group's snapshot, if it has one.
     pub(crate) async fn open(group: &Arc<Group>) -> Result<Self> {
         // Otherwise, a type that cannot read its own snapshots would fail only after the log has been compacted.
-        let initial = codec::encode(&S::default()).map_err(Error::failed)?;
-        codec::decode::<S>(&initial)
+        codec::encode_checked(&S::default())
             .map_err(|reason| Error::Invalid(format!("the serialized state {reason}")))?;
 
         let labels = group.labels();
@@ -62,6 +61,7 @@ impl<S: StateMachine> Applier<S> {
         };
 
         applier.restore(&group.machine.load()).await?;
+        applier.publish();
         Ok(applier)
     }
 
@@ -160,8 +160,8 @@ impl<S: StateMachine> Applier<S> {
             }
         })?;
 
-        digest.append(Digest::of(&output).map_err(Error::failed)?);
-        codec::encode(&output).map_err(Error::failed)
+        digest.append(Digest::for_audit(&output, S::ORDERED_DIGESTS));
+        Ok(codec::encode_output(&output))
     }
 
     fn incompatible(&self, reason: &str) -> Error {
@@ -213,7 +213,7 @@ impl<S: StateMachine> Applier<S> {
 
     async fn digest_state(&mut self) -> Result<()> {
         let state = self.state.clone();
-        let job = move || Digest::of(&*state.read()).map_err(Error::failed);
+        let job = move || Ok(Digest::for_audit(&*state.read(), S::ORDERED_DIGESTS));
 
         let digest = if self.audit.state_bytes <= MAX_INLINE_BYTES {
             job()?

@@ -4,14 +4,15 @@
 //! origin's digests, which the other replicas compare with their own. So does the origin when it replays its log.
 //!
 //! One difference does not show which replica is wrong, so the finder only enters a dispute in the log. A replica stops
-//! once its disputes leave no majority that could agree with it. One faulty member of three thus stops only itself,
-//! unless another has installed its snapshot.
+//! once its disputes leave no majority that could agree with it. One faulty member of three thus stops only itself.
+//! Until a dispute is decided, neither side sends a snapshot.
 
 use std::collections::VecDeque;
 
 use serde::{Deserialize, Serialize};
 
 use crate::digest::Digest;
+use crate::versions::{Announcement, FORMAT};
 
 /// The number of digests of each kind that a replica keeps.
 const RETAINED_DIGESTS: usize = 256;
@@ -21,14 +22,26 @@ const REPORTED_ENTRIES: usize = 16;
 const LOG_PER_STATE: u64 = 8;
 const MIN_PERIOD_BYTES: u64 = 1024;
 
-/// A replica's latest digests.
+/// A replica's versions and latest digests.
 #[derive(Clone, Copy, Default, Serialize, Deserialize)]
 pub(crate) struct Report {
     pub version: u32,
+    /// Release 0.1.3 omits this field, and ignores it.
+    #[serde(default)]
+    format: u8,
     /// The first and last index of some entries, and the digest of their outputs.
     outputs: Option<(i64, i64, u64)>,
     /// An index, and the digest of the state after that entry.
     state: Option<(i64, u64)>,
+}
+
+impl Report {
+    pub(crate) fn announcement(&self) -> Announcement {
+        Announcement {
+            version: self.version,
+            format: self.format,
+        }
+    }
 }
 
 /// The recent digests of one replica, each with its log index.
@@ -75,6 +88,7 @@ impl Audit {
         let range = first.zip(self.outputs.back());
         Report {
             version: self.version,
+            format: FORMAT,
             outputs: range.map(|((first, _), (last, _))| (*first, *last, self.sum(*first, *last))),
             state: self.states.back().copied(),
         }

@@ -1,27 +1,120 @@
-//! The encoding of the user's types: MessagePack with the names of fields and variants, as for a model's opaque values.
+//! The encoding of the user's types, and the checks that a written value can be read.
 //!
+//! A value is MessagePack with the names of fields and variants, if it reads back unchanged that way. Otherwise it has the
+//! [`extended`] encoding, after a byte that MessagePack reserves, so that release 0.1.3 cannot take it for another value.
 //! Like the write-ahead log, decoding refuses a stored field that the type lacks, rather than discard data.
+//!
+//! An error of type `String` continues a sentence that starts with the value, such as "the command".
 
+mod buffered_fields;
+mod extended;
+mod fingerprint;
+#[cfg(test)]
+mod tests;
+mod tree;
 mod unknown_fields;
 
 use std::any::type_name;
 use std::fmt::Display;
-use std::io::{self, Read, Write};
+use std::io::{self, BufRead, Cursor, Read, Seek, SeekFrom, Write};
 
 use serde::de::DeserializeOwned;
 use serde::{Deserializer, Serialize};
 
+use self::buffered_fields::Histogram;
+pub(crate) use self::fingerprint::Fingerprint;
+use self::tree::Tree;
+use crate::error::Error;
+
+/// The byte that starts no MessagePack value.
+const RESERVED: u8 = 0xc1;
+/// The start of a value in the extended encoding.
+const EXTENDED: [u8; 2] = [RESERVED, 1];
+/// The start of the text that replaces an output which cannot be encoded.
+const NO_OUTPUT: [u8; 2] = [RESERVED, 0];
+
 /// An encoded value.
 pub(crate) type Encoded = serde_bytes::ByteBuf;
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Encoding {
+    /// MessagePack that every release reads.
+    Plain,
+    /// MessagePack in which a map has keys such as tuples or bytes. Release 0.1.3 cannot read those.
+    CompoundKeys,
+    Extended,
+}
+
+impl Encoding {
+    /// Returns the encodings to try for a value, in order.
+    pub(crate) fn candidates(value: Fingerprint) -> [Self; 2] {
+        if value.has_compound_keys() {
+            [Self::CompoundKeys, Self::Extended]
+        } else {
+            [Self::Plain, Self::Extended]
+        }
+    }
+
+    /// Returns the format level that a reader needs.
+    pub(crate) fn format(self) -> u8 {
+        match self {
+            Self::Plain => 0,
+            Self::CompoundKeys | Self::Extended => 1,
+        }
+    }
+}
+
+/// Encodes one of this crate's own types, without reading it back.
 pub(crate) fn encode<T: Serialize>(value: &T) -> io::Result<Encoded> {
+    encode_as(value, Encoding::Plain)
+}
+
+fn encode_as<T: Serialize>(value: &T, encoding: Encoding) -> io::Result<Encoded> {
     let mut bytes = Vec::with_capacity(64);
-    write(&mut bytes, value)?;
+    write_as(&mut bytes, value, encoding)?;
     Ok(bytes.into())
 }
 
-pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
-    deserialize_all(&mut rmp_serde::Deserializer::from_read_ref(bytes))
+/// Encodes `value` in the first encoding from which it reads back unchanged.
+pub(crate) fn encode_checked<T: Serialize + DeserializeOwned>(
+    value: &T,
+) -> Result<(Encoded, Encoding), String> {
+    let expected = Fingerprint::of(value)?;
+    let attempt = |encoding| {
+        let bytes =
+            encode_as(value, encoding).map_err(|error| format!("cannot be encoded: {error}"))?;
+        Reading::<T>::of_bytes(&bytes)?.compare(expected)?;
+        Ok((bytes, encoding))
+    };
+
+    let [first, second] = Encoding::candidates(expected);
+    attempt(first).or_else(|_| attempt(second))
+}
+
+/// Encodes an output, or else the reason why that fails. Its command is committed, so only the caller gets the error.
+pub(crate) fn encode_output<T: Serialize + DeserializeOwned>(output: &T) -> Encoded {
+    match encode_checked(output) {
+        Ok((bytes, _)) => bytes,
+        Err(reason) => [&NO_OUTPUT, reason.as_bytes()].concat().into(),
+    }
+}
+
+pub(crate) fn decode_output<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> Result<T, Error> {
+    let output = match bytes.strip_prefix(&NO_OUTPUT) {
+        Some(reason) => Err(String::from_utf8_lossy(reason).into_owned()),
+        None => decode(bytes),
+    };
+    output.map_err(|reason| {
+        Error::Incompatible(format!(
+            "the command has taken effect, but its output {reason}"
+        ))
+    })
+}
+
+pub(crate) fn decode<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
+    let mut source = Cursor::new(bytes);
+    source.set_position(bytes.len() as u64);
+    Reading::of_bytes(bytes)?.into_complete(&mut source, 0)
 }
 
 /// Decodes one of this crate's own types, without the cost of looking for unknown fields.
@@ -29,6 +122,7 @@ pub(crate) fn decode_own<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String>
     rmp_serde::from_slice(bytes).map_err(mismatch::<T>)
 }
 
+/// Writes one of this crate's own types.
 pub(crate) fn write<T: Serialize>(writer: &mut impl Write, value: &T) -> io::Result<()> {
     rmp_serde::encode::write_named(writer, value).map_err(|error| match error {
         rmp_serde::encode::Error::InvalidValueWrite(error) => error.into(),
@@ -39,95 +133,158 @@ pub(crate) fn write<T: Serialize>(writer: &mut impl Write, value: &T) -> io::Res
     })
 }
 
-pub(crate) fn read<T: DeserializeOwned>(reader: &mut impl Read) -> Result<T, String> {
-    deserialize_all(&mut rmp_serde::Deserializer::new(reader))
+/// Writes a value, which the caller must then [`verify`].
+pub(crate) fn write_as<T: Serialize>(
+    writer: &mut impl Write,
+    value: &T,
+    encoding: Encoding,
+) -> io::Result<()> {
+    match encoding {
+        Encoding::Plain | Encoding::CompoundKeys => write(writer, value),
+        Encoding::Extended => {
+            writer.write_all(&EXTENDED)?;
+            value
+                .serialize(&mut extended::Writer::new(writer))
+                .map_err(|error| error.0)
+        }
+    }
 }
 
-fn deserialize_all<'de, T: DeserializeOwned>(source: impl Deserializer<'de>) -> Result<T, String> {
-    let (value, unknown) = unknown_fields::deserialize(source).map_err(mismatch::<T>)?;
+/// Fails unless the next value of `reader` is a `T` with the `expected` fingerprint.
+pub(crate) fn verify<T: Serialize + DeserializeOwned>(
+    reader: &mut impl BufRead,
+    expected: Fingerprint,
+) -> Result<(), String> {
+    Reading::<T>::of_stream(reader)?.compare(expected)
+}
 
-    match unknown {
-        None => Ok(value),
-        Some(field) => Err(mismatch::<T>(format!(
-            "the field `{field}` would be lost (to discard it, declare it with `#[serde(default, skip_serializing)]`)"
-        ))),
+pub(crate) fn read<T: Serialize + DeserializeOwned>(
+    reader: &mut (impl BufRead + Seek),
+) -> Result<T, String> {
+    let start = reader.stream_position().map_err(mismatch::<T>)?;
+    Reading::of_stream(reader)?.into_complete(reader, start)
+}
+
+/// A decoded value that has skipped no field, unless serde's buffer hid that.
+struct Reading<T> {
+    value: T,
+    encoding: Encoding,
+    is_buffered: bool,
+}
+
+impl<T: Serialize + DeserializeOwned> Reading<T> {
+    fn of_bytes(mut bytes: &[u8]) -> Result<Self, String> {
+        if bytes.first() == Some(&RESERVED) {
+            return Self::of_extended(&mut bytes);
+        }
+        Self::new(
+            &mut rmp_serde::Deserializer::from_read_ref(bytes),
+            Encoding::Plain,
+        )
     }
+
+    fn of_stream(reader: &mut impl BufRead) -> Result<Self, String> {
+        if reader.fill_buf().map_err(mismatch::<T>)?.first() == Some(&RESERVED) {
+            return Self::of_extended(reader);
+        }
+        Self::new(&mut rmp_serde::Deserializer::new(reader), Encoding::Plain)
+    }
+
+    fn of_extended(reader: &mut dyn BufRead) -> Result<Self, String> {
+        let mut prefix = [0; 2];
+        reader.read_exact(&mut prefix).map_err(mismatch::<T>)?;
+        if prefix != EXTENDED {
+            return Err("was encoded by a newer release of mpcal-raft".to_owned());
+        }
+        Self::new(&mut extended::Reader::new(reader), Encoding::Extended)
+    }
+
+    fn new<'de>(source: impl Deserializer<'de>, encoding: Encoding) -> Result<Self, String> {
+        let (value, findings) = unknown_fields::deserialize(source).map_err(mismatch::<T>)?;
+        match findings.unknown {
+            Some(field) => Err(lost::<T>(&field)),
+            None => Ok(Self {
+                value,
+                encoding,
+                is_buffered: findings.is_buffered,
+            }),
+        }
+    }
+
+    fn compare(self, expected: Fingerprint) -> Result<(), String> {
+        if Fingerprint::of(&self.value)? == expected {
+            return Ok(());
+        }
+        Err(format!(
+            "would be read back as another `{}`: check serde attributes such as `untagged`, `default` and \
+             `skip_serializing_if`",
+            type_name::<T>()
+        ))
+    }
+
+    /// Returns the value, unless it lacks a field that `source` has between `start` and its position.
+    fn into_complete(self, source: &mut (impl Read + Seek), start: u64) -> Result<T, String> {
+        if self.is_buffered {
+            let stored = self
+                .stored_if_changed(source, start)
+                .map_err(mismatch::<T>)?;
+            if let Some(field) = stored.and_then(|stored| self.dropped_field(stored)) {
+                return Err(lost::<T>(&field));
+            }
+        }
+        Ok(self.value)
+    }
+
+    /// Returns the stored bytes if the value would now be written differently, as it is after a change of its type.
+    fn stored_if_changed(
+        &self,
+        source: &mut (impl Read + Seek),
+        start: u64,
+    ) -> io::Result<Option<Vec<u8>>> {
+        // A variant that is kept only for old data may refuse to be serialized.
+        let mut rewritten = Histogram::new();
+        if write_as(&mut rewritten, &self.value, self.encoding).is_err() {
+            return Ok(None);
+        }
+
+        let length = source.stream_position()? - start;
+        let mut copy_to = |sink: &mut dyn Write| {
+            source.seek(SeekFrom::Start(start))?;
+            io::copy(&mut source.take(length), sink)
+        };
+        let mut stored = Histogram::new();
+        copy_to(&mut stored)?;
+        if stored == rewritten {
+            return Ok(None);
+        }
+
+        let mut bytes = Vec::new();
+        copy_to(&mut bytes)?;
+        Ok(Some(bytes))
+    }
+
+    fn dropped_field(&self, stored: Vec<u8>) -> Option<String> {
+        let parse = |bytes: Vec<u8>| Some(Reading::<Tree>::of_bytes(&bytes).ok()?.value);
+        let stored = parse(stored)?;
+        let rewritten = parse(encode_as(&self.value, self.encoding).ok()?.into_vec())?;
+
+        let expected = Fingerprint::of(&self.value).ok()?;
+        buffered_fields::find_dropped(stored, rewritten, &|tree| {
+            encode_as(tree, self.encoding).is_ok_and(|bytes| {
+                Self::of_bytes(&bytes)
+                    .and_then(|other| other.compare(expected))
+                    .is_ok()
+            })
+        })
+    }
+}
+
+fn lost<T>(field: &str) -> String {
+    mismatch::<T>(format!(
+        "the field `{field}` would be lost (to discard it, declare it with `#[serde(default, skip_serializing)]`)"
+    ))
 }
 
 fn mismatch<T>(error: impl Display) -> String {
     format!("cannot be read as a `{}`: {error}", type_name::<T>())
-}
-
-#[cfg(test)]
-mod tests {
-    use std::collections::{BTreeMap, BTreeSet};
-    use std::fmt::Debug;
-    use std::net::IpAddr;
-
-    use serde::Deserialize;
-
-    use super::*;
-
-    #[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-    enum Key<T> {
-        Unit,
-        Newtype(T),
-        Tuple(u8, T),
-        Struct { first: u8, inner: T },
-    }
-
-    fn assert_is_key<K: Debug + Ord + Serialize + DeserializeOwned>(key: K) {
-        let map = BTreeMap::from([(key, 1)]);
-        let bytes = encode(&map).unwrap();
-        assert_eq!(decode(&bytes).as_ref(), Ok(&map));
-        assert_eq!(read(&mut &bytes[..]), Ok(map));
-    }
-
-    #[test]
-    fn a_map_can_have_keys_of_any_type() {
-        assert_is_key(vec![4_u8, 255]);
-        assert_is_key(Encoded::from([255, 0]));
-        assert_is_key(('é', true, i128::MIN, Some(String::new())));
-        assert_is_key(u128::MAX);
-        assert_is_key(());
-        assert_is_key(None::<u8>);
-        assert_is_key(IpAddr::from([127, 0, 0, 1]));
-        assert_is_key(BTreeMap::from([(BTreeSet::from([1]), 2)]));
-        for key in [
-            Key::Unit,
-            Key::Newtype(1),
-            Key::Tuple(1, 2),
-            Key::Struct { first: 1, inner: 2 },
-        ] {
-            assert_is_key(key);
-        }
-    }
-
-    #[test]
-    fn an_unknown_field_is_found_in_keys_and_values() {
-        #[derive(PartialEq, Eq, PartialOrd, Ord, Serialize)]
-        struct Old {
-            note: u8,
-        }
-        #[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
-        struct New {}
-
-        let old = || Key::Struct {
-            first: 1,
-            inner: vec![Some(Old { note: 2 })],
-        };
-        type Nested = Key<Vec<Option<New>>>;
-
-        let in_key = encode(&BTreeMap::from([(old(), 1)])).unwrap();
-        let in_value = encode(&BTreeMap::from([((1, 2), old())])).unwrap();
-        for error in [
-            decode::<BTreeMap<Nested, u8>>(&in_key).unwrap_err(),
-            decode::<BTreeMap<(u8, u8), Nested>>(&in_value).unwrap_err(),
-        ] {
-            assert!(
-                error.contains("the field `inner.note` would be lost"),
-                "{error}"
-            );
-        }
-    }
 }

@@ -1,9 +1,10 @@
-//! A structural hash of any serializable value, which also finds the values that MessagePack cannot represent.
+//! A structural hash of any serializable value. Replicas of different releases compare it, so it must not change.
 //!
-//! The hash ignores the order of a sequence's or a map's elements, because equal hash tables serialize in different orders.
+//! By default, the hash ignores the order of a sequence's or a map's elements, because equal hash tables serialize in
+//! different orders.
 
 use serde::de::value::Error;
-use serde::ser::{self, Error as _, Serialize, Serializer};
+use serde::ser::{self, Serialize, Serializer};
 
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Digest {
@@ -11,12 +12,33 @@ pub(crate) struct Digest {
     /// The approximate size of the value, in bytes.
     pub length: u64,
     is_nil: bool,
+    is_ordered: bool,
 }
 
 impl Digest {
-    /// Hashes `value`. Fails if it contains a `Some` that would be read back as `None`.
-    pub(crate) fn of(value: &(impl Serialize + ?Sized)) -> Result<Self, Error> {
-        value.serialize(Self::default())
+    /// Hashes `value`. All values that cannot be serialized have the same digest.
+    pub(crate) fn for_audit(value: &(impl Serialize + ?Sized), is_ordered: bool) -> Self {
+        value.serialize(Self::empty(is_ordered)).unwrap_or_default()
+    }
+
+    fn empty(is_ordered: bool) -> Self {
+        Self {
+            is_ordered,
+            ..Self::default()
+        }
+    }
+
+    /// Hashes a part of this digest's value.
+    fn part(self, value: &(impl Serialize + ?Sized)) -> Result<Self, Error> {
+        value.serialize(Self::empty(self.is_ordered))
+    }
+
+    fn add_element(&mut self, element: Self) {
+        if self.is_ordered {
+            self.append(element);
+        } else {
+            self.insert(element);
+        }
     }
 
     /// Adds a part whose position matters.
@@ -67,7 +89,7 @@ impl Serializer for Digest {
         Ok(Self {
             sum: xxhash_rust::xxh3::xxh3_64(bytes),
             length: bytes.len() as u64 + 1,
-            is_nil: false,
+            ..self
         })
     }
 
@@ -88,16 +110,14 @@ impl Serializer for Digest {
             sum: 1,
             length: 1,
             is_nil: true,
+            ..self
         })
     }
 
     fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Result<Self, Error> {
-        let digest = Self::of(value)?;
+        let mut digest = self.part(value)?;
         if digest.is_nil {
-            return Err(Error::custom(format!(
-                "this `Some` of an `Option<{}>` would be read back as `None`: use an enum or a `bool` instead",
-                std::any::type_name::<T>()
-            )));
+            digest.sum = mix(digest.sum);
         }
         Ok(digest)
     }
@@ -111,7 +131,7 @@ impl Serializer for Digest {
     }
 
     fn serialize_unit_variant(self, _: &str, _: u32, variant: &str) -> Result<Self, Error> {
-        Self::of(variant)
+        self.part(variant)
     }
 
     fn serialize_newtype_struct<T: Serialize + ?Sized>(
@@ -119,7 +139,7 @@ impl Serializer for Digest {
         _: &str,
         value: &T,
     ) -> Result<Self, Error> {
-        Self::of(value)
+        self.part(value)
     }
 
     fn serialize_newtype_variant<T: Serialize + ?Sized>(
@@ -129,7 +149,7 @@ impl Serializer for Digest {
         variant: &str,
         value: &T,
     ) -> Result<Self, Error> {
-        Self::of(&(variant, value))
+        self.part(&(variant, value))
     }
 
     fn serialize_seq(self, _: Option<usize>) -> Result<Self, Error> {
@@ -151,11 +171,14 @@ impl Serializer for Digest {
         variant: &str,
         _: usize,
     ) -> Result<Self, Error> {
-        Self::of(variant)
+        self.part(variant)
     }
 
     fn serialize_map(self, _: Option<usize>) -> Result<MapDigest, Error> {
-        Ok(MapDigest::default())
+        Ok(MapDigest {
+            map: self,
+            entry: self,
+        })
     }
 
     fn serialize_struct(self, _: &str, _: usize) -> Result<Self, Error> {
@@ -169,7 +192,7 @@ impl Serializer for Digest {
         variant: &str,
         _: usize,
     ) -> Result<Self, Error> {
-        Self::of(variant)
+        self.part(variant)
     }
 }
 
@@ -181,8 +204,8 @@ macro_rules! compound {
 
             fn $method<T: Serialize + ?Sized>(&mut self, $($name: &str,)? value: &T) -> Result<(), Error> {
                 let mut part = Self::default();
-                $(part.append(Self::of($name)?);)?
-                part.append(Self::of(value)?);
+                $(part.append(self.part($name)?);)?
+                part.append(self.part(value)?);
                 self.$add(part);
                 Ok(())
             }
@@ -194,14 +217,13 @@ macro_rules! compound {
     };
 }
 
-compound!(SerializeSeq, serialize_element(), insert);
+compound!(SerializeSeq, serialize_element(), add_element);
 compound!(SerializeTuple, serialize_element(), append);
 compound!(SerializeTupleStruct, serialize_field(), append);
 compound!(SerializeTupleVariant, serialize_field(), append);
 compound!(SerializeStruct, serialize_field(name), insert);
 compound!(SerializeStructVariant, serialize_field(name), insert);
 
-#[derive(Default)]
 pub(crate) struct MapDigest {
     map: Digest,
     entry: Digest,
@@ -212,13 +234,13 @@ impl ser::SerializeMap for MapDigest {
     type Error = Error;
 
     fn serialize_key<T: Serialize + ?Sized>(&mut self, key: &T) -> Result<(), Error> {
-        self.entry = Digest::of(key)?;
+        self.entry = self.map.part(key)?;
         Ok(())
     }
 
     fn serialize_value<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), Error> {
-        self.entry.append(Digest::of(value)?);
-        self.map.insert(self.entry);
+        self.entry.append(self.map.part(value)?);
+        self.map.add_element(self.entry);
         Ok(())
     }
 
@@ -234,8 +256,24 @@ mod tests {
     use super::*;
 
     #[test]
+    fn only_an_ordered_digest_notices_a_permuted_list() {
+        let sum = |list: [u8; 2], is_ordered| {
+            let nested = BTreeMap::from([(1, Some(Ok::<_, ()>(list.to_vec())))]);
+            Digest::for_audit(&nested, is_ordered).sum
+        };
+        assert_eq!(sum([1, 2], false), sum([2, 1], false));
+        assert_ne!(sum([1, 2], true), sum([2, 1], true));
+    }
+
+    #[test]
+    fn some_none_differs_from_none() {
+        let sum = |value: Option<Option<u8>>| Digest::for_audit(&value, false).sum;
+        assert_ne!(sum(None), sum(Some(None)));
+    }
+
+    #[test]
     fn swapped_values_change_the_digest() {
-        let sum = |entries| Digest::of(&BTreeMap::from(entries)).unwrap().sum;
+        let sum = |entries| Digest::for_audit(&BTreeMap::from(entries), false).sum;
         assert_ne!(sum([(1, 3), (2, 4)]), sum([(1, 4), (2, 3)]));
     }
 }

@@ -7,11 +7,12 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::audit::Report;
-use crate::codec::Encoded;
+use crate::codec::{Encoded, Encoding};
 use crate::model::Configuration;
+use crate::versions::{Record, Versions};
 
 /// The number of idempotency keys that a group remembers. All members must agree on it.
 const MAX_KEYS: usize = 100_000;
@@ -29,7 +30,7 @@ pub(crate) struct Proposal {
     /// The last index that the origin had applied.
     pub base: i64,
     pub report: Report,
-    /// The nodes whose digests the origin has found to differ from its own.
+    /// The nodes whose digests the origin has found to differ from its own, and any new [announcement](crate::versions).
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub disputed: BTreeSet<i64>,
     pub commands: Vec<KeyedCommand>,
@@ -59,19 +60,119 @@ pub(crate) struct Membership {
     pub index: i64,
     pub members: BTreeMap<u64, Member>,
     pub removed: BTreeSet<u64>,
+    /// This field and the next are stored in [`Ledger::records`].
+    #[serde(skip)]
+    pub versions: Versions,
+    /// The version of the state machine, and two nodes whose results differed in it. Each pair appears in both orders.
+    #[serde(skip)]
+    disputes: BTreeSet<Record>,
 }
 
-#[derive(Default, Serialize, Deserialize)]
+impl Membership {
+    /// Fails unless every member reads data of `version` in `encoding`. The error continues a sentence about that data.
+    pub(crate) fn check_readable(&self, version: u32, encoding: Encoding) -> Result<(), String> {
+        let ids = self.members.keys().map(|id| id.cast_signed());
+
+        let is_older = |id: &i64| self.versions.of(*id).is_some_and(|known| known < version);
+        let older: Vec<_> = ids.clone().filter(is_older).collect();
+        if !older.is_empty() {
+            return Err(format!(
+                "needs `VERSION` {version}, which the members {older:?} have not announced: upgrade or remove them"
+            ));
+        }
+
+        let format = |id| {
+            self.versions
+                .announcement(id)
+                .map_or(0, |known| known.format)
+        };
+        let older: Vec<_> = ids.filter(|id| format(*id) < encoding.format()).collect();
+        if !older.is_empty() {
+            return Err(format!(
+                "has a value that mpcal-raft 0.1.3 cannot read, such as `Some(None)` or a map with compound keys, and \
+                 the members {older:?} have not announced a later release: start, upgrade or remove them"
+            ));
+        }
+        Ok(())
+    }
+
+    /// Returns `true` if the group knows the versions in `report` as those of the node `id`.
+    pub(crate) fn has_announced(&self, id: i64, report: &Report) -> bool {
+        self.versions.announcement(id) == Some(report.announcement())
+    }
+
+    /// Returns `true` if the node `id` must make a proposal, even without commands, to announce its versions.
+    pub(crate) fn lacks_announcement(&self, id: i64, report: &Report) -> bool {
+        self.members.contains_key(&id.cast_unsigned()) && !self.has_announced(id, report)
+    }
+
+    /// Completes the set `disputed` for a proposal of the node `id`.
+    pub(crate) fn with_announcement(
+        &self,
+        id: i64,
+        report: &Report,
+        base: i64,
+        mut disputed: BTreeSet<i64>,
+    ) -> BTreeSet<i64> {
+        if !self.has_announced(id, report) {
+            disputed.insert(report.announcement().id(base));
+        }
+        disputed
+    }
+
+    /// Returns `true` if the node `id` differs from a member that may be right. `found` holds the nodes from which it
+    /// has found itself to differ, which the log may not show yet.
+    pub(crate) fn is_disputed(&self, version: u32, id: i64, found: &BTreeSet<i64>) -> bool {
+        let members = self.members.keys().map(|other| other.cast_signed());
+        members
+            .filter(|other| found.contains(other) || self.disputes.contains(&(version, id, *other)))
+            .any(|other| self.outvoting(version, other).is_none())
+            || self.outvoting(version, id).is_some()
+    }
+
+    fn outvoting(&self, version: u32, id: i64) -> Option<Vec<u64>> {
+        let members = self.members.iter();
+        let voters = members.filter_map(|(id, member)| member.is_voter.then_some(*id));
+        let differs = |voter: &u64| self.disputes.contains(&(version, id, voter.cast_signed()));
+
+        let opponents: Vec<_> = voters.clone().filter(differs).collect();
+        (!opponents.is_empty() && 2 * opponents.len() >= voters.count()).then_some(opponents)
+    }
+}
+
+#[derive(Clone, Default, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub(crate) struct Ledger {
     pub membership: Arc<Membership>,
     pub receipts: BTreeMap<i64, Arc<Receipt>>,
-    outputs: BTreeMap<u128, Encoded>,
+    outputs: BTreeMap<u128, Arc<Encoded>>,
     /// The keys of `outputs`, oldest first.
     keys: VecDeque<u128>,
     output_bytes: usize,
-    /// The version of the state machine, and two nodes whose results differed in it. Each pair appears in both orders.
-    #[serde(default)]
-    disputes: BTreeSet<(u32, i64, i64)>,
+    /// The stored form of the membership's disputes and versions.
+    #[serde(default, rename = "disputes")]
+    records: BTreeSet<Record>,
+}
+
+impl Serialize for Ledger {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        Self::serialize(self, serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for Ledger {
+    fn deserialize<D: Deserializer<'de>>(source: D) -> Result<Self, D::Error> {
+        let mut ledger = Self::deserialize(source)?;
+        let records = ledger.records.iter().copied();
+        let (disputes, versions): (Vec<_>, _) =
+            records.partition(|(_, id, other)| *id > 0 && *other > 0);
+
+        // Settling waits for the snapshot's version, which a ledger of release 0.1.3 lacks.
+        let membership = Arc::make_mut(&mut ledger.membership);
+        membership.disputes = disputes.into_iter().collect();
+        membership.versions = Versions::from_records(versions);
+        Ok(ledger)
+    }
 }
 
 impl Ledger {
@@ -82,26 +183,54 @@ impl Ledger {
             .is_none_or(|last| last.index <= proposal.base)
     }
 
+    /// Records the disputes and the versions that the node `origin` reports in an admitted proposal.
     pub(crate) fn record_disputes(&mut self, origin: i64, proposal: &Proposal) {
-        let version = proposal.report.version;
-        for other in proposal.disputed.iter().filter(|other| **other != origin) {
-            self.disputes
+        let announcement = proposal.report.announcement();
+        if proposal.disputed.is_empty() && self.membership.versions.knows(origin, announcement) {
+            return;
+        }
+
+        let membership = Arc::make_mut(&mut self.membership);
+        membership.versions.record(origin, announcement);
+
+        let version = announcement.version;
+        for other in proposal
+            .disputed
+            .range(1..)
+            .filter(|other| **other != origin)
+        {
+            membership
+                .disputes
                 .extend([(version, origin, *other), (version, *other, origin)]);
         }
+        self.settle();
+    }
+
+    /// Notes that this ledger is from a snapshot of `version`.
+    pub(crate) fn assume_version(&mut self, version: u32) {
+        Arc::make_mut(&mut self.membership).versions.assume(version);
+        self.settle();
+    }
+
+    /// Updates the agreed version and the records after a change of the membership.
+    fn settle(&mut self) {
+        let Membership {
+            members,
+            versions,
+            disputes,
+            ..
+        } = Arc::make_mut(&mut self.membership);
+        versions.settle(members.keys().map(|id| id.cast_signed()));
+        self.records = disputes.iter().copied().chain(versions.records()).collect();
     }
 
     /// Returns the voters whose results differ from those of the node `id`, or `None` if the others are a majority.
     pub(crate) fn outvoting(&self, version: u32, id: i64) -> Option<Vec<u64>> {
-        let members = self.membership.members.iter();
-        let voters = members.filter_map(|(id, member)| member.is_voter.then_some(*id));
-        let differs = |voter: &u64| self.disputes.contains(&(version, id, voter.cast_signed()));
-
-        let opponents: Vec<_> = voters.clone().filter(differs).collect();
-        (!opponents.is_empty() && 2 * opponents.len() >= voters.count()).then_some(opponents)
+        self.membership.outvoting(version, id)
     }
 
     pub(crate) fn output_for(&self, key: u128) -> Option<&Encoded> {
-        self.outputs.get(&key)
+        self.outputs.get(&key).map(Arc::as_ref)
     }
 
     pub(crate) fn remember(&mut self, key: u128, output: Encoded) {
@@ -117,7 +246,7 @@ impl Ledger {
         }
 
         self.keys.push_back(key);
-        self.outputs.insert(key, output);
+        self.outputs.insert(key, Arc::new(output));
     }
 
     pub(crate) fn reconfigure(&mut self, configuration: &Configuration) {
@@ -135,5 +264,6 @@ impl Ledger {
 
         membership.index = configuration.index;
         membership.removed.extend(former.into_keys());
+        self.settle();
     }
 }

@@ -27,6 +27,8 @@ mod state_machine;
 mod storage;
 mod transfer;
 mod transport;
+mod upgrade;
+mod versions;
 
 pub use mpcal_runtime::resource::Secret;
 #[cfg(feature = "tls")]

@@ -11,7 +11,6 @@ use mpcal_runtime::host::{self, Access, DiskFile};
 use tokio::sync::Semaphore;
 
 use crate::codec;
-use crate::digest::Digest;
 use crate::error::{Error, Result};
 use crate::ledger::Ledger;
 use crate::state_machine::StateMachine;
@@ -84,14 +83,14 @@ impl SnapshotFiles {
         state: &S,
     ) -> Result<u64> {
         // The log must not be compacted if the state would be read back differently.
-        Digest::of(state).map_err(Error::failed)?;
+        let (_, encoding) = codec::encode_checked(state).map_err(Error::failed)?;
 
         let save = || {
             let mut writer =
                 BufWriter::with_capacity(CHUNK_BYTES, Checksummed::new(self.create(SAVING)?));
             codec::write(&mut writer, &(FORMAT, S::VERSION))?;
             codec::write(&mut writer, ledger)?;
-            codec::write(&mut writer, state)?;
+            codec::write_as(&mut writer, state, encoding)?;
 
             let Checksummed { mut sink, checksum } = writer.into_inner()?;
             sink.write_all(&checksum.finalize().to_le_bytes())?;
@@ -117,7 +116,8 @@ impl SnapshotFiles {
             )));
         }
 
-        let ledger = codec::read(&mut reader).map_err(incompatible)?;
+        let mut ledger: Ledger = codec::read(&mut reader).map_err(incompatible)?;
+        ledger.assume_version(version);
         let state = codec::read(&mut reader).map_err(incompatible)?;
         Ok((ledger, state, length))
     }

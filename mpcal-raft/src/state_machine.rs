@@ -28,9 +28,24 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + Send + Sync + '
     /// The result of a command. Use a `Result` for commands that can be refused.
     type Output: Serialize + DeserializeOwned + Send + 'static;
 
-    /// The version of the serialized state and outputs. Raise it when either changes, because replicas of the same
-    /// version treat any difference between them as a [divergence](crate::Error::Diverged).
+    /// The version of the serialized commands, state and outputs. Raise it when any of them changes.
+    ///
+    /// Until all members have this version, a replica writes no snapshot, and refuses the commands that
+    /// [need it](Self::command_version). Replicas of the same version treat any difference between them as a
+    /// [divergence](crate::Error::Diverged).
     const VERSION: u32 = 0;
+
+    /// Whether replicas also compare the order of the elements in sequences and maps. Set it only if the state and the
+    /// outputs hold no `HashMap` or `HashSet`, and raise [`VERSION`](Self::VERSION) when you change it.
+    const ORDERED_DIGESTS: bool = false;
+
+    /// Returns the oldest [`VERSION`](Self::VERSION) that reads `command`, and applies it as this version does.
+    ///
+    /// A command is refused while some member is older. Override this method so that upgraded members accept unchanged
+    /// commands during a rolling upgrade.
+    fn command_version(_command: &Self::Command) -> u32 {
+        Self::VERSION
+    }
 
     /// Applies a committed command.
     ///

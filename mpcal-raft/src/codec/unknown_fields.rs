@@ -3,7 +3,7 @@
 //! Serde skips such a field by calling `deserialize_ignored_any`. The adapter passes every call on unchanged, so it
 //! accepts exactly the values that the wrapped deserializer accepts. In particular, a map can have keys of any type.
 
-use std::cell::{OnceCell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::fmt;
 
 use serde::de::{
@@ -11,13 +11,24 @@ use serde::de::{
     VariantAccess, Visitor,
 };
 
-/// Deserializes a value, and returns it with the path of the first field that it has ignored, such as `order.note`.
+pub(super) struct Findings {
+    /// The path of the first ignored field, such as `order.note`.
+    pub unknown: Option<String>,
+    /// `true` if some part was read without its type, so that serde may have dropped a field unseen.
+    pub is_buffered: bool,
+}
+
+/// Deserializes a value, and observes which fields it ignores.
 pub(super) fn deserialize<'de, T: Deserialize<'de>, D: Deserializer<'de>>(
     source: D,
-) -> Result<(T, Option<String>), D::Error> {
+) -> Result<(T, Findings), D::Error> {
     let tracker = Tracker::default();
     let value = T::deserialize(tracker.wrap(source))?;
-    Ok((value, tracker.unknown.into_inner()))
+    let findings = Findings {
+        unknown: tracker.unknown.into_inner(),
+        is_buffered: tracker.is_buffered.get(),
+    };
+    Ok((value, findings))
 }
 
 #[derive(Default)]
@@ -25,6 +36,7 @@ struct Tracker {
     /// The names of the fields around the current value, each after a dot.
     path: RefCell<String>,
     unknown: OnceCell<String>,
+    is_buffered: Cell<bool>,
 }
 
 impl Tracker {
@@ -57,7 +69,7 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for Tracked<'_, D> {
     type Error = D::Error;
 
     forward_requests! {
-        deserialize_any() deserialize_bool() deserialize_char() deserialize_f32() deserialize_f64()
+        deserialize_bool() deserialize_char() deserialize_f32() deserialize_f64()
         deserialize_i8() deserialize_i16() deserialize_i32() deserialize_i64() deserialize_i128()
         deserialize_u8() deserialize_u16() deserialize_u32() deserialize_u64() deserialize_u128()
         deserialize_str() deserialize_string() deserialize_bytes() deserialize_byte_buf()
@@ -70,6 +82,11 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for Tracked<'_, D> {
         deserialize_enum(name: &'static str, variants: &'static [&'static str])
     }
 
+    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, D::Error> {
+        self.tracker.is_buffered.set(true);
+        self.inner.deserialize_any(self.tracker.wrap(visitor))
+    }
+
     fn deserialize_identifier<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, D::Error> {
         self.inner.deserialize_identifier(Tracked {
             is_field_name: true,
@@ -78,7 +95,7 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for Tracked<'_, D> {
     }
 
     fn deserialize_ignored_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, D::Error> {
-        let Tracker { path, unknown } = self.tracker;
+        let Tracker { path, unknown, .. } = self.tracker;
         unknown.get_or_init(|| path.borrow().trim_start_matches('.').to_owned());
         self.inner.deserialize_ignored_any(visitor)
     }

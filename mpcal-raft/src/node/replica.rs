@@ -9,7 +9,6 @@ use parking_lot::RwLock;
 use super::Node;
 use crate::codec;
 use crate::config::Config;
-use crate::digest::Digest;
 use crate::error::{Error, Result};
 use crate::group::Group;
 use crate::model::Order;
@@ -72,8 +71,9 @@ impl<S: StateMachine> Replica<S> {
     }
 
     async fn propose_keyed(&self, key: Option<u128>, command: S::Command) -> Result<S::Output> {
-        Digest::of(&command).map_err(|error| Error::Invalid(error.to_string()))?;
-        let command = codec::encode(&command).map_err(|error| Error::Invalid(error.to_string()))?;
+        let version = S::command_version(&command);
+        let (command, encoding) = codec::encode_checked(&command)
+            .map_err(|reason| Error::Invalid(format!("the command {reason}")))?;
         if command.len() > MAX_COMMAND_BYTES {
             return Err(Error::Invalid(format!(
                 "the command has {} bytes, but the limit is {MAX_COMMAND_BYTES}",
@@ -81,15 +81,11 @@ impl<S: StateMachine> Replica<S> {
             )));
         }
 
-        // In the log, an unreadable command would stop every replica.
-        codec::decode::<S::Command>(&command)
-            .map_err(|reason| Error::Invalid(format!("the serialized command {reason}")))?;
-
-        let output = self
-            .group
-            .call(self.requests.propose((key, command)))
-            .await?;
-        codec::decode(&output).map_err(|reason| Error::Incompatible(format!("the output {reason}")))
+        let call = async {
+            crate::upgrade::admit(&self.group, &self.requests, version, encoding).await?;
+            self.requests.propose((key, command)).await
+        };
+        codec::decode_output(&self.group.call(call).await?)
     }
 
     /// Calls `query` on a state that reflects every command acknowledged before this call, on any member.

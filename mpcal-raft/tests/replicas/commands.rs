@@ -197,7 +197,7 @@ async fn a_panic_stops_the_replica_until_apply_is_fixed() {
     let faulty = Replica::<Faulty>::start(cluster.config(1)).await.unwrap();
     assert_fails(
         faulty.propose("this".into()).await,
-        "panicked at log entry 2: cannot handle this",
+        ": cannot handle this. The command is committed",
     );
     assert_fails(faulty.read_stale(|_| ()), "panicked");
 
@@ -292,14 +292,4 @@ async fn invalid_settings_are_explained() {
         Replica::<Journal>::start(Config::single(&data)).await,
         "cannot open",
     );
-}
-
-#[tokio::test]
-async fn a_command_that_would_change_its_meaning_is_refused() {
-    let cluster = Cluster::new(1);
-    let replica = Replica::<Last<Option<Option<u8>>>>::start(cluster.config(1))
-        .await
-        .unwrap();
-    assert_fails(replica.propose(Some(None)).await, "read back as `None`");
-    assert_eq!(replica.propose(Some(Some(1))).await, Ok(()));
 }

@@ -1,0 +1,108 @@
+//! The versions that a group's members have announced, and the one that all of them support.
+//!
+//! Every proposal announces its origin's `VERSION` and this crate's [`FORMAT`], so the table follows from the log. A member
+//! of release 0.1.3 announces nothing, nor does one that has not started. Such a member is taken to support the version
+//! that the group already uses, and only the format of 0.1.3.
+//!
+//! Release 0.1.3 refuses a snapshot with further fields, and would omit them from its own. It does keep disputes, so an
+//! announcement is stored as a dispute with a negative id, which no node has.
+
+use std::collections::BTreeMap;
+
+/// The level of the encodings that this release reads. That of 0.1.3 is 0.
+pub(crate) const FORMAT: u8 = 1;
+
+/// A version and two ids, as the ledger stores them.
+pub(crate) type Record = (u32, i64, i64);
+
+/// The data that a member can read.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) struct Announcement {
+    pub version: u32,
+    pub format: u8,
+}
+
+impl Announcement {
+    /// Returns the id that stands for this announcement in a proposal after the index `base`. Later ids are lower.
+    pub(crate) fn id(self, base: i64) -> i64 {
+        -(base << 8 | i64::from(self.format))
+    }
+}
+
+#[derive(Clone, Default)]
+pub(crate) struct Versions {
+    announcements: BTreeMap<i64, Announcement>,
+    agreed: Option<u32>,
+}
+
+impl Versions {
+    /// Returns the highest version that all members support, or `None` before the first proposal.
+    pub(crate) fn agreed(&self) -> Option<u32> {
+        self.agreed
+    }
+
+    pub(crate) fn announcement(&self, id: i64) -> Option<Announcement> {
+        self.announcements.get(&id).copied()
+    }
+
+    /// Returns the version of the member `id`, or `None` before the first proposal.
+    pub(crate) fn of(&self, id: i64) -> Option<u32> {
+        self.announcement(id)
+            .map(|announcement| announcement.version)
+            .or(self.agreed)
+    }
+
+    /// Returns `true` if recording `announcement` would change nothing.
+    pub(crate) fn knows(&self, id: i64, announcement: Announcement) -> bool {
+        match self.announcement(id) {
+            Some(known) => known == announcement,
+            None => announcement.format == 0 && self.agreed >= Some(announcement.version),
+        }
+    }
+
+    pub(crate) fn record(&mut self, id: i64, announcement: Announcement) {
+        if announcement.format == 0 {
+            // Release 0.1.3 proposes without asking, so its version is in use.
+            self.announcements.remove(&id);
+            self.assume(announcement.version);
+        } else {
+            self.announcements.insert(id, announcement);
+            self.agreed.get_or_insert(announcement.version);
+        }
+    }
+
+    /// Notes that the group already holds data of `version`.
+    pub(crate) fn assume(&mut self, version: u32) {
+        self.agreed = self.agreed.max(Some(version));
+    }
+
+    /// Recomputes the agreed version among `members`.
+    pub(crate) fn settle(&mut self, members: impl Iterator<Item = i64>) {
+        self.agreed = members.filter_map(|id| self.of(id)).min().or(self.agreed);
+    }
+
+    pub(crate) fn records(&self) -> impl Iterator<Item = Record> + '_ {
+        let announcements = self.announcements.iter();
+        announcements
+            .map(|(id, announcement)| (announcement.version, *id, announcement.id(0)))
+            .chain(self.agreed.map(|version| (version, 0, 0)))
+    }
+
+    pub(crate) fn from_records(mut records: Vec<Record>) -> Self {
+        // Release 0.1.3 keeps a node's earlier announcements, so the latest must come last.
+        records.sort_by_key(|(_, _, other)| std::cmp::Reverse(*other));
+
+        let mut versions = Self::default();
+        for (version, id, other) in records {
+            if id == 0 {
+                versions.agreed = Some(version);
+            } else if id > 0 && other < 0 {
+                let format = other.unsigned_abs() as u8;
+                versions
+                    .announcements
+                    .insert(id, Announcement { version, format });
+            }
+        }
+        versions
+    }
+}
