@@ -1,193 +1,237 @@
-//! The task that owns the user's state machine: it applies committed entries, and writes and loads snapshots.
+//! The task that owns the user's state machine: it applies committed entries, and loads snapshots.
 //!
 //! Its input has passed the runtime's output commit, so `apply` never sees an entry that an aborted attempt or a crash
-//! could take back.
+//! could take back. `interpreter` turns entries into commands, which a [`Backend`] executes in `memory` or on `disk`.
+//! `snapshotter` writes snapshots meanwhile.
+
+mod backend;
+mod disk;
+mod interpreter;
+mod memory;
+mod snapshotter;
 
 use std::io::{self, Write};
-use std::panic::{catch_unwind, AssertUnwindSafe};
 use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::time::Duration;
 
+use mpcal_runtime::host;
 use mpcal_runtime::resource::OutputReceiver;
-use parking_lot::RwLock;
+use mpcal_runtime::value::Seq;
+use tokio::sync::Mutex;
 
-use crate::audit::Audit;
-use crate::codec::{self, Encoded};
-use crate::digest::Digest;
+pub(crate) use self::backend::Backend;
+pub(crate) use self::disk::DiskBackend;
+use self::interpreter::Interpreter;
+pub(crate) use self::memory::MemoryBackend;
+use self::snapshotter::Snapshotter;
 use crate::error::{Error, Result, DIVERGENCE_CAUSES};
 use crate::group::{Group, Progress};
-use crate::ledger::{Ledger, Proposal, Receipt};
 use crate::model::{Entry, Machine};
-use crate::state_machine::StateMachine;
 
-/// The size of the largest state whose digest is computed on a tokio worker.
-const MAX_INLINE_BYTES: u64 = 64 << 10;
+/// The duration of a batch after which the next one is worth a thread switch.
+const MAX_INLINE_TIME: Duration = Duration::from_millis(1);
 
-/// The model's machine, and `true` if a snapshot is to follow its batch. A machine without a batch announces that the
-/// write-ahead log now names the snapshot at its index.
-pub(crate) type Update = (Machine, bool);
-
-pub(crate) struct Applier<S> {
+pub(crate) struct Applier {
     group: Arc<Group>,
-    pub state: Arc<RwLock<S>>,
-    ledger: Ledger,
-    audit: Audit,
+    core: Arc<Mutex<Core>>,
+    /// The lock that keeps a snapshot from being loaded while another is written. It is taken before `core`.
+    snapshot_lock: Mutex<()>,
+}
+
+/// The part of the applier that moves to the thread on which the state machine is called.
+struct Core {
+    group: Arc<Group>,
+    backend: Box<dyn Backend>,
+    interpreter: Interpreter,
     divergence: Option<Arc<str>>,
-    /// The index of the last applied entry, and the offset at which it ends.
-    index: i64,
-    end: i64,
+    last_batch_time: Duration,
     command_count: metrics::Counter,
     applied_index: metrics::Gauge,
 }
 
-impl<S: StateMachine> Applier<S> {
-    /// Recovers the state machine from the group's snapshot, if it has one.
-    pub(crate) async fn open(group: &Arc<Group>) -> Result<Self> {
-        // Otherwise, a type that cannot read its own snapshots would fail only after the log has been compacted.
-        codec::encode_checked(&S::default())
-            .map_err(|reason| Error::Invalid(format!("the serialized state {reason}")))?;
-
+impl Applier {
+    /// Opens the state machine at the group's snapshot, if it has one.
+    pub(crate) async fn open(group: &Arc<Group>, backend: impl Backend) -> Result<Self> {
+        let header = *group.snapshots.header.get_or_init(|| backend.header());
         let labels = group.labels();
-        let mut applier = Self {
+        let core = Core {
             group: group.clone(),
-            state: Arc::default(),
-            ledger: Ledger::default(),
-            audit: Audit::new(S::VERSION, 0),
+            backend: Box::new(backend),
+            interpreter: Interpreter::new(header.version),
             divergence: None,
-            index: 0,
-            end: 0,
+            last_batch_time: Duration::ZERO,
             command_count: metrics::counter!("mpcal_raft_commands_total", &labels),
             applied_index: metrics::gauge!("mpcal_raft_applied_index", &labels),
         };
+        let applier = Self {
+            group: group.clone(),
+            core: Arc::new(Mutex::new(core)),
+            snapshot_lock: Mutex::new(()),
+        };
 
-        applier.restore(&group.machine.load()).await?;
-        applier.publish();
+        let machine = group.machine.load();
+        applier.with_core(move |core| core.load(&machine)).await?;
         Ok(applier)
     }
 
-    /// Handles `updates` until one fails.
-    pub(crate) async fn run(mut self, updates: OutputReceiver<Update>) -> Result<()> {
-        self.check_agreement()?;
-        loop {
-            let (machine, saves) = updates.receive().await;
-            if machine.batch.is_empty() {
-                self.restore(&machine).await?;
-                self.check_agreement()?;
-                self.group
-                    .with_files(move |files| files.remove_before(machine.index))
-                    .await?;
-                continue;
-            }
-
-            let mut batch = machine.batch;
-            while let Some(entry) = batch.pop_front() {
-                let start = self.end;
-                self.apply(&entry)?;
-                if self.audit.is_state_due(start, self.end) {
-                    self.digest_state().await?;
-                }
-            }
-            self.check_agreement()?;
-            self.publish();
-
-            if saves {
-                self.save().await?;
-            }
-            tokio::task::coop::consume_budget().await;
+    /// Follows the model's machine until that fails. An update without a batch announces that the write-ahead log now
+    /// names a downloaded snapshot.
+    pub(crate) async fn run(self, updates: OutputReceiver<Machine>) -> Result<()> {
+        tokio::select! {
+            biased;
+            result = self.follow(updates) => result,
+            result = Snapshotter::new(&self).run() => result,
         }
     }
 
-    /// Applies the next entry.
-    pub(crate) fn apply(&mut self, entry: &Entry) -> Result<()> {
-        self.index += 1;
-        self.end = entry.end;
+    async fn follow(&self, updates: OutputReceiver<Machine>) -> Result<()> {
+        let readers = self.core.lock().await.backend.readers();
+        self.core.lock().await.check_agreement()?;
 
-        for configuration in entry.change.iter() {
-            self.ledger.reconfigure(configuration);
-        }
-        for payload in entry.request.command.payloads.iter() {
-            let proposal =
-                codec::decode_own(payload).map_err(|reason| self.incompatible(&reason))?;
-            if self.ledger.admits(entry.origin, &proposal) {
-                self.compare(entry.origin, &proposal);
-                self.ledger.record_disputes(entry.origin, &proposal);
-                let receipt = self.apply_proposal(&proposal)?;
-                self.ledger.receipts.insert(entry.origin, Arc::new(receipt));
+        loop {
+            let machine = match updates.try_receive() {
+                Some(machine) => {
+                    // No other worker can steal the task that the last batch has woken, so let it run first.
+                    tokio::task::yield_now().await;
+                    machine
+                }
+                None => updates.receive().await,
+            };
+
+            if machine.batch.is_empty() {
+                self.install(machine).await?;
+            } else {
+                readers.let_pass().await;
+                self.apply(machine.batch).await?;
             }
+            if self.group.is_snapshot_due() {
+                self.group.snapshots.wake();
+            }
+        }
+    }
+
+    async fn apply(&self, entries: Seq<Entry>) -> Result<()> {
+        let mut core = self.core.clone().lock_owned().await;
+        let is_quick = core.last_batch_time < MAX_INLINE_TIME && !core.backend.would_block();
+        let mut apply = move || {
+            core.apply(&entries)?;
+            core.check_agreement()?;
+            core.publish();
+            Ok(())
+        };
+
+        // Two thread switches cost more than most batches. If this one is slow after all, the permit guarantees that
+        // another worker takes over the remaining tasks.
+        if let Some(_permit) = is_quick.then(host::start_blocking).flatten() {
+            return apply();
+        }
+        self.group.pool.run_call(apply).await
+    }
+
+    /// Loads the downloaded snapshot for `machine`, and waits out any shortage of resources.
+    async fn install(&self, machine: Machine) -> Result<()> {
+        let _exclusive = self.snapshot_lock.lock().await;
+        loop {
+            let machine = machine.clone();
+            let result = self.with_core(move |core| core.load(&machine)).await;
+            self.group.report_snapshot(&result);
+
+            if !matches!(result, Err(Error::Failed(_))) {
+                result?;
+                return self.core.lock().await.check_agreement();
+            }
+            host::sleep(self.group.settings.election_timeout).await;
+        }
+    }
+
+    /// Applies `entries` for a group that is not running, whether or not other replicas agree with the results. Returns
+    /// the index that the state has reached, which is beyond the entries if a store was ahead of the log.
+    pub(crate) async fn replay(&self, entries: Seq<Entry>) -> Result<i64> {
+        self.with_core(move |core| {
+            core.apply(&entries)?;
+            core.backend.skip_applied(&mut core.interpreter);
+            Ok(core.interpreter.index)
+        })
+        .await
+    }
+
+    /// Writes a snapshot of a group that is not running.
+    pub(crate) async fn save(&self) -> Result<()> {
+        self.with_core(|core| core.backend.save_now(&core.group, &core.interpreter))
+            .await
+    }
+
+    async fn with_core<T: Send + 'static>(
+        &self,
+        call: impl FnOnce(&mut Core) -> Result<T> + Send + 'static,
+    ) -> Result<T> {
+        let mut core = self.core.clone().lock_owned().await;
+        self.group.pool.run_call(move || call(&mut core)).await
+    }
+}
+
+impl Core {
+    fn apply(&mut self, entries: &Seq<Entry>) -> Result<()> {
+        let started_at = host::now();
+        let start = self.interpreter.end;
+        self.backend
+            .apply(&self.group, &mut self.interpreter, entries)?;
+        self.last_batch_time = host::now() - started_at;
+
+        let tally = std::mem::take(&mut self.interpreter.tally);
+        self.command_count.increment(tally.command_count as u64);
+        self.group
+            .apply_cost
+            .record(tally.command_count, tally.elapsed);
+        self.group
+            .snapshots
+            .add_unsaved(self.interpreter.end - start);
+
+        for (origin, difference) in tally.differences {
+            self.dispute(origin, &difference);
         }
         Ok(())
     }
 
-    fn apply_proposal(&mut self, proposal: &Proposal) -> Result<Receipt> {
-        let mut state = self.state.write();
-        let mut digest = Digest::default();
-        let mut outputs = Vec::with_capacity(proposal.commands.len());
+    fn load(&mut self, machine: &Machine) -> Result<()> {
+        let snapshots = &self.group.snapshots;
+        let (ledger, length) = self.backend.load(&self.group, machine.index)?;
 
-        for (key, command) in &proposal.commands {
-            if let Some(output) = key.and_then(|key| self.ledger.output_for(key)) {
-                outputs.push(output.clone());
-                continue;
-            }
+        self.interpreter = Interpreter::resume(self.backend.header().version, ledger, machine);
+        self.interpreter.audit.state_bytes = length;
+        snapshots.file_bytes.store(length, Ordering::Relaxed);
+        snapshots.unsaved_bytes.store(0, Ordering::Relaxed);
+        snapshots
+            .durable_index
+            .fetch_max(machine.index, Ordering::Relaxed);
+        snapshots.wake();
 
-            // Stop while the lock is held, so that no reader sees a half-applied command.
-            let output = self
-                .apply_command(&mut state, command, &mut digest)
-                .inspect_err(|error| self.group.stop(error))?;
-            if let Some(key) = key {
-                self.ledger.remember(*key, output.clone());
-            }
-            outputs.push(output);
-        }
-
-        self.audit.record_outputs(self.index, &digest);
-        self.command_count.increment(outputs.len() as u64);
-        Ok(Receipt {
-            token: proposal.token,
-            index: self.index,
-            outputs,
-        })
-    }
-
-    fn apply_command(&self, state: &mut S, command: &[u8], digest: &mut Digest) -> Result<Encoded> {
-        let command = codec::decode(command).map_err(|reason| self.incompatible(&reason))?;
-
-        let output = catch_unwind(AssertUnwindSafe(|| state.apply(command))).map_err(|panic| {
-            let formatted = panic.downcast_ref::<String>().map(String::as_str);
-            let message = formatted.or(panic.downcast_ref::<&str>().copied());
-            Error::Panicked {
-                index: self.index.cast_unsigned(),
-                message: message.unwrap_or("no message").to_owned(),
-            }
-        })?;
-
-        digest.append(Digest::for_audit(&output, S::ORDERED_DIGESTS));
-        Ok(codec::encode_output(&output))
-    }
-
-    fn incompatible(&self, reason: &str) -> Error {
-        Error::Incompatible(format!("a command in log entry {} {reason}", self.index))
+        self.publish();
+        Ok(())
     }
 
     /// Fails if this replica's state can no longer be trusted.
     fn check_agreement(&self) -> Result<()> {
         let id = self.group.settings.id;
+        let version = self.backend.header().version;
         let finding = if self.group.disputed.borrow().contains(&id) {
             format!("node {id} has computed other results than before its restart")
-        } else if let Some(voters) = self.ledger.outvoting(S::VERSION, id) {
+        } else if let Some(voters) = self.interpreter.ledger.outvoting(version, id) {
             format!("node {id} has computed other results than the voters {voters:?}")
         } else {
             return Ok(());
         };
 
+        // Stop before the core is released, so that no snapshot preserves this state.
         metrics::gauge!("mpcal_raft_diverged", &self.group.labels()).set(1);
-        Err(Error::Diverged(finding))
+        let error = Error::Diverged(finding);
+        self.group.stop(&error);
+        Err(error)
     }
 
-    /// Reports the first difference between this replica's digests and those of the node `origin`.
-    fn compare(&mut self, origin: i64, proposal: &Proposal) {
-        let Some(difference) = self.audit.difference(&proposal.report) else {
-            return;
-        };
+    /// Reports the first `difference` between this replica's digests and those of the node `origin`.
+    fn dispute(&mut self, origin: i64, difference: &str) {
         if !self
             .group
             .disputed
@@ -202,7 +246,11 @@ impl<S: StateMachine> Applier<S> {
         } else {
             format!("nodes {origin} and {id}")
         };
-        let message = format!("{replicas} have computed {difference}: {DIVERGENCE_CAUSES}");
+        self.report_divergence(&format!("{replicas} have computed {difference}"));
+    }
+
+    fn report_divergence(&mut self, finding: &str) {
+        let message = format!("{finding}: {DIVERGENCE_CAUSES}");
         tracing::error!(group = self.group.name, "{message}");
         if !tracing::dispatcher::has_been_set() {
             let _ = writeln!(io::stderr(), "group `{}`: {message}", self.group.name);
@@ -211,65 +259,21 @@ impl<S: StateMachine> Applier<S> {
         self.divergence.get_or_insert(message.into());
     }
 
-    async fn digest_state(&mut self) -> Result<()> {
-        let state = self.state.clone();
-        let job = move || Ok(Digest::for_audit(&*state.read(), S::ORDERED_DIGESTS));
-
-        let digest = if self.audit.state_bytes <= MAX_INLINE_BYTES {
-            job()?
-        } else {
-            self.group.pool.run(job).await?
-        };
-        self.audit.record_state(self.index, &digest);
-        Ok(())
-    }
-
-    /// Writes a snapshot, which lets the model compact its log.
-    pub(crate) async fn save(&mut self) -> Result<()> {
-        let index = self.index;
-        let state = self.state.clone();
-        let ledger = std::mem::take(&mut self.ledger);
-        let saving = self
-            .group
-            .with_files(move |files| Ok((files.save(index, &ledger, &*state.read())?, ledger)));
-        let (length, ledger) = saving.await?;
-
-        self.ledger = ledger;
-        self.group.snapshot_bytes.store(length, Ordering::Relaxed);
-        self.group.saved_index.store(index);
-        metrics::counter!("mpcal_raft_snapshots_total", &self.group.labels()).increment(1);
-        Ok(())
-    }
-
-    /// Loads the snapshot for `machine`, unless the state has already reached it.
-    async fn restore(&mut self, machine: &Machine) -> Result<()> {
-        let index = machine.index;
-        if index <= self.index {
-            return Ok(());
-        }
-        let (ledger, state, length) = self
-            .group
-            .with_files(move |files| files.load(index))
-            .await?;
-
-        *self.state.write() = state;
-        self.ledger = ledger;
-        self.audit = Audit::new(S::VERSION, length);
-        self.index = index;
-        self.end = machine.end;
-        self.group.snapshot_bytes.store(length, Ordering::Relaxed);
-        self.publish();
-        Ok(())
-    }
-
     fn publish(&self) {
-        let receipt = self.ledger.receipts.get(&self.group.settings.id);
-        self.applied_index.set(self.index as f64);
+        let Interpreter {
+            ledger,
+            audit,
+            index,
+            ..
+        } = &self.interpreter;
+        let receipt = ledger.receipts.get(&self.group.settings.id);
+
+        self.applied_index.set(*index as f64);
         self.group.progress.send_replace(Progress {
-            applied: self.index,
+            applied: *index,
             receipt: receipt.cloned().unwrap_or_default(),
-            membership: self.ledger.membership.clone(),
-            report: self.audit.report(),
+            membership: ledger.membership.clone(),
+            report: audit.report(),
             divergence: self.divergence.clone(),
         });
     }

@@ -1,8 +1,9 @@
 //! The state that the tasks and handles of one replica share. It does not depend on the user's types.
 
+mod snapshotting;
+
 use std::collections::BTreeSet;
 use std::future::Future;
-use std::sync::atomic::AtomicU64;
 use std::sync::Arc;
 
 use mpcal_runtime::host;
@@ -17,7 +18,8 @@ use crate::ledger::{Membership, Receipt};
 use crate::model::{self, Configuration, Constants, Machine, NOBODY};
 use crate::parts::followers::Followers;
 use crate::parts::signal;
-use crate::snapshots::{BlockingPool, SnapshotFiles};
+use crate::pool::BlockingPool;
+use crate::snapshots::{SnapshotFiles, SnapshotState};
 use crate::storage::Storage;
 
 /// The progress of the user's state machine.
@@ -42,9 +44,7 @@ pub(crate) struct Group {
     pub configuration: Shared<Configuration>,
     pub settled: Shared<Configuration>,
     pub machine: Shared<Machine>,
-    /// The index of the last snapshot that this replica has written.
-    pub saved_index: Shared<i64>,
-    pub snapshot_bytes: AtomicU64,
+    pub snapshots: SnapshotState,
     pub followers: Followers,
     pub apply_cost: ApplyCost,
     pub progress: signal::Sender<Progress>,
@@ -73,13 +73,12 @@ impl Group {
             configuration: Shared::new(storage.configuration(&constants)?),
             settled: Shared::new(snapshot.configuration),
             machine: Shared::new(snapshot.machine),
-            saved_index: Shared::new(0),
-            snapshot_bytes: AtomicU64::new(0),
+            snapshots: SnapshotState::default(),
             followers: Followers::default(),
             apply_cost: ApplyCost::default(),
             progress: signal::Sender::default(),
             disputed: signal::Sender::default(),
-            pool: pool.clone(),
+            pool: pool.scoped(),
             wal: wal.clone(),
             stop_reason: signal::Sender::default(),
             constants,
@@ -112,7 +111,7 @@ impl Group {
         &self,
         job: impl FnOnce(&SnapshotFiles) -> Result<T> + Send + 'static,
     ) -> Result<T> {
-        let files = SnapshotFiles::new(&self.settings.directory, &self.name);
+        let files = self.files();
 
         // The job outlives a dropped node, and the log keeps the directory locked until then.
         let wal = self.wal.clone();

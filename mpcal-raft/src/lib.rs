@@ -10,6 +10,7 @@ mod audit;
 mod codec;
 mod config;
 mod digest;
+mod disk_state_machine;
 mod error;
 mod group;
 mod ledger;
@@ -17,12 +18,14 @@ mod model;
 mod node;
 #[doc(hidden)]
 pub mod parts;
+mod pool;
 mod replicated_log;
 mod requests;
 mod resources;
 #[cfg(feature = "simulation")]
 pub mod simulation;
 mod snapshots;
+mod state_lock;
 mod state_machine;
 mod storage;
 mod transfer;
@@ -35,8 +38,9 @@ pub use mpcal_runtime::resource::Secret;
 pub use mpcal_runtime::resource::Tls;
 
 pub use crate::config::Config;
+pub use crate::disk_state_machine::{Batch, DiskStateMachine, OnDisk, StoreResult};
 pub use crate::error::{Error, Result};
 pub use crate::ledger::Member;
 pub use crate::node::{Node, Replica, Status};
 pub use crate::replicated_log::ReplicatedLog;
-pub use crate::state_machine::StateMachine;
+pub use crate::state_machine::{Replicated, StateMachine};

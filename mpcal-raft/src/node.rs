@@ -1,6 +1,7 @@
 //! A node: the data directory, port and tasks that its replicas share.
 
 mod membership;
+mod on_disk;
 mod recovery;
 mod replica;
 mod server;
@@ -19,11 +20,12 @@ use tokio::task::JoinSet;
 
 pub use self::replica::Replica;
 pub use self::status::Status;
-use crate::applier::Applier;
+use crate::applier::{Applier, Backend, MemoryBackend};
 use crate::config::{Config, Settings};
 use crate::error::{Error, Result};
 use crate::group::Group;
-use crate::snapshots::BlockingPool;
+use crate::pool::BlockingPool;
+use crate::state_lock::StateLock;
 use crate::state_machine::StateMachine;
 use crate::transport::Transport;
 use crate::{storage, transfer};
@@ -113,11 +115,22 @@ impl Node {
         name: &str,
         founders: &[u64],
     ) -> Result<Replica<S>> {
+        let backend = MemoryBackend::new();
+        self.start_replica(name, founders, backend.state.clone(), backend)
+            .await
+    }
+
+    async fn start_replica<S>(
+        &self,
+        name: &str,
+        founders: &[u64],
+        state: Arc<StateLock<S>>,
+        backend: impl Backend,
+    ) -> Result<Replica<S>> {
         let mut running = self.running.lock().await;
         let running = running.as_mut().ok_or(Error::ShutDown)?;
         let group = running.open_group(name).await?;
-        let applier = Applier::<S>::open(&group).await?;
-        let state = applier.state.clone();
+        let applier = Applier::open(&group, backend).await?;
 
         let server = running.start_server(&group, founders)?;
         running.spawn(&group, applier.run(server.updates));

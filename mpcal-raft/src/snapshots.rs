@@ -1,67 +1,39 @@
-//! A group's snapshot files, which are written and read as streams, and the threads that do so.
+//! A group's snapshot files, which are written and read as streams.
 //!
-//! The file `snapshots/GROUP/INDEX` holds a header, the ledger, the state and a CRC-32. It is on disk before the
+//! The file `snapshots/GROUP/INDEX` holds a header, the ledger, a body and a CRC-32. It is on disk before the
 //! write-ahead log names its index, and is deleted only after that log names a later one.
+//!
+//! Peers and backups get a snapshot's *export*. For a state in memory, that is the same file. For a store, it is
+//! `INDEX.export`, which also holds a checkpoint and is written on demand.
+
+mod header;
+mod state;
 
 use std::io::{self, BufReader, BufWriter, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
 use mpcal_runtime::host::{self, Access, DiskFile};
-use tokio::sync::Semaphore;
+use serde::de::DeserializeOwned;
+use serde::Serialize;
 
+pub(crate) use self::header::{Header, Kind};
+pub(crate) use self::state::{Export, SnapshotState};
 use crate::codec;
 use crate::error::{Error, Result};
 use crate::ledger::Ledger;
-use crate::state_machine::StateMachine;
 
 /// The size of a buffer, and of the chunks in which a snapshot travels.
 pub(crate) const CHUNK_BYTES: usize = 512 << 10;
-/// The name and version of the file format. In the header, the version of the state machine follows it.
-const FORMAT: &str = "mpcal-raft snapshot 1";
-/// The number of blocking jobs that a node runs at once.
-const MAX_JOBS: u32 = 4;
+/// The most that is written between two syncs. One large sync would hold up those of the write-ahead log.
+const SYNC_BYTES: usize = 4 * CHUNK_BYTES;
+const CHECKSUM_BYTES: u64 = 4;
 /// The temporary names of the replica's own snapshot, and of one that it downloads.
 const SAVING: &str = "saving";
 const RECEIVING: &str = "receiving";
+const EXPORT_SUFFIX: &str = ".export";
 
-/// A node's share of tokio's blocking threads.
-#[derive(Clone)]
-pub(crate) struct BlockingPool(Arc<Semaphore>);
-
-impl BlockingPool {
-    pub(crate) fn new() -> Self {
-        Self(Arc::new(Semaphore::new(MAX_JOBS as usize)))
-    }
-
-    /// Waits for the running jobs, and refuses further ones.
-    pub(crate) async fn close(&self) {
-        let _all = self.0.acquire_many(MAX_JOBS).await;
-        self.0.close();
-    }
-
-    pub(crate) async fn run<T: Send + 'static>(
-        &self,
-        job: impl FnOnce() -> Result<T> + Send + 'static,
-    ) -> Result<T> {
-        // A simulated disk never blocks, and a simulation has only one thread.
-        if !host::is_os() {
-            return job();
-        }
-
-        let permit = self
-            .0
-            .clone()
-            .acquire_owned()
-            .await
-            .map_err(|_| Error::ShutDown)?;
-        let job = tokio::task::spawn_blocking(move || {
-            let _permit = permit;
-            job()
-        });
-        job.await.map_err(Error::failed)?
-    }
-}
+/// The destination of a snapshot's body.
+pub(crate) type Sink<'s> = BufWriter<Checksummed<PacedFile<'s>>>;
 
 /// The directory of a group's snapshots. Every method blocks.
 pub(crate) struct SnapshotFiles {
@@ -75,72 +47,85 @@ impl SnapshotFiles {
         }
     }
 
-    /// Writes the snapshot at `index` durably, and returns its size.
-    pub(crate) fn save<S: StateMachine>(
-        &self,
-        index: i64,
+    /// Writes a snapshot durably under a temporary name, for as long as `check_running` succeeds.
+    pub(crate) fn draft(
+        self,
+        header: Header,
         ledger: &Ledger,
-        state: &S,
-    ) -> Result<u64> {
-        // The log must not be compacted if the state would be read back differently.
-        let (_, encoding) = codec::encode_checked(state).map_err(Error::failed)?;
-
-        let save = || {
-            let mut writer =
-                BufWriter::with_capacity(CHUNK_BYTES, Checksummed::new(self.create(SAVING)?));
-            codec::write(&mut writer, &(FORMAT, S::VERSION))?;
+        check_running: &dyn Fn() -> Result<()>,
+        write_body: impl FnOnce(&mut Sink<'_>) -> io::Result<()>,
+    ) -> Result<Draft> {
+        let mut draft = Draft {
+            path: self.directory.join(SAVING),
+            files: self,
+            length: 0,
+            is_published: false,
+        };
+        let write = || {
+            let file = PacedFile {
+                file: draft.files.create(SAVING)?,
+                unsynced_bytes: 0,
+                check_running,
+            };
+            let mut writer = BufWriter::with_capacity(CHUNK_BYTES, Checksummed::new(file));
+            header.write(&mut writer)?;
             codec::write(&mut writer, ledger)?;
-            codec::write_as(&mut writer, state, encoding)?;
+            write_body(&mut writer)?;
 
             let Checksummed { mut sink, checksum } = writer.into_inner()?;
             sink.write_all(&checksum.finalize().to_le_bytes())?;
-            let length = sink.length()?;
-            self.publish(sink, SAVING, index)?;
-            Ok(length)
+            sink.file.sync()?;
+            sink.file.length()
         };
-        save().map_err(|error| Error::file("write", &self.path(index), &error))
+
+        draft.length = write().map_err(|error| Error::file("write", &draft.path, &error))?;
+        Ok(draft)
     }
 
-    /// Returns the contents and the size of the snapshot at `index`.
-    pub(crate) fn load<S: StateMachine>(&self, index: i64) -> Result<(Ledger, S, u64)> {
-        let path = self.path(index);
-        let (file, length) =
-            open_verified(&path).map_err(|error| Error::file("read", &path, &error))?;
-
-        let incompatible = |reason| Error::Incompatible(format!("{} {reason}", path.display()));
-        let mut reader = BufReader::new(file);
-        let (format, version): (String, u32) = codec::read(&mut reader).map_err(incompatible)?;
-        if format != FORMAT || version > S::VERSION {
-            return Err(incompatible(format!(
-                "was written by a newer program, as `{format}` with `VERSION` {version}"
-            )));
-        }
-
-        let mut ledger: Ledger = codec::read(&mut reader).map_err(incompatible)?;
-        ledger.assume_version(version);
-        let state = codec::read(&mut reader).map_err(incompatible)?;
-        Ok((ledger, state, length))
+    /// Opens the snapshot at `index` for a program that writes `header`.
+    pub(crate) fn read(&self, index: i64, header: Header) -> Result<(Ledger, Body)> {
+        Body::open(self.path(index), header)
     }
 
-    /// Fails if the snapshot at `index` is damaged, unless a later one has replaced it.
-    pub(crate) fn verify(&self, index: i64) -> Result<()> {
-        let path = self.path(index);
-        match open_verified(&path) {
-            Err(error) if self.indices().contains(&index) => {
-                Err(Error::file("read", &path, &error))
-            }
+    /// Returns `true` if a store's export at `index` has been written.
+    pub(crate) fn has_export(&self, index: i64) -> Result<bool> {
+        let path = self.export_path(Kind::Disk, index);
+        host::disk()
+            .exists(&path)
+            .map_err(|error| Error::file("find", &path, &error))
+    }
+
+    pub(crate) fn open_export(&self, kind: Kind, index: i64) -> Result<Box<dyn DiskFile>> {
+        let path = self.export_path(kind, index);
+        host::disk()
+            .open(&path, Access::Read)
+            .map_err(|error| Error::file("open", &path, &error))
+    }
+
+    /// Fails if the export at `index` is damaged, unless a later one has replaced it or it can be written again.
+    pub(crate) fn verify_export(&self, kind: Kind, index: i64) -> Result<()> {
+        let path = self.export_path(kind, index);
+        match open_verified(&path).map_err(|error| Error::file("read", &path, &error)) {
+            Err(Error::DataLoss(_)) if kind == Kind::Disk => remove(&path),
+            Err(error) if self.indices().contains(&index) => Err(error),
             _ => Ok(()),
         }
     }
 
-    /// Returns the chunk at `offset`. Only the last chunk is shorter than [`CHUNK_BYTES`].
-    pub(crate) fn read_chunk(&self, index: i64, offset: u64) -> io::Result<Vec<u8>> {
-        let mut file = host::disk().open(&self.path(index), Access::Read)?;
+    /// Returns an export's chunk at `offset`, and its whole size. Only the last chunk is shorter than [`CHUNK_BYTES`].
+    pub(crate) fn read_chunk(
+        &self,
+        kind: Kind,
+        index: i64,
+        offset: u64,
+    ) -> io::Result<(Vec<u8>, u64)> {
+        let mut file = host::disk().open(&self.export_path(kind, index), Access::Read)?;
+        let length = file.length()?;
         file.seek(SeekFrom::Start(offset))?;
 
         let mut chunk = Vec::new();
         file.take(CHUNK_BYTES as u64).read_to_end(&mut chunk)?;
-        Ok(chunk)
+        Ok((chunk, length))
     }
 
     /// Stores the next chunk of a download. Returns `true` if the snapshot is now complete, verified and durable.
@@ -155,11 +140,21 @@ impl SnapshotFiles {
         file.write_all(chunk)?;
 
         let is_last = chunk.len() < CHUNK_BYTES;
+        if is_last || (offset + CHUNK_BYTES as u64).is_multiple_of(SYNC_BYTES as u64) {
+            file.sync()?;
+        }
+        drop(file);
+
         if is_last {
             open_verified(&path)?;
-            self.publish(file, RECEIVING, index)?;
+            self.rename(&path, &self.path(index))?;
         }
         Ok(is_last)
+    }
+
+    /// Deletes an incomplete download.
+    pub(crate) fn discard_download(&self) -> Result<()> {
+        remove(&self.directory.join(RECEIVING))
     }
 
     /// Returns the indices of the complete snapshots.
@@ -171,14 +166,26 @@ impl SnapshotFiles {
             .collect()
     }
 
+    /// Deletes the snapshots and exports before `index`.
     pub(crate) fn remove_before(&self, index: i64) -> Result<()> {
-        for older in self.indices().into_iter().filter(|other| *other < index) {
-            let path = self.path(older);
-            host::disk()
-                .remove(&path)
-                .map_err(|error| Error::file("remove", &path, &error))?;
+        let names = host::disk()
+            .names(&self.directory)
+            .map_err(|error| Error::file("list", &self.directory, &error))?;
+
+        for name in names.iter().filter_map(|name| name.to_str()) {
+            let file_index = name.trim_end_matches(EXPORT_SUFFIX).parse::<i64>();
+            if file_index.is_ok_and(|file_index| file_index < index) {
+                remove(&self.directory.join(name))?;
+            }
         }
         Ok(())
+    }
+
+    fn export_path(&self, kind: Kind, index: i64) -> PathBuf {
+        match kind {
+            Kind::Memory => self.path(index),
+            Kind::Disk => self.directory.join(format!("{index}{EXPORT_SUFFIX}")),
+        }
     }
 
     fn path(&self, index: i64) -> PathBuf {
@@ -194,13 +201,103 @@ impl SnapshotFiles {
         disk.open(&self.directory.join(name), Access::Create)
     }
 
-    fn publish(&self, mut file: Box<dyn DiskFile>, name: &str, index: i64) -> io::Result<()> {
-        file.sync()?;
-        drop(file);
-
-        host::disk().rename(&self.directory.join(name), &self.path(index))?;
+    fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
+        host::disk().rename(from, to)?;
         host::disk().sync_directory(&self.directory)
     }
+}
+
+/// A file with a temporary name. Unless it is published, dropping it frees its space for the write-ahead log.
+pub(crate) struct Draft {
+    files: SnapshotFiles,
+    path: PathBuf,
+    length: u64,
+    is_published: bool,
+}
+
+impl Draft {
+    pub(crate) fn read_back(&self, header: Header) -> Result<Body> {
+        Body::open(self.path.clone(), header).map(|(_, body)| body)
+    }
+
+    /// Makes the file the snapshot at `index`, and returns its size.
+    pub(crate) fn publish(mut self, index: i64) -> Result<u64> {
+        self.rename(&self.files.path(index))?;
+        Ok(self.length)
+    }
+
+    /// Makes the file a store's export at `index`.
+    pub(crate) fn publish_export(mut self, index: i64) -> Result<()> {
+        self.rename(&self.files.export_path(Kind::Disk, index))
+    }
+
+    fn rename(&mut self, path: &Path) -> Result<()> {
+        self.files
+            .rename(&self.path, path)
+            .map_err(|error| Error::file("write", path, &error))?;
+        self.is_published = true;
+        Ok(())
+    }
+}
+
+impl Drop for Draft {
+    fn drop(&mut self) {
+        if !self.is_published {
+            let _ = remove(&self.path);
+        }
+    }
+}
+
+/// The part of a verified snapshot that follows the ledger.
+pub(crate) struct Body {
+    pub reader: BufReader<Box<dyn DiskFile>>,
+    pub file_bytes: u64,
+    path: PathBuf,
+}
+
+impl Body {
+    fn open(path: PathBuf, header: Header) -> Result<(Ledger, Self)> {
+        let (file, file_bytes) =
+            open_verified(&path).map_err(|error| Error::file("read", &path, &error))?;
+        let mut body = Self {
+            reader: BufReader::with_capacity(CHUNK_BYTES, file),
+            file_bytes,
+            path,
+        };
+
+        let version = header
+            .check(&mut body.reader)
+            .map_err(|reason| body.incompatible(&reason))?;
+        let mut ledger: Ledger = body.decode()?;
+        ledger.assume_version(version);
+        Ok((ledger, body))
+    }
+
+    /// Reads the next value.
+    pub(crate) fn decode<T: Serialize + DeserializeOwned>(&mut self) -> Result<T> {
+        codec::read(&mut self.reader).map_err(|reason| self.incompatible(&reason))
+    }
+
+    /// Returns the remaining bytes before the checksum.
+    pub(crate) fn into_rest(mut self) -> Result<impl Read> {
+        let position = self
+            .reader
+            .stream_position()
+            .map_err(|error| Error::file("read", &self.path, &error))?;
+        Ok(self
+            .reader
+            .take(self.file_bytes.saturating_sub(position + CHECKSUM_BYTES)))
+    }
+
+    fn incompatible(&self, reason: &str) -> Error {
+        Error::Incompatible(format!("{} {reason}", self.path.display()))
+    }
+}
+
+fn remove(path: &Path) -> Result<()> {
+    host::disk()
+        .remove(path)
+        .map_err(|error| Error::file("remove", path, &error))
 }
 
 /// Opens a snapshot and returns it with its size, if its checksum matches.
@@ -214,7 +311,7 @@ fn open_verified(path: &Path) -> io::Result<(Box<dyn DiskFile>, u64)> {
 
     let mut contents = Checksummed::new(io::sink());
     io::copy(
-        &mut (&mut file).take(length.saturating_sub(4)),
+        &mut (&mut file).take(length.saturating_sub(CHECKSUM_BYTES)),
         &mut contents,
     )?;
     let mut stored = Vec::new();
@@ -228,7 +325,7 @@ fn open_verified(path: &Path) -> io::Result<(Box<dyn DiskFile>, u64)> {
 }
 
 /// A writer that computes the checksum of its output.
-struct Checksummed<W> {
+pub(crate) struct Checksummed<W> {
     sink: W,
     checksum: crc32fast::Hasher,
 }
@@ -251,5 +348,30 @@ impl<W: Write> Write for Checksummed<W> {
 
     fn flush(&mut self) -> io::Result<()> {
         self.sink.flush()
+    }
+}
+
+/// A file that is synced after every [`SYNC_BYTES`].
+pub(crate) struct PacedFile<'c> {
+    file: Box<dyn DiskFile>,
+    unsynced_bytes: usize,
+    check_running: &'c dyn Fn() -> Result<()>,
+}
+
+impl Write for PacedFile<'_> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        if self.unsynced_bytes >= SYNC_BYTES {
+            (self.check_running)().map_err(io::Error::other)?;
+            self.file.sync()?;
+            self.unsynced_bytes = 0;
+        }
+
+        let length = self.file.write(&bytes[..bytes.len().min(SYNC_BYTES)])?;
+        self.unsynced_bytes += length;
+        Ok(length)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.file.flush()
     }
 }

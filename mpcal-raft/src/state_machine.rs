@@ -50,9 +50,45 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + Send + Sync + '
     /// Applies a committed command.
     ///
     /// The effect must depend only on the state and the command: put times and random numbers in the command, and do
-    /// not rely on the order of a `HashMap`. A restarted replica applies the commands since its last snapshot again,
-    /// so this method should have no other effects. It runs on a tokio worker, and must not block.
+    /// not rely on the order of a `HashMap`. A replica applies commands again after a restart, and to a second copy of
+    /// the state for a [snapshot](Self::snapshot_copy), so this method should have no other effects.
+    ///
+    /// A slow command delays the later calls of its group, but no heartbeat and no other group.
     ///
     /// A panic stops the replica with [`Error::Panicked`](crate::Error::Panicked).
     fn apply(&mut self, command: Self::Command) -> Self::Output;
+
+    /// Returns a copy of the state, from which a snapshot or a digest is made while further commands are applied.
+    ///
+    /// With the default of `None`, the replica rebuilds a large state in the background, from its previous snapshot
+    /// and its log. That takes as much memory as the state, and applies each command a second time. Return
+    /// `Some(self.clone())` if cloning is quick, as for persistent collections: commands wait for this method.
+    fn snapshot_copy(&self) -> Option<Self> {
+        None
+    }
+}
+
+/// The state of a [`Replica`](crate::Replica): a [`StateMachine`], or [`OnDisk`](crate::OnDisk). This trait is sealed.
+pub trait Replicated: Sealed + Send + Sync + 'static {
+    /// A request to change the state.
+    type Command: Serialize + DeserializeOwned + Send + 'static;
+    /// The result of a command.
+    type Output: Serialize + DeserializeOwned + Send + 'static;
+
+    #[doc(hidden)]
+    fn required_version(command: &Self::Command) -> u32;
+}
+
+#[allow(unnameable_types, reason = "it seals `Replicated`")]
+pub trait Sealed {}
+
+impl<S: StateMachine> Sealed for S {}
+
+impl<S: StateMachine> Replicated for S {
+    type Command = <S as StateMachine>::Command;
+    type Output = <S as StateMachine>::Output;
+
+    fn required_version(command: &<S as StateMachine>::Command) -> u32 {
+        S::command_version(command)
+    }
 }

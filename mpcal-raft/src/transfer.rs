@@ -3,50 +3,95 @@
 //! The model's `InstallSnapshot` only names the file. The follower holds that message back until the file is on its
 //! disk, which the model allows: later messages may overtake a snapshot.
 
+use std::io::Cursor;
+use std::sync::atomic::Ordering;
 use std::sync::Arc;
 use std::time::Duration;
 
 use mpcal_runtime::host;
 use tokio::sync::mpsc;
+use tokio::task::JoinSet;
 
 use crate::codec::Encoded;
 use crate::error::{Error, Result};
 use crate::group::Group;
 use crate::model::{Envelope, Message};
-use crate::snapshots::CHUNK_BYTES;
+use crate::snapshots::{Kind, CHUNK_BYTES};
 use crate::transport::{Route, Transport};
 
 /// The time limits of the attempts to fetch one chunk, in seconds.
 const ATTEMPT_SECONDS: [u64; 4] = [1, 2, 4, 16];
+/// The time for which a request waits for a store's export. It is below the first attempt's limit.
+const EXPORT_WAIT: Duration = Duration::from_millis(500);
+/// The answer after that time, upon which the follower asks again.
+const NOT_READY: &str = "the checkpoint is being written";
 
 /// An index that no snapshot has. Release 0.1.3 answers a request for it with an error, and later ones with no bytes.
 pub(crate) const PROBE_INDEX: i64 = -1;
 
 /// Answers the peers' requests for chunks. Never returns.
 pub(crate) async fn serve(transport: Arc<Transport>) {
+    let mut answers = JoinSet::new();
     loop {
         let ((name, index, offset), responder) = transport.chunks.accept().await;
+        while answers.try_join_next().is_some() {}
+
         if index == PROBE_INDEX {
             responder.respond(Ok(Encoded::new()));
         } else if let Some(route) = transport.route(&name) {
-            let chunk = route
-                .group
-                .with_files(move |files| files.read_chunk(index, offset).map_err(Error::failed));
-            let chunk = chunk.await.map_err(|error| error.to_string());
-            let is_last = chunk.as_ref().is_ok_and(|chunk| chunk.len() < CHUNK_BYTES);
-            responder.respond(chunk.map(Encoded::from));
+            answers.spawn(host::task(async move {
+                let chunk = read_chunk(&route.group, index, offset).await;
+                let is_last = chunk.as_ref().is_ok_and(|chunk| chunk.len() < CHUNK_BYTES);
+                responder.respond(chunk.map_err(|error| error.to_string()));
 
-            // The follower would reject a damaged file forever, so another member has to lead.
-            if is_last {
-                if let Err(damage @ Error::DataLoss(_)) = route
-                    .group
-                    .with_files(move |files| files.verify(index))
-                    .await
-                {
-                    route.group.stop(&damage);
+                if is_last {
+                    check_for_damage(&route.group, index).await;
                 }
-            }
+            }));
         }
+    }
+}
+
+async fn read_chunk(group: &Group, index: i64, offset: u64) -> Result<Encoded> {
+    // A copy of a wrong state would agree with it, and the two could outvote a correct replica.
+    let header = group.snapshots.header();
+    let membership = group.progress.borrow().membership.clone();
+    if membership.is_disputed(header.version, group.settings.id, &group.disputed.borrow()) {
+        return Err(Error::failed(
+            "its results differ from those of another member, so it sends no snapshot: remove the faulty member",
+        ));
+    }
+    if index != group.storage.snapshot.load().index {
+        return Err(Error::failed("a later snapshot has replaced it"));
+    }
+    *group.snapshots.fetched_at.lock() = Some(host::now());
+
+    if header.kind == Kind::Disk && offset == 0 {
+        let export = host::timeout(EXPORT_WAIT, group.export()).await;
+        export.map_err(|_| Error::failed(NOT_READY))??;
+    }
+
+    let read = group.with_files(move |files| {
+        files
+            .read_chunk(header.kind, index, offset)
+            .map_err(Error::failed)
+    });
+    let (chunk, file_bytes) = read.await?;
+    group
+        .snapshots
+        .sent_bytes
+        .store(file_bytes, Ordering::Relaxed);
+    Ok(chunk.into())
+}
+
+/// Stops the replica if its snapshot is damaged. The follower would reject it forever, so another member has to lead.
+async fn check_for_damage(group: &Arc<Group>, index: i64) {
+    let job_group = group.clone();
+    let kind = group.snapshots.header().kind;
+    let verify = move || job_group.files().verify_export(kind, index);
+
+    if let Err(damage @ Error::DataLoss(_)) = group.pool.run_long(verify).await {
+        group.stop(&damage);
     }
 }
 
@@ -67,10 +112,10 @@ pub(crate) async fn receive(
         let offer = Some((envelope.cluster, snapshot.index));
         if snapshot.index > group.machine.load().index && offer != downloaded {
             if let Err(error) = download(&transport, group, *from, snapshot.index).await {
-                tracing::warn!(
-                    group = group.name,
-                    "cannot download the snapshot of node {from}: {error}"
-                );
+                let failure = format!("cannot download the snapshot of node {from}: {error}");
+                group.report_snapshot(&Err(Error::Failed(failure)));
+
+                let _ = group.with_files(|files| files.discard_download()).await;
                 host::sleep(group.settings.election_timeout).await;
                 continue;
             }
@@ -82,8 +127,32 @@ pub(crate) async fn receive(
 }
 
 async fn download(transport: &Transport, group: &Group, leader: i64, index: i64) -> Result<()> {
+    let mut header = Ok(());
     for offset in (0..).step_by(CHUNK_BYTES) {
-        let chunk = fetch(transport, group, leader, index, offset).await?;
+        let chunk = loop {
+            match fetch(transport, group, leader, index, offset).await {
+                Err(Error::Failed(reason)) if reason == NOT_READY => {}
+                result => break result?,
+            }
+        };
+
+        // Once installed, a snapshot that this program cannot load would stop the replica. The verdict waits for the
+        // last chunk, because only then does the leader check whether the cause is damage.
+        if offset == 0 {
+            header = group
+                .snapshots
+                .header()
+                .check(&mut Cursor::new(&chunk[..]))
+                .map(drop);
+        }
+        match &header {
+            Err(reason) if chunk.len() < CHUNK_BYTES => {
+                return Err(Error::Failed(format!("it {reason}")))
+            }
+            Err(_) => continue,
+            Ok(()) => {}
+        }
+
         let is_complete = group.with_files(move |files| {
             files
                 .write_chunk(index, offset, &chunk)

@@ -4,7 +4,7 @@ use mpcal_runtime::value::Seq;
 use mpcal_runtime::{MappingMacro, Section, StepResult};
 
 use super::{Node, RunningNode};
-use crate::applier::Applier;
+use crate::applier::{Applier, Backend, MemoryBackend};
 use crate::config::Config;
 use crate::error::{Error, Result};
 use crate::model::{self, Entry, Machine, Snapshot, NOBODY};
@@ -31,9 +31,17 @@ impl Node {
     /// # Errors
     /// Fails if the node is running or has no data of the group, or if its data cannot be applied or written.
     pub async fn recover<S: StateMachine>(config: Config, name: &str) -> Result<()> {
+        Self::recover_with(config, name, MemoryBackend::<S>::new()).await
+    }
+
+    pub(super) async fn recover_with(
+        config: Config,
+        name: &str,
+        backend: impl Backend,
+    ) -> Result<()> {
         let node = Self::start(config).await?;
         let recovered = match &*node.running.lock().await {
-            Some(running) => running.recover::<S>(name).await,
+            Some(running) => running.recover(name, backend).await,
             None => Err(Error::ShutDown),
         };
         recovered.and(node.shutdown().await)
@@ -41,18 +49,21 @@ impl Node {
 }
 
 impl RunningNode {
-    async fn recover<S: StateMachine>(&self, name: &str) -> Result<()> {
+    async fn recover(&self, name: &str, backend: impl Backend) -> Result<()> {
         let group = self.open_group(name).await?;
         let mut storage = group.storage.clone();
         let old = storage.snapshot.load();
-        let mut log = storage.log.load();
-        let last_index = old.from + log.len() as i64;
-        if last_index == 0 {
+        let log = storage.log.load();
+        if old.from == 0 && log.is_empty() {
             return Err(Error::Invalid(format!(
                 "{} has no data of the group `{name}`",
                 self.settings.directory.display()
             )));
         }
+
+        let applier = Applier::open(&group, backend).await?;
+        let unapplied = log.iter().skip((old.index - old.from) as usize);
+        let last_index = applier.replay(unapplied.cloned().collect()).await?;
 
         let identity = storage::new_identity(&self.settings)?;
         let mut retired = group.configuration.load().retired;
@@ -60,18 +71,14 @@ impl RunningNode {
         let details = storage::founder(&self.settings, identity.server).details;
         let cluster = NewCluster::new(&storage, identity, details, retired, last_index);
 
-        log.push(Entry {
+        let founding = Entry {
             term: cluster.term,
             request: group.constants.no_request(),
             origin: NOBODY,
             end: 0,
             change: Seq::from([cluster.configuration.clone()]),
-        });
-
-        let mut applier = Applier::<S>::open(&group).await?;
-        for entry in log.iter().skip((old.index - old.from) as usize) {
-            applier.apply(entry)?;
-        }
+        };
+        applier.replay(Seq::from([founding])).await?;
         applier.save().await?;
 
         let machine = Machine {

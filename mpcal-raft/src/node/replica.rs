@@ -4,7 +4,6 @@ use std::fmt;
 use std::sync::Arc;
 
 use mpcal_runtime::resource::InputSender;
-use parking_lot::RwLock;
 
 use super::Node;
 use crate::codec;
@@ -13,18 +12,19 @@ use crate::error::{Error, Result};
 use crate::group::Group;
 use crate::model::Order;
 use crate::requests::Requests;
-use crate::state_machine::StateMachine;
+use crate::state_lock::StateLock;
+use crate::state_machine::{Replicated, StateMachine};
 
 const MAX_COMMAND_BYTES: usize = 16 << 20;
 
-/// One node's copy of a replicated [`StateMachine`].
+/// One node's copy of a replicated [`StateMachine`] or [`DiskStateMachine`](crate::DiskStateMachine).
 ///
 /// Every method works on every member, leader or not. Clones refer to the same replica, and keep its [`Node`] running.
 /// Once the replica has [stopped](Self::stopped), calls fail with the reason.
 pub struct Replica<S> {
     pub(crate) node: Node,
     pub(crate) group: Arc<Group>,
-    pub(super) state: Arc<RwLock<S>>,
+    pub(super) state: Arc<StateLock<S>>,
     pub(super) requests: Requests,
     pub(super) orders: InputSender<Order>,
 }
@@ -42,7 +42,9 @@ impl<S: StateMachine> Replica<S> {
         }
         replica
     }
+}
 
+impl<S: Replicated> Replica<S> {
     /// Replicates `command`, and returns its output once a majority has it on disk and this replica has applied it.
     ///
     /// The replica forwards the command to the leader and retries through elections, but the command takes effect at
@@ -71,7 +73,7 @@ impl<S: StateMachine> Replica<S> {
     }
 
     async fn propose_keyed(&self, key: Option<u128>, command: S::Command) -> Result<S::Output> {
-        let version = S::command_version(&command);
+        let version = S::required_version(&command);
         let (command, encoding) = codec::encode_checked(&command)
             .map_err(|reason| Error::Invalid(format!("the command {reason}")))?;
         if command.len() > MAX_COMMAND_BYTES {
@@ -91,24 +93,38 @@ impl<S: StateMachine> Replica<S> {
     /// Calls `query` on a state that reflects every command acknowledged before this call, on any member.
     ///
     /// The read is linearizable. It needs a round trip to a majority, but no log entry and no assumption about clocks.
-    /// The replica applies no command while `query` runs.
+    ///
+    /// The replica applies no command while `query` runs. On a multi-thread runtime, a long query delays no heartbeat
+    /// and no other group. On a current-thread runtime, call [`read_stale`](Self::read_stale) in `spawn_blocking`
+    /// instead, after a `read` with an empty query.
     ///
     /// # Errors
     /// Fails if no majority responds in time, or if the replica has stopped.
     pub async fn read<R>(&self, query: impl FnOnce(&S) -> R) -> Result<R> {
-        self.group.call(self.requests.read_barrier()).await?;
-        self.read_stale(query)
+        let read = async {
+            self.requests.read_barrier().await?;
+            self.query(query).await
+        };
+        self.group.call(read).await
+    }
+
+    async fn query<R>(&self, query: impl FnOnce(&S) -> R) -> Result<R> {
+        // A failed `apply` stops the group before it releases the lock.
+        let checked = |state: &S| self.group.check_running().map(|()| query(state));
+        self.state.read(checked).await
     }
 
     /// Calls `query` on the local state, which may lack acknowledged commands. After a restart, it is the state of the
-    /// last snapshot until the group has a leader.
+    /// last snapshot or of the store until the group has a leader.
+    ///
+    /// This method blocks while commands are applied. Make a long query in `spawn_blocking`, or use [`read`](Self::read).
     ///
     /// # Errors
-    /// Fails if the replica has stopped.
+    /// Fails if the replica has stopped, or while its store is restored from a checkpoint.
     pub fn read_stale<R>(&self, query: impl FnOnce(&S) -> R) -> Result<R> {
-        let state = self.state.read();
+        let state = self.state.read_blocking();
         self.group.check_running()?;
-        Ok(query(&state))
+        Ok(query(&*state?))
     }
 
     /// Calls `query` on the local state, now and after changes, until it returns `Some`. It may skip intermediate
@@ -120,7 +136,7 @@ impl<S: StateMachine> Replica<S> {
         let found = async {
             loop {
                 let applied = self.group.progress.borrow().applied;
-                if let Some(found) = self.read_stale(&mut query)? {
+                if let Some(found) = self.query(&mut query).await? {
                     return Ok(found);
                 }
                 self.group.progressed(|now| now.applied > applied).await;
@@ -131,6 +147,19 @@ impl<S: StateMachine> Replica<S> {
 }
 
 impl<S> Replica<S> {
+    /// Takes a snapshot of everything that this replica has applied, compacts its log, and returns the snapshot's index.
+    ///
+    /// The group keeps serving. This call contacts no peer and has no time limit. A member that is downloading the
+    /// previous snapshot starts again.
+    ///
+    /// # Errors
+    /// Fails if the replica stops, or if the snapshot cannot be written, does not read back equal, or is too new for a
+    /// member. The replica then keeps its log.
+    pub async fn snapshot(&self) -> Result<u64> {
+        self.group.take_snapshot().await?;
+        Ok(self.group.storage.snapshot.load().index.cast_unsigned())
+    }
+
     /// Waits until the replica stops, and returns the reason. A service should await this, and then exit.
     pub async fn stopped(&self) -> Error {
         self.group.stopped().await

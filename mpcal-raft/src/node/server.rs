@@ -9,13 +9,12 @@ use mpcal_runtime::{host, Driver};
 use tokio::sync::mpsc;
 
 use super::RunningNode;
-use crate::applier::Update;
 use crate::config::server_id;
 use crate::error::{Error, Result};
 use crate::group::{Group, Progress};
 use crate::model::{
-    Beginning, Configuration, Order, Server, ServerParameters, DESCRIBE, DISMISSED, NOBODY,
-    OLD_COPY, OTHER_DISK,
+    Beginning, Configuration, Machine, Order, Server, ServerParameters, DESCRIBE, DISMISSED,
+    NOBODY, OLD_COPY, OTHER_DISK,
 };
 use crate::parts::compaction::GatedSnapshot;
 use crate::parts::heartbeat;
@@ -35,7 +34,7 @@ const MAX_QUEUED: usize = 64;
 pub(super) struct ServerQueues {
     pub requests: Requests,
     pub orders: InputSender<Order>,
-    pub updates: OutputReceiver<Update>,
+    pub updates: OutputReceiver<Machine>,
 }
 
 impl RunningNode {
@@ -74,7 +73,7 @@ impl RunningNode {
         let (answer, answers) = output(MAX_QUEUED);
         let (update, updates) = output(MAX_QUEUED);
         let (fate, fates) = output(1);
-        let gate = FileGate::new(group, update);
+        let gate = FileGate(update.clone());
         let storage = group.storage.clone();
 
         let parameters = ServerParameters {
@@ -99,7 +98,10 @@ impl RunningNode {
                 identity: storage::new_identity(&self.settings)?,
                 configuration,
             }),
-            mark: Marker(gate.clone()),
+            mark: Marker {
+                machine: group.machine.clone(),
+                updates: update,
+            },
             fate,
             identity: storage.identity,
             term: storage.term,

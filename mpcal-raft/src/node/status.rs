@@ -20,8 +20,13 @@ pub struct Status {
     pub applied_index: u64,
     /// The index of the last entry in the replica's snapshot, or 0 if it has none.
     pub snapshot_index: u64,
+    /// The reason why the last attempt to write, download or load a snapshot has failed, or `None` if it succeeded.
+    /// The replica keeps its log, which grows, and tries again.
+    pub snapshot_error: Option<String>,
     /// The members as of `applied_index`, by id.
     pub members: BTreeMap<u64, Member>,
+    /// The highest [`VERSION`](crate::StateMachine::VERSION) that all members support, or `None` until it is known.
+    pub version: Option<u32>,
     /// The first sign since this replica's start that the same commands had different results on two replicas.
     pub divergence: Option<String>,
 }
@@ -41,7 +46,9 @@ impl<S> Replica<S> {
             term: group.storage.term.load().cast_unsigned(),
             applied_index: progress.applied.cast_unsigned(),
             snapshot_index: group.storage.snapshot.load().index.cast_unsigned(),
+            snapshot_error: group.snapshots.error.lock().clone(),
             members: progress.membership.members.clone(),
+            version: progress.membership.versions.agreed(),
             divergence: progress.divergence.as_deref().map(str::to_owned),
         }
     }

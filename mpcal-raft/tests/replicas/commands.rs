@@ -98,6 +98,9 @@ async fn stored_values_are_converted_by_name_or_refused() {
         for _ in 0..command_count {
             old.propose(Old { amount: 5 }).await.unwrap();
         }
+        if command_count > 1 {
+            old.snapshot().await.unwrap();
+        }
         stop([old]).await;
 
         let wrong = async {
@@ -145,6 +148,9 @@ async fn a_stored_field_is_discarded_only_on_request() {
             })
             .await
             .unwrap();
+        }
+        if command_count > 1 {
+            old.snapshot().await.unwrap();
         }
         stop([old]).await;
 

@@ -109,6 +109,7 @@ async fn a_single_node_refuses_a_damaged_directory() {
 
     let one = cluster.start(1).await;
     append(&one, 30).await;
+    one.snapshot().await.unwrap();
     stop([one.clone()]).await;
     let snapshots = data.join("snapshots/default");
     assert!(fs::read_dir(&snapshots).unwrap().count() <= 2);
@@ -191,7 +192,7 @@ async fn a_leader_stops_if_it_has_served_a_damaged_snapshot() {
     one.propose("x".repeat(100_000)).await.unwrap();
     one.propose("x".repeat(200_000)).await.unwrap();
     append(&one, 1).await;
-    let snapshot = format!("snapshots/default/{}", one.status().snapshot_index);
+    let snapshot = format!("snapshots/default/{}", one.snapshot().await.unwrap());
     fs::write(cluster.directory(1).join(snapshot), "damaged").unwrap();
 
     let _two = cluster.start(2).await;

@@ -1,5 +1,6 @@
 //! Tests of the public API, on real sockets and files and in the simulator.
 
+mod background;
 mod cluster;
 mod commands;
 mod congestion;
@@ -12,6 +13,7 @@ mod replicated_log;
 #[cfg(target_os = "linux")]
 mod shards;
 mod simulated;
+mod stores;
 mod tls;
 
 /// Returns the number in the environment variable `name`, or else the size for CI or for the nightly tests.
