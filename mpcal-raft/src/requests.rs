@@ -108,7 +108,7 @@ impl Requests {
         let mut disputed = self.group.disputed.subscribe();
         let mut announced_count = 0;
         loop {
-            // A new dispute must reach the log even if this replica has no callers.
+            // A new dispute or version must reach the log even if this replica has no callers.
             let is_required = tokio::select! {
                 biased;
                 nodes = disputed.wait_for(|nodes| nodes.len() > announced_count) => {
@@ -116,6 +116,7 @@ impl Requests {
                     true
                 }
                 () = self.has_commands() => false,
+                result = self.announcement_is_due() => result.map(|()| true)?,
             };
             self.group.leader_changed(NOBODY).await;
 
@@ -132,12 +133,33 @@ impl Requests {
         }
     }
 
+    /// Waits until the group's record of this replica's versions is outdated.
+    async fn announcement_is_due(&self) -> Result<()> {
+        let id = self.group.settings.id;
+        let is_due = |now: &Progress| now.membership.lacks_announcement(id, &now.report);
+        loop {
+            self.group.progressed(is_due).await;
+
+            // After a restart, the announcement is usually in the rest of the log.
+            self.read_barrier().await?;
+            if is_due(&self.group.progress.borrow()) {
+                return Ok(());
+            }
+        }
+    }
+
     /// Returns the next proposal, as yet without its token and commands.
     async fn empty_proposal(&self) -> Proposal {
         // A dispute is found within a batch, before its digests and their version are published.
         let disputed = self.group.disputed.borrow().clone();
         let is_current = |now: &Progress| disputed.is_empty() || now.divergence.is_some();
         let progress = self.group.progressed(is_current).await;
+        let disputed = progress.membership.with_announcement(
+            self.group.settings.id,
+            &progress.report,
+            progress.applied,
+            disputed,
+        );
 
         Proposal {
             token: 0,
