@@ -267,3 +267,100 @@ impl Ledger {
         self.settle();
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::audit::Audit;
+    use crate::codec;
+
+    fn three_voters() -> Ledger {
+        let mut ledger = Ledger::default();
+        let voter = Member {
+            address: String::new(),
+            is_voter: true,
+        };
+        Arc::make_mut(&mut ledger.membership).members =
+            (1..=3).map(|id| (id, voter.clone())).collect();
+        ledger
+    }
+
+    fn propose(ledger: &mut Ledger, origin: i64, report: Report, disputed: &[i64]) {
+        let disputed = disputed.iter().copied().collect();
+        let proposal = Proposal {
+            token: 1,
+            base: 0,
+            report,
+            disputed,
+            commands: Vec::new(),
+        };
+        ledger.record_disputes(origin, &proposal);
+    }
+
+    fn report(version: u32) -> Report {
+        Audit::new(version, 0).report()
+    }
+
+    fn restored(ledger: &Ledger) -> Ledger {
+        codec::decode(&codec::encode(ledger).unwrap()).unwrap()
+    }
+
+    #[test]
+    fn a_silent_member_has_the_version_in_use_and_the_oldest_format() {
+        let mut ledger = three_voters();
+        let mut of_release_0_1_3 = Report::default();
+        of_release_0_1_3.version = 4;
+        propose(&mut ledger, 1, of_release_0_1_3, &[]);
+
+        for id in 1..=3 {
+            let members = &ledger.membership;
+            assert_eq!(members.check_readable(4, Encoding::Plain), Ok(()));
+            assert!(members.check_readable(5, Encoding::Plain).is_err());
+            assert!(members.check_readable(4, Encoding::Extended).is_err());
+
+            propose(&mut ledger, id, report(5), &[]);
+            ledger = restored(&ledger);
+        }
+        assert_eq!(ledger.membership.versions.agreed(), Some(5));
+        assert_eq!(
+            ledger.membership.check_readable(5, Encoding::Extended),
+            Ok(())
+        );
+    }
+
+    #[test]
+    fn the_last_announcement_survives_a_snapshot_of_release_0_1_3() {
+        let mut ledger = three_voters();
+        for (base, version) in [(10, 1), (20, 2), (30, 1)] {
+            for other in
+                ledger
+                    .membership
+                    .with_announcement(2, &report(version), base, BTreeSet::new())
+            {
+                ledger
+                    .records
+                    .extend([(version, 2, other), (version, other, 2)]);
+            }
+        }
+
+        let membership = restored(&ledger).membership;
+        assert!(membership.has_announced(2, &report(1)));
+        assert!(membership.disputes.is_empty());
+    }
+
+    #[test]
+    fn both_sides_are_disputed_until_one_is_outvoted() {
+        let disputed = |ledger: &Ledger| {
+            [1, 2, 3].map(|id| {
+                restored(ledger)
+                    .membership
+                    .is_disputed(0, id, &BTreeSet::new())
+            })
+        };
+        let mut ledger = three_voters();
+        propose(&mut ledger, 1, report(0), &[3]);
+        assert_eq!(disputed(&ledger), [true, false, true]);
+        propose(&mut ledger, 2, report(0), &[3]);
+        assert_eq!(disputed(&ledger), [false, false, true]);
+    }
+}

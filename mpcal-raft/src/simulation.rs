@@ -12,7 +12,10 @@ use mpcal_runtime::host;
 use mpcal_sim::linearizability::{linearize, Object, Operation, Verdict};
 use mpcal_sim::simulation::{Faults, Simulation};
 use parking_lot::Mutex;
+use serde::de::DeserializeOwned;
+use serde::Serialize;
 
+use crate::codec;
 use crate::config::Config;
 use crate::error::{Error, Result};
 use crate::node::Replica;
@@ -26,7 +29,8 @@ const SEARCH_LIMIT: Duration = Duration::from_secs(60);
 /// Runs a simulated cluster once for each of the `seeds`, and checks that it behaves like a single `S`.
 ///
 /// `command` turns a random number into a command. Clients propose commands and read the whole state, while nodes crash,
-/// lose power, are partitioned and exchange snapshots. A seed determines its run.
+/// lose power, are partitioned and exchange snapshots. A seed determines its run. The state after each command is also
+/// read back from its snapshot and compared with `==`, which finds what a replica cannot, such as a skipped field.
 ///
 /// # Panics
 /// Panics with the seed and the reason if `apply` panics, if replicas diverge, if a value does not survive
@@ -55,25 +59,102 @@ pub fn check<S>(
 ) where
     S: StateMachine<Command: Clone + Debug, Output: Debug + PartialEq> + Clone + Debug + Eq,
 {
+    let program = Program::<S, S>::current(command);
+    if let Err(reason) = check_seeds(seeds, &program, None) {
+        panic!("{reason}");
+    }
+}
+
+/// Runs clusters like [`check`], but their nodes start as `Old`, and are upgraded to `New` one by one during the faults.
+///
+/// Each node proposes the commands of its own version. The group must reach `New::VERSION`, and upgraded nodes must
+/// behave like a single `New` that has applied the commands of both versions.
+///
+/// # Panics
+/// Panics like `check`, and if one version cannot read what the other has written. The usual causes are a forgotten
+/// [`VERSION`](StateMachine::VERSION), `alias` or `default`, and a [`command_version`](StateMachine::command_version)
+/// that is too low.
+#[track_caller]
+pub fn check_upgrade<Old, New>(
+    seeds: impl IntoIterator<Item = u64>,
+    old_command: impl Fn(u64) -> Old::Command + Send + Sync + 'static,
+    new_command: impl Fn(u64) -> New::Command + Send + Sync + 'static,
+) where
+    Old: StateMachine + Clone,
+    New: StateMachine<Command: Clone + Debug, Output: Debug + PartialEq> + Clone + Debug + Eq,
+{
+    let old = Arc::new(Program::<Old, New> {
+        command: Box::new(old_command),
+        input: |command| {
+            convert(command).map_err(|reason| Error::Failed(format!("an old command {reason}")))
+        },
+        response: |_| Response::OfOldVersion,
+    });
+
+    if let Err(reason) = check_seeds(seeds, &old, Some(&Program::current(new_command))) {
+        let advice = if New::VERSION <= Old::VERSION {
+            ". The new program has not raised `StateMachine::VERSION`"
+        } else {
+            ""
+        };
+        panic!("{reason}{advice}");
+    }
+}
+
+fn check_seeds<P, S>(
+    seeds: impl IntoIterator<Item = u64>,
+    first: &Arc<Program<P, S>>,
+    upgrade: Option<&Arc<Program<S, S>>>,
+) -> Result<(), String>
+where
+    P: StateMachine + Clone,
+    S: StateMachine<Command: Clone + Debug, Output: Debug + PartialEq> + Clone + Debug + Eq,
+{
     // Without a dispatcher, the runtime would print a warning for connections that the faults break.
     let dispatcher = tracing::dispatcher::get_default(Clone::clone);
     let _quiet = tracing::dispatcher::set_default(&dispatcher);
 
-    let command: Generator<S> = Arc::new(command);
     for seed in seeds {
-        if let Err(reason) = run::<S>(seed, &command).and_then(|history| verify::<S>(&history)) {
-            panic!("the simulation failed with seed {seed}: {reason}");
-        }
+        run(seed, first, upgrade)
+            .and_then(|calls| replay::<S>(&calls).and_then(|()| verify::<S>(&calls)))
+            .map_err(|reason| format!("the simulation failed with seed {seed}: {reason}"))?;
+    }
+    Ok(())
+}
+
+/// The clients of a node that runs `P`, and the translation of their calls for a history of `S`.
+struct Program<P: StateMachine, S: StateMachine> {
+    command: Box<dyn Fn(u64) -> P::Command + Send + Sync>,
+    input: fn(&P::Command) -> Result<S::Command>,
+    response: fn(Response<P>) -> Response<S>,
+}
+
+impl<S: StateMachine<Command: Clone>> Program<S, S> {
+    fn current(command: impl Fn(u64) -> S::Command + Send + Sync + 'static) -> Arc<Self> {
+        Arc::new(Self {
+            command: Box::new(command),
+            input: |command| Ok(command.clone()),
+            response: |response| response,
+        })
     }
 }
 
-type Generator<S> = Arc<dyn Fn(u64) -> <S as StateMachine>::Command + Send + Sync>;
+/// Writes `value` as a replica would, and reads it as a `T`.
+fn convert<T: Serialize + DeserializeOwned>(
+    value: &(impl Serialize + DeserializeOwned),
+) -> Result<T, String> {
+    let (bytes, _) = codec::encode_checked(value)?;
+    codec::decode(&bytes)
+}
+
 /// A command, or `None` for a read, with its response.
 type Call<S> = Operation<Option<<S as StateMachine>::Command>, Response<S>>;
 
 enum Response<S: StateMachine> {
     Output(S::Output),
     State(S),
+    /// A response before the upgrade, which only shows that the call has completed.
+    OfOldVersion,
 }
 
 impl<S: StateMachine<Output: Debug> + Debug> Debug for Response<S> {
@@ -81,6 +162,7 @@ impl<S: StateMachine<Output: Debug> + Debug> Debug for Response<S> {
         match self {
             Self::Output(output) => output.fmt(f),
             Self::State(state) => state.fmt(f),
+            Self::OfOldVersion => f.write_str("a response of the old version"),
         }
     }
 }
@@ -90,7 +172,7 @@ struct History<S: StateMachine> {
     calls: Vec<Call<S>>,
     /// A logical clock, because the nodes' clocks drift.
     clock: Duration,
-    /// The nodes that have completed a read since this set was cleared.
+    /// The nodes that have completed a read at the final version since this set was cleared.
     readers: BTreeSet<u64>,
 }
 
@@ -113,9 +195,6 @@ impl<S: StateMachine> History<S> {
     }
 
     fn complete(&mut self, position: usize, response: Response<S>) {
-        if matches!(response, Response::State(_)) {
-            self.readers.insert(self.calls[position].client);
-        }
         self.calls[position].returned = Some((response, self.tick()));
     }
 }
@@ -134,9 +213,10 @@ fn faults(seed: u64) -> Faults {
     rates.varied(seed)
 }
 
-fn run<S: StateMachine<Command: Clone> + Clone>(
+fn run<P: StateMachine + Clone, S: StateMachine + Clone>(
     seed: u64,
-    command: &Generator<S>,
+    first: &Arc<Program<P, S>>,
+    upgrade: Option<&Arc<Program<S, S>>>,
 ) -> Result<Vec<Call<S>>, String> {
     let history = Arc::new(Mutex::new(History {
         calls: Vec::new(),
@@ -145,11 +225,15 @@ fn run<S: StateMachine<Command: Clone> + Clone>(
     }));
     let mut simulation = Simulation::new(seed);
     for id in NODES {
-        let history = history.clone();
-        let command = command.clone();
-        simulation.node(format!("node {id}"), move || {
-            node(id, command.clone(), history.clone())
-        });
+        let name = format!("node {id}");
+        let program = first.clone();
+        let calls = history.clone();
+        simulation.node(&name, move || node(id, program.clone(), calls.clone()));
+
+        if let Some(program) = upgrade.cloned() {
+            let calls = history.clone();
+            simulation.upgrade(name, move || node(id, program.clone(), calls.clone()));
+        }
     }
 
     let history = &history;
@@ -173,29 +257,29 @@ fn run<S: StateMachine<Command: Clone> + Clone>(
 }
 
 /// Runs one incarnation of a node, with two clients that crash together with it.
-async fn node<S: StateMachine<Command: Clone> + Clone>(
+async fn node<P: StateMachine + Clone, S: StateMachine>(
     id: u64,
-    command: Generator<S>,
+    program: Arc<Program<P, S>>,
     history: Arc<Mutex<History<S>>>,
 ) -> Result<()> {
     let founders = NODES.map(|id| (id, format!("10.0.0.{id}:7000")));
     let config = Config::member(id, "data", founders)
         .snapshot_after(1024)
         .request_timeout(Duration::from_secs(3600));
-    let replica = Replica::start(config).await?;
+    let replica = Replica::<P>::start(config).await?;
 
     tokio::select! {
         biased;
         reason = replica.stopped() => Err(reason),
-        result = client(id, &replica, &command, &history) => result,
-        result = client(id, &replica, &command, &history) => result,
+        result = client(id, &replica, &program, &history) => result,
+        result = client(id, &replica, &program, &history) => result,
     }
 }
 
-async fn client<S: StateMachine<Command: Clone> + Clone>(
+async fn client<P: StateMachine + Clone, S: StateMachine>(
     id: u64,
-    replica: &Replica<S>,
-    command: &Generator<S>,
+    replica: &Replica<P>,
+    program: &Program<P, S>,
     history: &Mutex<History<S>>,
 ) -> Result<()> {
     let random = || host::unique().map_err(Error::failed);
@@ -204,19 +288,51 @@ async fn client<S: StateMachine<Command: Clone> + Clone>(
         let input = if random()? % 3 == 0 {
             None
         } else {
-            Some(command(random()?))
+            Some((program.command)(random()?))
         };
 
-        let position = history.lock().begin(id, input.clone());
+        let is_read = input.is_none();
+        let recorded = input.as_ref().map(program.input).transpose()?;
+        let position = history.lock().begin(id, recorded);
         let response = match input {
-            Some(command) => Response::Output(replica.propose(command).await?),
-            None => Response::State(replica.read(S::clone).await?),
+            Some(command) => propose(replica, command).await?.map(Response::Output),
+            None => Some(Response::State(replica.read(P::clone).await?)),
         };
-        history.lock().complete(position, response);
 
+        match response {
+            Some(response) => history
+                .lock()
+                .complete(position, (program.response)(response)),
+            // A refused command must have no effect, like an unanswered read.
+            None => history.lock().calls[position].input = None,
+        }
+
+        let agreed = replica.group.progress.borrow().membership.versions.agreed();
+        if is_read && agreed == Some(S::VERSION) {
+            history.lock().readers.insert(id);
+        }
         if let Some(divergence) = replica.status().divergence {
             return Err(Error::Failed(divergence));
         }
+    }
+}
+
+/// Returns the output of `command`, or `None` if the group has refused it for the time being.
+async fn propose<S: StateMachine>(
+    replica: &Replica<S>,
+    command: S::Command,
+) -> Result<Option<S::Output>> {
+    let version = S::command_version(&command);
+    let encoding = codec::encode_checked(&command).map(|(_, encoding)| encoding);
+    let awaits_members = |encoding| {
+        let membership = &replica.group.progress.borrow().membership;
+        version <= S::VERSION && membership.check_readable(version, encoding).is_err()
+    };
+
+    match replica.propose(command).await {
+        Err(Error::Invalid(_)) if encoding.is_ok_and(awaits_members) => Ok(None),
+        Err(Error::Overloaded) => Ok(None),
+        result => result.map(Some),
     }
 }
 
@@ -239,25 +355,41 @@ impl<S: StateMachine<Command: Clone, Output: PartialEq> + Clone + Eq> Object for
         let fits = match response {
             Some(Response::Output(output)) => expected.as_ref() == Some(output),
             Some(Response::State(read)) => *read == state,
-            None => true,
+            Some(Response::OfOldVersion) | None => true,
         };
         fits.then_some(state)
     }
 }
 
-fn verify<S>(calls: &[Call<S>]) -> Result<(), String>
+/// Applies the commands to two local copies, and checks that those agree with each other and with their snapshots.
+fn replay<S>(calls: &[Call<S>]) -> Result<(), String>
 where
     S: StateMachine<Command: Clone + Debug, Output: Debug + PartialEq> + Clone + Debug + Eq,
 {
-    // The search would hardly end if `apply` never gave the same state twice.
+    // The search for a linearization would hardly end if `apply` never gave the same state twice.
     let mut first = S::default();
     let mut second = S::default();
     for command in calls.iter().filter_map(|call| call.input.as_ref()) {
         if first.apply(command.clone()) != second.apply(command.clone()) || first != second {
             return Err(format!("`apply` is not deterministic for {command:?}"));
         }
-    }
 
+        let restored: S =
+            convert(&first).map_err(|reason| format!("the state after {command:?} {reason}"))?;
+        if restored != first {
+            let [state, restored] = [first, restored].map(|state| format!("{state:?}"));
+            return Err(format!(
+                "a snapshot turns the state {state:.400} into {restored:.400}"
+            ));
+        }
+    }
+    Ok(())
+}
+
+fn verify<S>(calls: &[Call<S>]) -> Result<(), String>
+where
+    S: StateMachine<Command: Clone + Debug, Output: Debug + PartialEq> + Clone + Debug + Eq,
+{
     let prefix = match linearize(&Specification(PhantomData), calls, SEARCH_LIMIT) {
         Verdict::Linearizable(_) => return Ok(()),
         Verdict::Unknown => {

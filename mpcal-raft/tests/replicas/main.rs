@@ -15,6 +15,8 @@ mod shards;
 mod simulated;
 mod stores;
 mod tls;
+mod upgrades;
+mod values;
 
 /// Returns the number in the environment variable `name`, or else the size for CI or for the nightly tests.
 fn size(name: &str, ci: u64, nightly: u64) -> u64 {

@@ -14,10 +14,10 @@ use crate::cluster::Journal;
 use crate::size;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-struct Stock(u64);
+pub struct Stock(pub u64);
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-enum Order {
+pub enum Order {
     Deliver(u64),
     Take(u64),
 }
@@ -86,7 +86,7 @@ fn a_random_state_is_reported() {
 }
 
 #[test]
-#[should_panic(expected = "not linearizable: a read")]
+#[should_panic(expected = "a snapshot turns the state")]
 fn a_field_that_snapshots_omit_is_reported() {
     check::<Faulty>(1..20, |_| Mistake::UnsavedField);
 }

@@ -1,0 +1,94 @@
+//! Groups whose members run different versions of a state machine.
+
+use mpcal_raft::simulation::check_upgrade;
+use mpcal_raft::{Replica, StateMachine};
+use serde::{Deserialize, Serialize};
+
+use crate::cluster::{assert_fails, stop, Cluster, LIMIT};
+use crate::simulated::{Order, Stock};
+use crate::size;
+
+/// The successor of [`Stock`], in which a command has a new name.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+struct NewStock<const VERSION: u32>(Stock);
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+enum NewOrder {
+    Deliver(u64),
+    #[serde(alias = "Take")]
+    Sell(u64),
+}
+
+impl<const VERSION: u32> StateMachine for NewStock<VERSION> {
+    type Command = NewOrder;
+    type Output = Option<u64>;
+
+    const VERSION: u32 = VERSION;
+
+    fn command_version(order: &NewOrder) -> u32 {
+        match order {
+            NewOrder::Deliver(_) => 0,
+            NewOrder::Sell(_) => VERSION,
+        }
+    }
+
+    fn apply(&mut self, order: NewOrder) -> Option<u64> {
+        self.0.apply(match order {
+            NewOrder::Deliver(amount) => Order::Deliver(amount),
+            NewOrder::Sell(amount) => Order::Take(amount),
+        })
+    }
+}
+
+fn simulate<const VERSION: u32>(seed_count: u64) {
+    check_upgrade::<Stock, NewStock<VERSION>>(
+        1..=seed_count,
+        |random| [Order::Deliver, Order::Take][random as usize % 2](random % 1001),
+        |random| [NewOrder::Deliver, NewOrder::Sell][random as usize % 2](random % 1001),
+    );
+}
+
+#[test]
+fn a_rename_is_rolled_out_under_faults() {
+    simulate::<1>(size("MPCAL_SIMULATIONS", 2, 100));
+}
+
+#[test]
+#[should_panic(expected = "unknown variant `Sell`")]
+fn a_forgotten_version_is_reported() {
+    simulate::<0>(20);
+}
+
+async fn start_new(cluster: &Cluster, id: u64) -> Replica<NewStock<1>> {
+    Replica::start(cluster.config(id)).await.unwrap()
+}
+
+#[tokio::test]
+async fn new_commands_and_snapshots_wait_for_the_last_member() {
+    let cluster = Cluster::new(2);
+    let one = start_new(&cluster, 1).await;
+    let old = Replica::<Stock>::start(cluster.config(2)).await.unwrap();
+    assert_eq!(old.propose(Order::Deliver(5)).await, Ok(Some(5)));
+    assert_eq!(one.propose(NewOrder::Deliver(5)).await, Ok(Some(10)));
+
+    let refusal = "needs `VERSION` 1, which the members [2] have not announced";
+    assert_fails(one.propose(NewOrder::Sell(1)).await, refusal);
+    assert_fails(one.snapshot().await, refusal);
+    assert_eq!(one.status().version, Some(0));
+
+    // The upgraded member announces its version without a call.
+    stop([old]).await;
+    let _two = start_new(&cluster, 2).await;
+    let agreed = one.wait_for(|_| (one.status().version == Some(1)).then_some(()));
+    tokio::time::timeout(LIMIT, agreed).await.unwrap().unwrap();
+    assert_eq!(one.propose(NewOrder::Sell(1)).await, Ok(Some(9)));
+    one.snapshot().await.unwrap();
+}
+
+#[tokio::test]
+async fn a_founder_that_never_started_does_not_hold_back_the_first_version() {
+    let cluster = Cluster::new(3);
+    let one = start_new(&cluster, 1).await;
+    let _two = start_new(&cluster, 2).await;
+    assert_eq!(one.propose(NewOrder::Sell(0)).await, Ok(Some(0)));
+}

@@ -1,0 +1,91 @@
+//! Commands, outputs and states that MessagePack, or any format, would change.
+
+use mpcal_raft::{Replica, StateMachine};
+use serde::{Deserialize, Serialize};
+
+use crate::cluster::{assert_fails, stop, Cluster};
+
+/// A limit, of which a small number of `Grams` reads back as `Pieces`.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(untagged)]
+enum Amount {
+    Pieces(u32),
+    Grams(u64),
+}
+
+type Limit = Option<Option<Amount>>;
+
+#[derive(Default, Serialize, Deserialize)]
+struct Shelf(Limit);
+
+#[derive(Serialize, Deserialize)]
+enum Command {
+    Set(Limit),
+    SetGrams(u64),
+}
+
+impl StateMachine for Shelf {
+    type Command = Command;
+    type Output = Limit;
+
+    fn apply(&mut self, command: Command) -> Limit {
+        self.0 = match command {
+            Command::Set(limit) => limit,
+            Command::SetGrams(grams) => Some(Some(Amount::Grams(grams))),
+        };
+        self.0
+    }
+}
+
+async fn start(cluster: &Cluster, id: u64) -> Replica<Shelf> {
+    Replica::start(cluster.config(id)).await.unwrap()
+}
+
+#[tokio::test]
+async fn some_none_survives_as_a_command_an_output_and_a_state() {
+    let cluster = Cluster::new(1);
+    let replica = start(&cluster, 1).await;
+    assert_eq!(
+        replica.propose(Command::Set(Some(None))).await,
+        Ok(Some(None))
+    );
+    replica.snapshot().await.unwrap();
+
+    stop([replica]).await;
+    let replica = start(&cluster, 1).await;
+    assert_eq!(replica.read(|shelf| shelf.0).await, Ok(Some(None)));
+}
+
+#[tokio::test]
+async fn some_none_is_refused_while_a_member_may_be_of_release_0_1_3() {
+    let cluster = Cluster::new(3);
+    let one = start(&cluster, 1).await;
+    let _two = start(&cluster, 2).await;
+    assert_fails(
+        one.propose(Command::Set(Some(None))).await,
+        "3] have not announced a later release",
+    );
+    assert_eq!(one.read(|shelf| shelf.0).await, Ok(None));
+}
+
+#[tokio::test]
+async fn a_value_that_would_change_is_reported_and_stops_no_replica() {
+    let cluster = Cluster::new(1);
+    let replica = start(&cluster, 1).await;
+    let grams = Some(Some(Amount::Grams(500)));
+    assert_fails(
+        replica.propose(Command::Set(grams)).await,
+        "the command would be read back as another",
+    );
+    assert_eq!(replica.read(|shelf| shelf.0).await, Ok(None));
+
+    assert_fails(
+        replica.propose(Command::SetGrams(500)).await,
+        "has taken effect, but its output would be read back as another",
+    );
+    assert_fails(replica.snapshot().await, "would be read back as another");
+
+    stop([replica]).await;
+    let replica = start(&cluster, 1).await;
+    assert_eq!(replica.read(|shelf| shelf.0).await, Ok(grams));
+}
