@@ -37,6 +37,9 @@ pub enum Error {
     /// The node has been shut down.
     #[error("the node has been shut down")]
     ShutDown,
+    /// The replica has been stopped with [`Node::stop_group`](crate::Node::stop_group).
+    #[error("this replica has been stopped")]
+    Stopped,
     /// The replica has been removed from its group.
     #[error("this replica has been removed from its group")]
     Removed,

@@ -1,5 +1,6 @@
 //! The state that the tasks and handles of one replica share. It does not depend on the user's types.
 
+mod screening;
 mod snapshotting;
 
 use std::collections::BTreeSet;
@@ -13,6 +14,7 @@ use mpcal_runtime::wal::Wal;
 use crate::admission::ApplyCost;
 use crate::audit::Report;
 use crate::config::Settings;
+use crate::control::Control;
 use crate::error::{Error, Result};
 use crate::ledger::{Membership, Receipt};
 use crate::model::{self, Configuration, Constants, Machine, NOBODY};
@@ -20,7 +22,7 @@ use crate::parts::followers::Followers;
 use crate::parts::signal;
 use crate::pool::BlockingPool;
 use crate::snapshots::{SnapshotFiles, SnapshotState};
-use crate::storage::Storage;
+use crate::storage::{self, Storage};
 
 /// The progress of the user's state machine.
 #[derive(Clone, Default)]
@@ -47,6 +49,7 @@ pub(crate) struct Group {
     pub snapshots: SnapshotState,
     pub followers: Followers,
     pub apply_cost: ApplyCost,
+    pub control: Control,
     pub progress: signal::Sender<Progress>,
     /// The nodes whose digests have differed from this replica's since its start.
     pub disputed: signal::Sender<BTreeSet<i64>>,
@@ -76,6 +79,7 @@ impl Group {
             snapshots: SnapshotState::default(),
             followers: Followers::default(),
             apply_cost: ApplyCost::default(),
+            control: Control::new(),
             progress: signal::Sender::default(),
             disputed: signal::Sender::default(),
             pool: pool.scoped(),
@@ -92,6 +96,13 @@ impl Group {
                 "{directory} holds the data of node {owner}, not of node {}",
                 settings.id
             )));
+        }
+        if owner == NOBODY && group.storage.was_erased.load() {
+            let settings = settings.clone();
+            let name = name.to_owned();
+            group
+                .with_files(move |_| storage::remove_files(&settings, &name))
+                .await?;
         }
         if owner == NOBODY
             && !group
@@ -138,7 +149,7 @@ impl Group {
             stored.get_or_insert_with(|| reason.clone());
             is_first
         });
-        if is_first && !matches!(reason, Error::ShutDown | Error::Removed) {
+        if is_first && !matches!(reason, Error::ShutDown | Error::Stopped | Error::Removed) {
             tracing::error!(group = self.name, "the replica has stopped: {reason}");
         }
     }

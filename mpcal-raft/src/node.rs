@@ -1,9 +1,13 @@
 //! A node: the data directory, port and tasks that its replicas share.
 
+mod backup;
+mod leadership;
+mod lifecycle;
 mod membership;
 mod on_disk;
 mod recovery;
 mod replica;
+mod roll_call;
 mod server;
 mod status;
 
@@ -18,6 +22,8 @@ use mpcal_runtime::wal::Wal;
 use tokio::sync::Mutex;
 use tokio::task::JoinSet;
 
+pub use self::leadership::Follower;
+use self::lifecycle::StartedGroup;
 pub use self::replica::Replica;
 pub use self::status::Status;
 use crate::applier::{Applier, Backend, MemoryBackend};
@@ -49,7 +55,7 @@ struct RunningNode {
     wal: Wal,
     pool: BlockingPool,
     transport: Option<Arc<Transport>>,
-    groups: BTreeMap<String, Arc<Group>>,
+    groups: BTreeMap<String, StartedGroup>,
     tasks: JoinSet<()>,
 }
 
@@ -93,13 +99,13 @@ impl Node {
         })
     }
 
-    /// Starts this node's replica of the group `name`, which runs until the node stops. Call it on every member, after
-    /// each start. A new group consists of the founders in the node's [`Config`].
+    /// Starts this node's replica of the group `name`. Call it on every member, after each start of the node or
+    /// [stop](Self::stop_group) of the group. A new group consists of the founders in the node's [`Config`].
     ///
     /// A name has 1 to 64 lowercase letters, digits, `-` and `_`.
     ///
     /// # Errors
-    /// Fails if the name is invalid or already started, or if the stored data is damaged, belongs to another node or
+    /// Fails if the name is invalid or already running, or if the stored data is damaged, belongs to another node or
     /// does not fit `S`.
     pub async fn replica<S: StateMachine>(&self, name: &str) -> Result<Replica<S>> {
         self.replica_among(name, &self.settings.founders).await
@@ -135,7 +141,6 @@ impl Node {
         let server = running.start_server(&group, founders)?;
         running.spawn(&group, applier.run(server.updates));
         running.spawn(&group, watch_directory(self.settings.clone()));
-        running.groups.insert(name.to_owned(), group.clone());
 
         Ok(Replica {
             node: self.clone(),
@@ -153,18 +158,25 @@ impl Node {
 
     /// Stops all replicas, and releases the data directory and the port.
     ///
-    /// To spare a group an election timeout, [transfer its leadership](Replica::transfer_leadership) first.
+    /// Each replica that leads first hands over to another voter, which spares its group an election timeout. The node
+    /// waits for that for at most one such timeout or 2 s, whichever is less.
     ///
     /// # Errors
     /// Fails if the write-ahead log has failed.
     pub async fn shutdown(&self) -> Result<()> {
         let mut slot = self.running.lock().await;
+        if let Some(running) = &*slot {
+            running.hand_over(running.groups.values().collect()).await;
+        }
         let Some(mut running) = slot.take() else {
             return Ok(());
         };
 
-        for group in running.groups.values() {
-            group.stop(&Error::ShutDown);
+        for started in running.groups.values() {
+            started.group.stop(&Error::ShutDown);
+        }
+        for started in running.groups.values_mut() {
+            started.tasks.shutdown().await;
         }
         running.tasks.shutdown().await;
         if let Some(transport) = running.transport {
@@ -185,20 +197,8 @@ impl fmt::Debug for Node {
 }
 
 impl RunningNode {
-    async fn open_group(&self, name: &str) -> Result<Arc<Group>> {
-        // The name is also that of a directory, on file systems that may ignore case.
-        let is_allowed = |byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_');
-        if !(1..=64).contains(&name.len()) || !name.bytes().all(is_allowed) {
-            return Err(Error::Invalid(format!(
-                "the group name `{name}` must have 1 to 64 lowercase letters, digits, `-` and `_`"
-            )));
-        }
-        if self.groups.contains_key(name) {
-            return Err(Error::Invalid(format!(
-                "this node has already started the group `{name}`"
-            )));
-        }
-
+    async fn open_group(&mut self, name: &str) -> Result<Arc<Group>> {
+        self.release(name).await?;
         Group::open(name, &self.settings, &self.wal, &self.pool).await
     }
 
@@ -210,13 +210,28 @@ impl RunningNode {
     ) {
         let group = group.clone();
         let task: host::Boxed<_> = Box::pin(task);
-        self.tasks.spawn(host::task(async move {
+        let started = self
+            .groups
+            .get_mut(&group.name)
+            .expect("the server has started");
+        started.tasks.spawn(host::task(async move {
             let _guard = StopOnPanic(&group);
             if let Err(reason) = group.while_running(task).await {
                 group.stop(&reason);
             }
         }));
     }
+}
+
+fn check_name(name: &str) -> Result<()> {
+    // The name is also that of a directory, on file systems that may ignore case.
+    let is_allowed = |byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_');
+    if !(1..=64).contains(&name.len()) || !name.bytes().all(is_allowed) {
+        return Err(Error::Invalid(format!(
+            "the group name `{name}` must have 1 to 64 lowercase letters, digits, `-` and `_`"
+        )));
+    }
+    Ok(())
 }
 
 /// Fails if the data directory is deleted. Writes to the open log would still succeed, but would not be durable.

@@ -7,6 +7,8 @@
 mod backlog;
 mod relay;
 mod releases;
+mod replacement;
+mod seed;
 
 use std::marker::PhantomData;
 use std::sync::Arc;
@@ -19,6 +21,8 @@ use tokio::sync::watch;
 
 use self::backlog::Cursor;
 use self::relay::{Acknowledgement, Relay};
+use self::replacement::ReplacementNotes;
+pub use self::seed::LogSeed;
 use crate::{codec, Config};
 
 /// The capacity of each queue between the critical sections and the relay.
@@ -65,6 +69,7 @@ impl<R: Data, W: Data> LibraryResource for ReplicatedLog<R, W> {
         let (deliveries, entries) = input(QUEUE_CAPACITY);
         let (acknowledge, acknowledged) = watch::channel(Acknowledgement::default());
         let relay = Relay {
+            notes: ReplacementNotes::open(&wal, &name)?,
             name,
             id: context.id().to_string(),
             members,
@@ -162,7 +167,8 @@ impl<R: Data, W: Data> MappingMacro for ReplicatedLog<R, W> {
         let position = self.read_count.read(section, &())? + 1;
         if !is_retained {
             return Err(failure(format!(
-                "this replica has fallen too far behind, and the replicated log has discarded its entry {position}"
+                "this replica has fallen too far behind, and the replicated log has discarded its entry {position}: \
+                 replace the replica with `mpcal_raft::LogSeed`"
             )));
         }
 

@@ -25,7 +25,7 @@ use crate::ledger::Ledger;
 /// The size of a buffer, and of the chunks in which a snapshot travels.
 pub(crate) const CHUNK_BYTES: usize = 512 << 10;
 /// The most that is written between two syncs. One large sync would hold up those of the write-ahead log.
-const SYNC_BYTES: usize = 4 * CHUNK_BYTES;
+pub(crate) const SYNC_BYTES: usize = 4 * CHUNK_BYTES;
 const CHECKSUM_BYTES: u64 = 4;
 /// The temporary names of the replica's own snapshot, and of one that it downloads.
 const SAVING: &str = "saving";
@@ -302,12 +302,18 @@ fn remove(path: &Path) -> Result<()> {
 
 /// Opens a snapshot and returns it with its size, if its checksum matches.
 fn open_verified(path: &Path) -> io::Result<(Box<dyn DiskFile>, u64)> {
+    open_verified_from(path, 0)
+}
+
+/// Opens a snapshot that begins at the offset `start` of its file.
+pub(crate) fn open_verified_from(path: &Path, start: u64) -> io::Result<(Box<dyn DiskFile>, u64)> {
     let damage = |reason| io::Error::new(io::ErrorKind::InvalidData, reason);
     if !host::disk().exists(path)? {
         return Err(damage("the snapshot is missing"));
     }
     let mut file = host::disk().open(path, Access::Read)?;
-    let length = file.length()?;
+    let length = file.length()?.saturating_sub(start);
+    file.seek(SeekFrom::Start(start))?;
 
     let mut contents = Checksummed::new(io::sink());
     io::copy(
@@ -320,7 +326,7 @@ fn open_verified(path: &Path) -> io::Result<(Box<dyn DiskFile>, u64)> {
         return Err(damage("the snapshot's checksum does not match"));
     }
 
-    file.rewind()?;
+    file.seek(SeekFrom::Start(start))?;
     Ok((file, length))
 }
 

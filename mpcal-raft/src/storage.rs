@@ -1,9 +1,12 @@
 //! A node's write-ahead log, and the persistent variables that each group keeps in it.
 
-use mpcal_runtime::host;
+use std::io;
+use std::path::{Path, PathBuf};
+
 use mpcal_runtime::resource::Durable;
 use mpcal_runtime::value::{Data, Function, Seq};
 use mpcal_runtime::wal::{Wal, WalConfig};
+use mpcal_runtime::{atomically, host, MappingMacro};
 
 use crate::config::Settings;
 use crate::error::{Error, Result};
@@ -21,7 +24,7 @@ pub(crate) fn open_log(settings: &Settings) -> Result<Wal> {
         .map_err(|error| Error::file("open", &path, &error))
 }
 
-/// The persistent variables of the model's server.
+/// The persistent variables of the model's server, and the tombstone of a deleted replica.
 #[derive(Clone)]
 pub(crate) struct Storage {
     pub identity: Durable<Identity>,
@@ -30,6 +33,10 @@ pub(crate) struct Storage {
     pub log: Durable<Seq<Entry>>,
     pub snapshot: Durable<Snapshot>,
     pub held: Durable<Function<i64, i64>>,
+    /// `true` if the node has ever given up its data of the group on purpose.
+    pub was_erased: Durable<bool>,
+    /// `false` if the group may live on elsewhere, so that an empty replica must wait to be added.
+    pub may_found: Durable<bool>,
 }
 
 impl Storage {
@@ -42,7 +49,44 @@ impl Storage {
             log: variable(wal, group, "log", Seq::new())?,
             snapshot: variable(wal, group, "snapshot", snapshot)?,
             held: variable(wal, group, "held", Function::new())?,
+            was_erased: variable(wal, group, "was_erased", false)?,
+            may_found: variable(wal, group, "may_found", true)?,
         })
+    }
+
+    /// Replaces the server's state with a tombstone, atomically and durably. The server must not be running.
+    ///
+    /// The identity goes together with the vote and the log, so no peer takes the next replica for this one.
+    pub(crate) async fn erase(
+        &self,
+        wal: &Wal,
+        constants: &Constants,
+        may_found: bool,
+    ) -> Result<()> {
+        let snapshot = constants.no_snapshot().map_err(Error::bug)?;
+        let mut storage = self.clone();
+        let erased = atomically(|section| {
+            storage
+                .identity
+                .write(section, &(), constants.no_identity())?;
+            storage.term.write(section, &(), 0)?;
+            storage.vote.write(section, &(), NOBODY)?;
+            storage.log.write(section, &(), Seq::new())?;
+            storage.snapshot.write(section, &(), snapshot.clone())?;
+            storage.held.write(section, &(), Function::new())?;
+            storage.was_erased.write(section, &(), true)?;
+            storage.may_found.write(section, &(), may_found)
+        });
+
+        erased
+            .await
+            .map_err(|error| Error::Failed(format!("cannot erase the group: {error:?}")))?;
+        wal.sync().await.map_err(Error::failed)
+    }
+
+    /// Returns `true` if the server has never stored an entry.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.snapshot.load().from == 0 && self.log.load().is_empty()
     }
 
     /// Returns the last configuration in the log. The server must not be running.
@@ -55,6 +99,38 @@ impl Storage {
 
 fn variable<T: Data>(wal: &Wal, group: &str, name: &str, initial: T) -> Result<Durable<T>> {
     Durable::new(wal, &format!("{group}/{name}"), initial).map_err(Error::failed)
+}
+
+fn snapshot_directory(settings: &Settings, group: &str) -> PathBuf {
+    settings.directory.join("snapshots").join(group)
+}
+
+pub(crate) fn has_files(settings: &Settings, group: &str) -> bool {
+    let names = host::disk().names(&snapshot_directory(settings, group));
+    names.is_ok_and(|names| !names.is_empty())
+}
+
+/// Removes the files of `group` durably. This blocks.
+pub(crate) fn remove_files(settings: &Settings, group: &str) -> Result<()> {
+    let directory = snapshot_directory(settings, group);
+    match remove_directory(&directory) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        removed => removed.map_err(|error| Error::file("remove", &directory, &error)),
+    }
+}
+
+fn remove_directory(directory: &Path) -> io::Result<()> {
+    let disk = host::disk();
+    if host::is_os() {
+        std::fs::remove_dir_all(directory)?;
+        return disk.sync_directory(directory.parent().expect("the data directory contains it"));
+    }
+
+    // A simulated disk can remove only files.
+    for name in disk.names(directory)? {
+        disk.remove(&directory.join(name))?;
+    }
+    disk.sync_directory(directory)
 }
 
 /// Returns a positive random number.

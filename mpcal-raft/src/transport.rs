@@ -232,12 +232,9 @@ impl Route {
         let settled = group.settled.load();
         let is_foreign = envelope.is_foreign_to(settled.cluster);
 
-        // After a recovery, the former members still address the survivor's retired disk.
-        if settled.retired.contains(&envelope.your_disk)
-            && envelope.your_disk != group.storage.identity.load().disk
-        {
+        let Some(envelope) = group.screen(envelope) else {
             return;
-        }
+        };
 
         // A sole founder that was wiped founds a second cluster, in which no quorum of peers can contradict it.
         if is_foreign && envelope.your_disk != 0 && settled.members.len() == 1 {

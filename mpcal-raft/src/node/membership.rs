@@ -3,21 +3,26 @@
 //! The model drops a request that it cannot perform, so each is repeated until its effect shows. A request names the
 //! configuration that it was checked against, and applies to no other.
 
+use std::collections::BTreeSet;
+
 use mpcal_runtime::host;
 use mpcal_runtime::value::Str;
 
+use super::roll_call::RollCall;
 use super::Replica;
 use crate::config::{parse_address, server_id};
+use crate::control::demotion::DEMOTE;
 use crate::error::{Error, Result};
 use crate::ledger::{Member, Membership};
 use crate::model::{Order, ADD_LEARNER, MOVE_LEADER, PROMOTE, REMOVE};
+use crate::transfer::PROBE_INDEX;
 
 impl<S> Replica<S> {
     /// Adds the node `id` as a [learner](Self::add_learner), and [promotes](Self::promote) it once it has caught up.
     /// Start the node first, with [`Config::joining`](crate::Config::joining).
     ///
     /// # Errors
-    /// Fails like those two methods. After a timeout the node may be a learner, and the call can be repeated.
+    /// Fails like those two methods. After an error the node may be a learner, and the call can be repeated.
     pub async fn add_voter(&self, id: u64, address: impl ToString) -> Result<()> {
         self.add_learner(id, address).await?;
         self.promote(id).await
@@ -26,8 +31,14 @@ impl<S> Replica<S> {
     /// Adds the node `id` as a learner, which serves all calls but does not vote. Does nothing if the node is already a
     /// member with that address.
     ///
+    /// A node that was removed can return under its id, after it has [deleted](crate::Node::delete_group) the group.
+    ///
+    /// Like every change of the membership, this one is made only after a majority of the resulting voters has answered
+    /// this node during the call. If none does within the request timeout, [`Error::Invalid`] names the silent nodes.
+    ///
     /// # Errors
-    /// Fails if the id or the address is invalid or in use, if the id was ever removed, or if the call times out.
+    /// Fails if the id or the address is invalid or in use, if the id was removed and a member runs release 0.1.3, or
+    /// if the call times out.
     pub async fn add_learner(&self, id: u64, address: impl ToString) -> Result<()> {
         let address = parse_address(&address.to_string())?.to_string();
         if self.group.settings.addresses.is_empty() {
@@ -37,11 +48,6 @@ impl<S> Replica<S> {
         }
 
         let is_done = |now: &Membership| {
-            if now.removed.contains(&id) {
-                return Err(Error::Invalid(format!(
-                    "node {id} was removed, and an id cannot be reused: choose a new one"
-                )));
-            }
             for (other, member) in &now.members {
                 if (*other == id) != (member.address == address) {
                     return Err(Error::Invalid(format!(
@@ -64,33 +70,48 @@ impl<S> Replica<S> {
             .await
     }
 
+    /// Makes the voter `id` a learner, which keeps its data and its replica. It may be the leader or this node, and
+    /// must be running. Does nothing if it is a learner.
+    ///
+    /// The node leaves the membership for a moment. If it crashes just then, it stays removed: call
+    /// [`add_learner`](Self::add_learner) before you restart it.
+    ///
+    /// # Errors
+    /// Fails like [`remove`](Self::remove), or if a member runs release 0.1.3. Times out if the node is down.
+    pub async fn demote(&self, id: u64) -> Result<()> {
+        let mut was_voter = false;
+        let is_done = |now: &Membership| {
+            if was_voter && is_removed(now, id) {
+                return Ok(false);
+            }
+            if member(now, id)?.is_voter {
+                was_voter = true;
+                return check_other_voters(now, id).map(|()| false);
+            }
+
+            // Until the leader has reached the learner, that would take another removal for a part of its demotion.
+            Ok(!was_voter || self.group.disk_of(id.cast_signed()) != Some(0))
+        };
+        self.reconfigure(DEMOTE.into(), id, "", is_done).await
+    }
+
     /// Removes the member `id`, which may be the leader or this node. Its replica stops with [`Error::Removed`], unless
     /// no leader ever reached it. Does nothing if the member has already been removed.
     ///
     /// # Errors
-    /// Fails if the node was never a member or is the only voter. Times out unless a majority of the remaining voters
-    /// responds.
+    /// Fails if the node was never a member or is the only voter, or if no majority of the remaining voters answers.
     pub async fn remove(&self, id: u64) -> Result<()> {
         let is_done = |now: &Membership| {
-            if now.removed.contains(&id) {
+            if is_removed(now, id) {
                 return Ok(true);
             }
-            let voter_count = now
-                .members
-                .values()
-                .filter(|member| member.is_voter)
-                .count();
-            if member(now, id)?.is_voter && voter_count == 1 {
-                return Err(Error::Invalid(format!(
-                    "node {id} is the only voter: add another first"
-                )));
-            }
-            Ok(false)
+            member(now, id)?;
+            check_other_voters(now, id).map(|()| false)
         };
 
         let result = self.reconfigure(REMOVE, id, "", is_done).await;
-        let is_own = id == self.group.settings.id.cast_unsigned();
-        if is_own && result == Err(Error::Removed) {
+        let is_this_node = id == self.group.settings.id.cast_unsigned();
+        if is_this_node && result == Err(Error::Removed) {
             return Ok(());
         }
         result
@@ -118,18 +139,19 @@ impl<S> Replica<S> {
         operation: Str,
         id: u64,
         address: &str,
-        is_done: impl Fn(&Membership) -> Result<bool>,
+        mut is_done: impl FnMut(&Membership) -> Result<bool>,
     ) -> Result<()> {
-        let server = server_id(id)?;
         let group = &self.group;
-
-        // A leader takes no requests while it attempts a transfer, so leave it time between attempts.
         let timeout = group.settings.election_timeout;
-        let interval = if operation == MOVE_LEADER {
-            4 * timeout
-        } else {
-            timeout / 5
+        let is_transfer = operation == MOVE_LEADER;
+        let order = Order {
+            operation,
+            server: server_id(id)?,
+            details: address.into(),
+            base: 0,
         };
+        let roll_call = RollCall::new(group);
+        let mut is_submitted = false;
 
         let repeat = async {
             loop {
@@ -139,14 +161,41 @@ impl<S> Replica<S> {
                 if is_done(&membership)? {
                     return Ok(());
                 }
+                if !is_submitted {
+                    self.check_releases(&membership, &order).await?;
+                }
 
                 let base = membership.index;
-                let _ = self.orders.try_send(Order {
-                    operation: operation.clone(),
-                    server,
-                    details: address.into(),
+                let mut attempt = Order {
                     base,
-                });
+                    ..order.clone()
+                };
+                if !is_transfer {
+                    let voters = voters_after(&membership, &order);
+                    let Ok(present) = host::timeout(timeout, roll_call.majority(&voters)).await
+                    else {
+                        continue;
+                    };
+
+                    // A leader hands over before it is demoted.
+                    if order.operation.as_str() == DEMOTE && leader == order.server {
+                        attempt.operation = MOVE_LEADER;
+                        attempt.server = present
+                            .first()
+                            .expect("a majority is not empty")
+                            .cast_signed();
+                    }
+                }
+
+                // A leader takes no requests while it attempts a transfer, so leave it time between attempts.
+                let interval = if attempt.operation == MOVE_LEADER {
+                    4 * timeout
+                } else {
+                    timeout / 5
+                };
+                self.submit(attempt, &membership);
+                is_submitted = true;
+
                 tokio::select! {
                     biased;
                     _ = group.progressed(|now| now.membership.index != base) => {}
@@ -154,8 +203,84 @@ impl<S> Replica<S> {
                 }
             }
         };
-        group.call(repeat).await
+        let result = tokio::select! {
+            biased;
+            result = group.call(repeat) => result,
+            result = roll_call.greet(), if !is_transfer => result,
+        };
+
+        // Once an order is under way, it may take effect, so the call can no longer be refused.
+        if result == Err(Error::TimedOut) && !is_submitted && !is_transfer {
+            let voters = voters_after(&group.progress.borrow().membership, &order);
+            return roll_call.refusal(&voters).map_or(result, Err);
+        }
+        result
     }
+
+    /// Passes `order` to this replica's server, or a demotion to the voter that it names. Either may be lost.
+    fn submit(&self, mut order: Order, membership: &Membership) {
+        if order.operation.as_str() != DEMOTE {
+            let _ = self.orders.try_send(order);
+        } else if voters(membership).contains(&order.server.cast_unsigned()) {
+            order.base = -order.base;
+            self.group.send_order(order.server, order);
+        }
+    }
+
+    /// Fails if `order` makes an id return while a member runs release 0.1.3, whose `remove` would then ignore that id.
+    async fn check_releases(&self, membership: &Membership, order: &Order) -> Result<()> {
+        let id = order.server.cast_unsigned();
+        if order.operation.as_str() != DEMOTE && !is_removed(membership, id) {
+            return Ok(());
+        }
+
+        let transport = self.node.transport().await.ok_or(Error::ShutDown)?;
+        let limit = self.group.settings.election_timeout;
+        for other in membership.members.keys() {
+            let probe = (self.group.name.clone(), PROBE_INDEX, 0);
+            if let Ok(Err(_)) = transport
+                .chunks
+                .call(&other.cast_signed(), probe, limit)
+                .await
+            {
+                return Err(Error::Invalid(format!(
+                    "node {id} cannot be demoted or added again while node {other} runs release 0.1.3: upgrade that node"
+                )));
+            }
+        }
+        Ok(())
+    }
+}
+
+fn is_removed(membership: &Membership, id: u64) -> bool {
+    membership.removed.contains(&id) && !membership.members.contains_key(&id)
+}
+
+fn voters(membership: &Membership) -> BTreeSet<u64> {
+    let members = membership.members.iter();
+    members
+        .filter_map(|(id, member)| member.is_voter.then_some(*id))
+        .collect()
+}
+
+/// Returns the voters that result from a change of the membership.
+fn voters_after(membership: &Membership, order: &Order) -> BTreeSet<u64> {
+    let mut voters = voters(membership);
+    if order.operation == PROMOTE {
+        voters.insert(order.server.cast_unsigned());
+    } else {
+        voters.remove(&order.server.cast_unsigned());
+    }
+    voters
+}
+
+fn check_other_voters(membership: &Membership, id: u64) -> Result<()> {
+    if voters(membership).into_iter().eq([id]) {
+        return Err(Error::Invalid(format!(
+            "node {id} is the only voter: add another first"
+        )));
+    }
+    Ok(())
 }
 
 fn member(membership: &Membership, id: u64) -> Result<&Member> {

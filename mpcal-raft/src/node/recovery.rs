@@ -1,13 +1,15 @@
 //! Recovery from the loss of a majority: turns a survivor's data into a new group with one member.
 
-use mpcal_runtime::value::Seq;
+use mpcal_runtime::value::{Seq, Set};
 use mpcal_runtime::{MappingMacro, Section, StepResult};
 
 use super::{Node, RunningNode};
 use crate::applier::{Applier, Backend, MemoryBackend};
 use crate::config::Config;
 use crate::error::{Error, Result};
+use crate::group::Group;
 use crate::model::{self, Entry, Machine, Snapshot, NOBODY};
+use crate::parts::recovery::SKIPPED_TERMS;
 use crate::state_machine::StateMachine;
 use crate::storage::{self, Storage};
 
@@ -26,7 +28,7 @@ impl Node {
     ///
     /// Every command in the node's log takes effect, and **acknowledged commands that had not reached it are lost**.
     /// Stop all members, and call this function once, on one of them. Then start that node as usual, and add members
-    /// with new ids.
+    /// that have no data of the group.
     ///
     /// # Errors
     /// Fails if the node is running or has no data of the group, or if its data cannot be applied or written.
@@ -40,7 +42,7 @@ impl Node {
         backend: impl Backend,
     ) -> Result<()> {
         let node = Self::start(config).await?;
-        let recovered = match &*node.running.lock().await {
+        let recovered = match &mut *node.running.lock().await {
             Some(running) => running.recover(name, backend).await,
             None => Err(Error::ShutDown),
         };
@@ -49,12 +51,12 @@ impl Node {
 }
 
 impl RunningNode {
-    async fn recover(&self, name: &str, backend: impl Backend) -> Result<()> {
+    async fn recover(&mut self, name: &str, backend: impl Backend) -> Result<()> {
         let group = self.open_group(name).await?;
-        let mut storage = group.storage.clone();
+        let storage = &group.storage;
         let old = storage.snapshot.load();
         let log = storage.log.load();
-        if old.from == 0 && log.is_empty() {
+        if storage.is_empty() {
             return Err(Error::Invalid(format!(
                 "{} has no data of the group `{name}`",
                 self.settings.directory.display()
@@ -65,11 +67,29 @@ impl RunningNode {
         let unapplied = log.iter().skip((old.index - old.from) as usize);
         let last_index = applier.replay(unapplied.cloned().collect()).await?;
 
-        let identity = storage::new_identity(&self.settings)?;
         let mut retired = group.configuration.load().retired;
         retired.insert(storage.identity.load().disk);
+        self.found_alone(&group, &applier, last_index, storage.term.load(), retired)
+            .await
+    }
+
+    /// Makes the state of `applier` that of a new cluster, whose only member is this node. `last_index`, `last_term`
+    /// and the disks in `retired` are those of the old cluster.
+    pub(super) async fn found_alone(
+        &self,
+        group: &Group,
+        applier: &Applier,
+        last_index: i64,
+        last_term: i64,
+        retired: Set<i64>,
+    ) -> Result<()> {
+        let mut storage = group.storage.clone();
+        let identity = storage::new_identity(&self.settings)?;
         let details = storage::founder(&self.settings, identity.server).details;
-        let cluster = NewCluster::new(&storage, identity, details, retired, last_index);
+        let cluster = NewCluster {
+            term: last_term + SKIPPED_TERMS,
+            ..NewCluster::new(&storage, identity, details, retired, last_index)
+        };
 
         let founding = Entry {
             term: cluster.term,

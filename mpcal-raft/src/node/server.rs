@@ -4,17 +4,18 @@ use std::marker::PhantomData;
 use std::sync::Arc;
 
 use mpcal_runtime::resource::{input, output, Dummy, InputSender, OutputReceiver};
-use mpcal_runtime::value::{Set, Str};
-use mpcal_runtime::{host, Driver};
+use mpcal_runtime::value::{Function, Set, Str};
+use mpcal_runtime::{atomically, host, Driver, MappingMacro};
 use tokio::sync::mpsc;
+use tokio::task::JoinSet;
 
-use super::RunningNode;
+use super::{leadership, RunningNode, StartedGroup};
 use crate::config::server_id;
 use crate::error::{Error, Result};
 use crate::group::{Group, Progress};
 use crate::model::{
-    Beginning, Configuration, Machine, Order, Server, ServerParameters, DESCRIBE, DISMISSED,
-    NOBODY, OLD_COPY, OTHER_DISK,
+    Beginning, Configuration, Envelope, Machine, Order, Server, ServerParameters, DESCRIBE,
+    DISMISSED, NOBODY, OLD_COPY, OTHER_DISK,
 };
 use crate::parts::compaction::GatedSnapshot;
 use crate::parts::heartbeat;
@@ -45,6 +46,12 @@ impl RunningNode {
     ) -> Result<ServerQueues> {
         let id = self.settings.id;
         let configuration = first_configuration(group, founders)?;
+        if self.transport.is_none() && group.storage.is_empty() && !group.storage.may_found.load() {
+            return Err(Error::Invalid(format!(
+                "the group `{}` was deleted, or its restore has not finished: call `Node::restore`",
+                group.name
+            )));
+        }
         if self.transport.is_none() && !configuration.members.keys().eq([id]) {
             return Err(Error::Invalid(format!(
                 "the group `{}` has other members, so this node needs an address: use `Config::member`",
@@ -55,7 +62,7 @@ impl RunningNode {
         if configuration.members.is_empty() {
             tracing::info!(
                 group = group.name,
-                "node {id} is no founder, and waits to be added"
+                "node {id} is no founder or has deleted the group, and waits to be added"
             );
         }
 
@@ -121,6 +128,13 @@ impl RunningNode {
             Driver::new(Server::new(id, &group.constants, parameters).map_err(Error::bug)?);
         let (requests, batching) = Requests::start(group, submit, answers);
 
+        let started = StartedGroup {
+            group: group.clone(),
+            orders: orders.clone(),
+            tasks: JoinSet::new(),
+        };
+        self.groups.insert(group.name.clone(), started);
+
         self.connect(group, inbox, timer.clone(), orders.clone());
         self.spawn(
             group,
@@ -167,6 +181,9 @@ impl RunningNode {
             group,
             announce_address(group.clone(), transport.address.clone(), orders),
         );
+        let outbox = Outbox(Some(transport.link(group)));
+        self.spawn(group, send_control_messages(group.clone(), outbox));
+        self.spawn(group, leadership::forget_former_members(group.clone()));
         self.spawn(group, transport.clone().follow(group.clone()));
         self.spawn(group, transfer::receive(transport, route, offers));
     }
@@ -177,7 +194,10 @@ fn first_configuration(group: &Group, founders: &[u64]) -> Result<Configuration>
     let settings = &group.settings;
     let mut configuration = group.configuration.load();
     let is_new = group.storage.identity.load().server == NOBODY;
-    if !is_new || !founders.contains(&settings.id.cast_unsigned()) {
+    if !is_new
+        || !group.storage.may_found.load()
+        || !founders.contains(&settings.id.cast_unsigned())
+    {
         return Ok(configuration);
     }
 
@@ -214,6 +234,24 @@ async fn explain_halt(group: Arc<Group>, fates: OutputReceiver<Str>) -> Result<(
         "{} {problem}",
         group.settings.directory.display()
     )))
+}
+
+/// Sends the messages that do not come from the server. Never returns.
+async fn send_control_messages(group: Arc<Group>, mut outbox: Outbox<Envelope>) -> Result<()> {
+    let mut outgoing = group.control.outgoing.lock().await;
+    while let Some((to, message)) = outgoing.recv().await {
+        // The envelope claims nothing about its recipient, so it cannot halt that server.
+        let envelope = Envelope {
+            message,
+            disk: group.storage.identity.load().disk,
+            cluster: group.settled.load().cluster,
+            your_disk: 0,
+            your_index: 0,
+        };
+        let envelopes = Function::from_iter([(to, envelope)]);
+        let _ = atomically(|section| outbox.write(section, &(), envelopes.clone())).await;
+    }
+    Ok(())
 }
 
 /// Logs and measures each change of the leader. Never returns.

@@ -134,6 +134,18 @@ impl Followers {
         is_needed
     }
 
+    /// Returns the index that the member `id` has acknowledged in `term`, or 0, and the time of its last response.
+    pub(crate) fn progress(&self, id: i64, term: i64) -> (i64, Option<Instant>) {
+        let table = self.0.lock();
+        let follower = table.followers.get(&id).filter(|_| table.term == term);
+        follower.map_or((0, None), |follower| (follower.matched, follower.heard_at))
+    }
+
+    /// Forgets the members for which `keep` returns `false`.
+    pub(crate) fn retain(&self, keep: impl Fn(i64) -> bool) {
+        self.0.lock().followers.retain(|id, _| keep(*id));
+    }
+
     /// Returns `true` if the member `id` has acknowledged `index`, and has responded at or after `since`.
     pub fn is_current(&self, id: i64, index: i64, since: Instant) -> bool {
         let table = self.0.lock();

@@ -13,7 +13,8 @@ use tokio::sync::watch;
 
 use super::backlog::{Backlog, Cursor, Fragment, Report};
 use super::releases::PeerReleases;
-use crate::{codec, Config, Error, Replica};
+use super::replacement::{ReplacementNotes, UNKNOWN_COUNT};
+use crate::{codec, Config, Error, Node, Replica};
 
 /// The time for which a new read position waits for an append to travel with, and the pause after a refused append.
 const REPORT_DELAY: Duration = Duration::from_millis(100);
@@ -45,8 +46,10 @@ pub(super) struct Relay {
     pub id: String,
     pub members: Arc<[String]>,
     pub capacity: usize,
-    /// The cursor in the node's write-ahead log when the node started.
+    /// The cursor in the node's write-ahead log when the node started. Once the replica has joined its group, it
+    /// also counts the appends of the replica's predecessors.
     pub recovered: Cursor,
+    pub notes: ReplacementNotes,
     pub flushed_appends: OutputReceiver<Value>,
     pub flushed_reads: OutputReceiver<i64>,
     pub deliveries: InputSender<(bool, Value)>,
@@ -55,20 +58,37 @@ pub(super) struct Relay {
 
 impl Relay {
     /// Runs the replica until it fails. `outbox` holds the appends from before the node's start.
-    pub(super) fn run(self, config: Config, outbox: Seq<Value>) -> host::Boxed<Result> {
+    pub(super) fn run(mut self, config: Config, outbox: Seq<Value>) -> host::Boxed<Result> {
         Box::pin(async move {
             let ended = self.serve(config, outbox).await;
             ended.map_err(|error| {
-                format!("the replicated log `{}` has failed: {error}", self.name).into()
+                // The error's usual remedy is for a program that manages its members itself.
+                let reason = if let Some(Error::DataLoss(loss)) = error.downcast_ref() {
+                    format!("{loss}: replace the replica with `mpcal_raft::LogSeed`")
+                } else {
+                    error.to_string()
+                };
+                format!("the replicated log `{}` has failed: {reason}", self.name).into()
             })
         })
     }
 
-    async fn serve(&self, config: Config, outbox: Seq<Value>) -> Result {
-        let replica = Replica::<Backlog>::start(config).await?;
+    async fn serve(&mut self, config: Config, outbox: Seq<Value>) -> Result {
+        let replica = self.join(config).await?;
+        self.recovered.appended += self.notes.inherited_count.load();
+
         let committed = self.recovered.appended - outbox.len() as i64;
         self.retry(|| replica.read(|backlog| self.check(backlog, committed)))
             .await??;
+
+        // This replica's position protects the entries that a seeded replica needs, until that has one of its own.
+        let seeded = self.notes.seeded.load();
+        for id in self.members.iter() {
+            if let Some(&(read, _)) = seeded.get(&id.as_str().into()) {
+                let report = self.empty_report(id, Cursor { appended: 0, read });
+                self.retry(|| replica.propose(report.clone())).await?;
+            }
+        }
 
         let (position, positions) = watch::channel(self.recovered.read);
         let follow_reads = async {
@@ -84,6 +104,39 @@ impl Relay {
             failed = self.report(&replica, outbox, positions) => failed,
             failed = self.deliver(&replica) => failed,
             failed = self.warn_of_stragglers(&replica) => failed,
+            failed = self.notes.admit_seeded(&replica, &self.members) => failed,
+        }
+    }
+
+    /// Starts the Raft server. The replacement of a lost replica also waits until its donor has admitted it.
+    async fn join(&self, config: Config) -> Result<Replica<Backlog>> {
+        if self.notes.inherited_count.load() != UNKNOWN_COUNT {
+            return Ok(Replica::start(config).await?);
+        }
+
+        let node = Node::start(config).await?;
+        node.expect_readmission("default").await?;
+        let replica = node.replica::<Backlog>("default").await?;
+
+        // The predecessor's reports precede its removal in the log, so its cursor is final.
+        let known = self
+            .retry(|| replica.read(|backlog| backlog.cursor(&self.id)))
+            .await?;
+        if known.read > self.recovered.read {
+            return Err("the donor had read fewer entries than the lost replica: let it catch up, and write a new seed".into());
+        }
+        self.notes.store_inherited_count(known.appended).await?;
+        Ok(replica)
+    }
+
+    fn empty_report(&self, replica: &str, cursor: Cursor) -> Report {
+        Report {
+            replica: replica.to_owned(),
+            members: self.members.clone(),
+            capacity: self.capacity,
+            cursor,
+            entries: Vec::new(),
+            fragment: None,
         }
     }
 
@@ -124,14 +177,7 @@ impl Relay {
         outbox: Seq<Value>,
         mut positions: watch::Receiver<i64>,
     ) -> Result {
-        let mut report = Report {
-            replica: self.id.clone(),
-            members: self.members.clone(),
-            capacity: self.capacity,
-            cursor: self.recovered,
-            entries: Vec::new(),
-            fragment: None,
-        };
+        let mut report = self.empty_report(&self.id, self.recovered);
         report.cursor.appended -= outbox.len() as i64;
         let mut waiting: VecDeque<_> = outbox.iter().cloned().collect();
         // An entry that follows those of `report`, and needs fragments.
@@ -237,9 +283,10 @@ impl Relay {
 
     /// Publishes the group's progress.
     async fn observe(&self, replica: &Replica<Backlog>) -> Result {
+        let inherited_count = self.notes.inherited_count.load();
         let publish = |backlog: &Backlog| {
             self.acknowledge.send_replace(Acknowledgement {
-                committed: backlog.cursor(&self.id).appended,
+                committed: backlog.cursor(&self.id).appended - inherited_count,
                 read_by_all: backlog.read_by_all(),
             });
             None
@@ -254,7 +301,7 @@ impl Relay {
             let id = replica.wait_for(straggler).await?;
             tracing::warn!(
                 log = self.name,
-                "the replica {id} is far behind: when the log is full, it drops that replica for good or, if a majority \
+                "the replica {id} is far behind: when the log is full, it drops that replica or, if a majority \
                  lags, blocks appends; let the replica read, or raise `capacity`"
             );
 
@@ -282,6 +329,7 @@ impl Relay {
 mod tests {
     use mpcal_runtime::host::Listener;
     use mpcal_runtime::resource::{input, output};
+    use mpcal_runtime::wal::{Wal, WalConfig};
 
     use super::*;
     use crate::transfer;
@@ -308,7 +356,9 @@ mod tests {
 
         let large = Value::Str("x".repeat(MAX_WHOLE_BYTES).into());
         let outbox = Seq::from([Value::Int(1), large, Value::Int(3)]);
+        let wal = Wal::open(data.path().join("node.wal"), &WalConfig::default())?;
         let relay = Relay {
+            notes: ReplacementNotes::open(&wal, "log")?,
             name: "log".to_owned(),
             id: "a".to_owned(),
             members: ["a", "b", "c"].map(String::from).into(),

@@ -6,7 +6,9 @@ mod commands;
 mod congestion;
 mod disks;
 mod divergence;
+mod machine;
 mod members;
+mod operation;
 #[cfg(target_os = "linux")]
 mod processes;
 mod replicated_log;

@@ -54,14 +54,9 @@ async fn impossible_changes_are_refused() {
     one.remove(2).await.unwrap();
     append(&one, 20).await;
     stop([one]).await;
-    assert_fails(
-        cluster
-            .start(1)
-            .await
-            .add_voter(2, cluster.address(2))
-            .await,
-        "cannot be reused",
-    );
+    let one = cluster.start(1).await;
+    assert_eq!(one.remove(2).await, Ok(()));
+    assert_fails(one.demote(2).await, "not a member");
 }
 
 #[tokio::test]

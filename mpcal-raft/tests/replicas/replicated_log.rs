@@ -4,12 +4,14 @@ use std::net::TcpListener;
 use std::path::Path;
 use std::time::Duration;
 
+use mpcal_raft::LogSeed;
 use mpcal_runtime::deploy::{BoxError, Cluster};
 use mpcal_runtime::host;
 use mpcal_runtime::value::Str;
 use mpcal_sim::simulation::{Fault, Faults, SimulatedCluster, Simulation};
 
 use self::journal::{Constants, ReplicaHandle};
+use crate::cluster::assert_fails;
 
 mod journal {
     mpcal_macros::mpcal!("tests/models/journal.tla");
@@ -108,6 +110,73 @@ fn a_majority_goes_on_and_a_replica_that_lags_too_far_stops() {
     });
     let failure = run.outcome.unwrap_err().to_string();
     assert!(failure.contains("too far behind"), "{failure}");
+}
+
+/// Runs one replica for each of `directories` on the simulated machine, until all have read the same `total` notes.
+async fn run(note_count: i64, directories: &[&str], total: usize) -> Result<Notes, BoxError> {
+    let mut nodes = Vec::new();
+    for (id, data) in (1..).zip(directories) {
+        let mut cluster = layout(3, note_count, 7000)
+            .data(data)
+            .timer("tick", SECOND / 10)
+            .resource("log", |log| log.capacity = Some(8));
+        for (port, node) in (7000..).zip(&mut cluster.nodes) {
+            node.address = format!("10.0.0.1:{port}").parse()?;
+        }
+        nodes.push(
+            journal::deployment()
+                .start(&cluster, &format!("replica-{id}"))
+                .await?,
+        );
+    }
+
+    let mut all = Vec::new();
+    for (id, node) in (1..).zip(&mut nodes) {
+        let replica = node.process(id)?;
+        tokio::select! {
+            biased;
+            notes = read(replica, total) => all.push(notes),
+            ended = node.join() => panic!("replica {id} has ended: {:?}", ended.err()),
+        }
+    }
+    assert!(all.iter().all(|notes| *notes == all[0]));
+
+    host::sleep(SECOND).await;
+    for node in nodes {
+        node.shut_down().await?;
+    }
+    host::sleep(SECOND).await;
+    Ok(all.remove(0))
+}
+
+/// Replaces replica 3, which has missed more entries than the log retains.
+async fn replace_a_replica() -> Result<(), BoxError> {
+    run(1, &["data"; 3], 3).await?;
+    run(6, &["data"; 2], 13).await?;
+
+    let seed = LogSeed::from_donor("data/replica-1.wal", 1)
+        .log("log")
+        .reset("Replica(_)");
+    assert_fails(
+        seed.write("new/replica-3.wal", 3).await,
+        "also stores `notes[_]`:",
+    );
+    let seed = seed.copy("notes[_]");
+    assert_fails(seed.write("data/replica-3.wal", 3).await, "already exists");
+    seed.write("new/replica-3.wal", 3).await?;
+
+    // The others go on before the replacement starts, and the replacement restarts once.
+    run(7, &["data"; 2], 15).await?;
+    run(7, &["data", "data", "new"], 22).await?;
+    let notes = run(8, &["data", "data", "new"], 25).await?;
+    let numbers = notes.iter().filter(|note| note.0 == 3).map(|note| note.1);
+    assert!(numbers.eq([1].into_iter().chain(1..=8)), "{notes:?}");
+    Ok(())
+}
+
+#[test]
+fn a_lost_replica_is_replaced_with_the_state_of_a_donor() {
+    crate::machine::simulate(replace_a_replica);
 }
 
 /// Runs one replica on real files until it has read `count` notes.

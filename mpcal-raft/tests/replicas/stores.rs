@@ -243,3 +243,42 @@ fn commands_take_effect_once_through_power_losses() {
         },
     );
 }
+
+#[tokio::test]
+async fn a_backup_is_restored_on_another_node_unless_it_is_damaged() {
+    let cluster = Cluster::new(1);
+    let backup = cluster.directory(7);
+    let one = start(&cluster, 1).await.unwrap();
+    fill(&one, 3).await;
+    one.backup(&backup).await.unwrap();
+    fill(&one, 5).await;
+
+    let restore =
+        || Node::restore_on_disk::<List>(cluster.config(2), "default", &backup, path(&cluster, 2));
+    let intact = fs::read(&backup).unwrap();
+    for (at, problem) in [
+        (0, "not a backup"),
+        (20, "manifest's checksum"),
+        (intact.len() - 9, "snapshot's checksum"),
+    ] {
+        let mut damaged = intact.clone();
+        damaged[at] ^= 1;
+        fs::write(&backup, damaged).unwrap();
+        assert_fails(restore().await, problem);
+    }
+
+    fs::write(&backup, intact).unwrap();
+    restore().await.unwrap();
+    let two = start(&cluster, 2).await.unwrap();
+    fill(&two, 3).await;
+
+    // The stopped replica's handle keeps neither the store nor the files in use.
+    let node = two.node();
+    node.stop_group("default").await.unwrap();
+    let restarted = node.replica_on_disk("default", path(&cluster, 2)).await;
+    fill(&restarted.unwrap(), 4).await;
+
+    node.stop_group("default").await.unwrap();
+    node.delete_group("default").await.unwrap();
+    assert!(!cluster.directory(2).join("snapshots/default").exists());
+}

@@ -1,0 +1,128 @@
+//! Stopping and deleting one group of a running node.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use mpcal_runtime::host;
+use mpcal_runtime::resource::InputSender;
+use tokio::task::JoinSet;
+
+use super::{check_name, leadership, Node, RunningNode};
+use crate::error::{Error, Result};
+use crate::group::Group;
+use crate::model::{self, Order, NOBODY};
+use crate::storage::{self, Storage};
+
+/// The longest wait for a successor, unless the election timeout is shorter.
+const MAX_HANDOVER_TIME: Duration = Duration::from_secs(2);
+
+/// A group that the node has started. Its replica may have stopped since.
+pub(super) struct StartedGroup {
+    pub group: Arc<Group>,
+    pub orders: InputSender<Order>,
+    pub tasks: JoinSet<()>,
+}
+
+impl Node {
+    /// Stops this node's replica of the group `name` with [`Error::Stopped`], and keeps its data. A leader hands over
+    /// first, as in [`shutdown`](Self::shutdown). The node remains a member, and can start the replica again.
+    ///
+    /// Does nothing if the replica is not running.
+    ///
+    /// # Errors
+    /// Fails if the node has been shut down, or if the write-ahead log has failed.
+    pub async fn stop_group(&self, name: &str) -> Result<()> {
+        let mut running = self.running.lock().await;
+        let running = running.as_mut().ok_or(Error::ShutDown)?;
+
+        if let Some(started) = running.groups.get(name) {
+            running.hand_over(vec![started]).await;
+            started.group.stop(&Error::Stopped);
+        }
+        running.release(name).await
+    }
+
+    /// Deletes this node's data of the group `name`, whose replica must have stopped. Does nothing if there is none.
+    ///
+    /// Unless the whole group is to go, [remove](crate::Replica::remove) this node first: until then, the group counts
+    /// it as a member that is down. The store of a [`DiskStateMachine`](crate::DiskStateMachine) is yours to delete.
+    ///
+    /// The node remembers the deletion. A later replica of that name waits to be [added](crate::Replica::add_voter),
+    /// even on a founder. Only a node that was the last member can found the group again.
+    ///
+    /// # Errors
+    /// Fails if the replica is running, or if the data cannot be deleted. The call can be repeated.
+    pub async fn delete_group(&self, name: &str) -> Result<()> {
+        let mut running = self.running.lock().await;
+        let running = running.as_mut().ok_or(Error::ShutDown)?;
+        running.release(name).await?;
+
+        let constants = model::constants(self.settings.snapshot_bytes);
+        let storage = Storage::open(&running.wal, name, &constants)?;
+        let owner = storage.identity.load().server;
+        if owner == self.settings.id {
+            // Empty founders vote for each other, so they could start a second group beside the remaining members.
+            let members = storage.configuration(&constants)?.members;
+            let may_found = members.keys().eq([self.settings.id]);
+            storage.erase(&running.wal, &constants, may_found).await?;
+        } else if owner == NOBODY && storage::has_files(&self.settings, name) {
+            storage.erase(&running.wal, &constants, false).await?;
+        }
+
+        // Opening an erased group removes its files, which also completes a deletion after a crash.
+        running.open_group(name).await.map(drop)
+    }
+
+    /// Prepares the node to take the place of a lost replica of the group `name`, unless it has data of that group.
+    pub(crate) async fn expect_readmission(&self, name: &str) -> Result<()> {
+        let mut running = self.running.lock().await;
+        let running = running.as_mut().ok_or(Error::ShutDown)?;
+
+        let group = running.open_group(name).await?;
+        if group.storage.identity.load().server == NOBODY {
+            group
+                .storage
+                .erase(&running.wal, &group.constants, false)
+                .await?;
+        }
+        Ok(())
+    }
+}
+
+impl RunningNode {
+    /// Tries to pass the leadership of `groups` to other nodes, all at once.
+    pub(super) async fn hand_over(&self, mut groups: Vec<&StartedGroup>) {
+        groups.retain(|started| leadership::start_handover(&started.group, &started.orders));
+
+        let finished = async {
+            for StartedGroup { group, .. } in groups {
+                let _ = group
+                    .while_running(leadership::finish_handover(group))
+                    .await;
+            }
+        };
+        let limit = self.settings.election_timeout.min(MAX_HANDOVER_TIME);
+        let _ = host::timeout(limit, finished).await;
+    }
+
+    /// Waits until a stopped replica of the group `name` no longer touches its data, and forgets it.
+    pub(super) async fn release(&mut self, name: &str) -> Result<()> {
+        check_name(name)?;
+        let Some(started) = self.groups.get_mut(name) else {
+            return Ok(());
+        };
+        if started.group.check_running().is_ok() {
+            return Err(Error::Invalid(format!(
+                "this node has already started the group `{name}`: call `Node::stop_group` first"
+            )));
+        }
+
+        started.tasks.shutdown().await;
+        started.group.pool.close().await;
+
+        // The next replica takes the variables that it opens to be on disk.
+        self.wal.sync().await.map_err(Error::failed)?;
+        self.groups.remove(name);
+        Ok(())
+    }
+}

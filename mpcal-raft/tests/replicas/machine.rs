@@ -1,0 +1,41 @@
+//! Scenarios whose nodes share one simulated machine, so that they can assert on time and on elections.
+
+use std::fmt::Display;
+use std::future::Future;
+use std::sync::Arc;
+use std::time::Duration;
+
+use mpcal_sim::simulation::{Faults, Simulation};
+use tokio::sync::Notify;
+
+/// Runs `scenario` on the machine `10.0.0.1`.
+pub fn simulate<E: Display + 'static, F>(scenario: fn() -> F)
+where
+    F: Future<Output = Result<(), E>> + Send + 'static,
+{
+    for seed in 1..=crate::size("MPCAL_SIMULATIONS", 1, 20) {
+        let finished = Arc::new(Notify::new());
+        let finish = finished.clone();
+        let mut simulation = Simulation::new(seed);
+        simulation.node("machine", move || {
+            let finish = finish.clone();
+            async move {
+                Box::pin(scenario())
+                    .await
+                    .map_err(|error| error.to_string())?;
+                finish.notify_one();
+                std::future::pending::<Result<(), String>>().await
+            }
+        });
+
+        simulation
+            .faults(Faults::none())
+            .recovery_timeout(Duration::from_secs(120));
+        let run = simulation.run(|_| async move {
+            finished.notified().await;
+            Ok::<_, String>(())
+        });
+        run.outcome
+            .unwrap_or_else(|failure| panic!("seed {seed}: {failure}"));
+    }
+}
