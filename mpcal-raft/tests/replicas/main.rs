@@ -15,6 +15,8 @@ mod replicated_log;
 #[cfg(target_os = "linux")]
 mod shards;
 mod simulated;
+#[cfg(target_os = "linux")]
+mod sqlite;
 mod stores;
 mod tls;
 mod upgrades;

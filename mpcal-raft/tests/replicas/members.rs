@@ -17,6 +17,7 @@ async fn a_single_node_grows_and_hands_over_a_snapshot_of_many_chunks() {
     one.propose(long_line.clone()).await.unwrap();
     append(&one, 1).await;
     assert_fails(one.add_voter(2, cluster.address(2)).await, "has no address");
+    one.snapshot().await.unwrap();
     stop([one]).await;
 
     let one = cluster.start(1).await;

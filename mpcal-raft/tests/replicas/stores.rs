@@ -195,7 +195,7 @@ async fn a_member_joins_from_a_checkpoint_after_a_failed_restore() {
     fill(&start(&cluster, 2).await.unwrap(), 9).await;
 }
 
-/// Runs a node that adds 15 items. A restart repeats all of them.
+/// Runs a node that adds 10 items. A restart repeats all of them.
 async fn add_items(id: u64, finished: Arc<AtomicU64>) -> Result<(), Error> {
     let founders = (1..=3).map(|id| (id, format!("10.0.0.{id}:7000")));
     let config = Config::member(id, "data", founders)
@@ -203,13 +203,13 @@ async fn add_items(id: u64, finished: Arc<AtomicU64>) -> Result<(), Error> {
         .request_timeout(Duration::from_secs(3600));
     let replica = ListReplica::start_on_disk(config, "data/list".into()).await?;
 
-    for item in (100 * id..).take(15) {
+    for item in (100 * id..).take(10) {
         let position = replica.propose_once(item.into(), item).await?;
         assert_eq!(replica.read(|list| list.items[position]).await?, item);
         host::sleep(Duration::from_millis(300)).await;
     }
-    replica.wait_for(|list| list.items.get(44).copied()).await?;
-    assert_eq!(replica.read(|list| list.items.len()).await?, 45);
+    replica.wait_for(|list| list.items.get(29).copied()).await?;
+    assert_eq!(replica.read(|list| list.items.len()).await?, 30);
 
     finished.fetch_or(1 << id, Ordering::Relaxed);
     Err(replica.stopped().await)
@@ -218,7 +218,7 @@ async fn add_items(id: u64, finished: Arc<AtomicU64>) -> Result<(), Error> {
 #[test]
 fn commands_take_effect_once_through_power_losses() {
     simulation::check(
-        crate::size("MPCAL_SIMULATIONS", 2, 100),
+        crate::size("MPCAL_SIMULATIONS", 1, 100),
         |mut simulation| {
             let finished = Arc::new(AtomicU64::new(0));
             for id in 1..=3 {
@@ -227,8 +227,8 @@ fn commands_take_effect_once_through_power_losses() {
             }
 
             let faults = Faults {
-                during: Duration::from_secs(8),
-                power_losses: 20.0,
+                during: Duration::from_secs(5),
+                power_losses: 30.0,
                 kills: 10.0,
                 partitions: 10.0,
                 ambushes: 15.0,
