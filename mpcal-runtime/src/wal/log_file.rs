@@ -193,11 +193,12 @@ impl LogFile {
         match result {
             Ok(snapshot_length) => self.compaction_threshold = self.compact_at.max(snapshot_length),
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            Err(error) if is_shortage(&error) => self.postpone(&error),
             Err(error) => self.failed(&error.to_string()),
         }
     }
 
-    /// Reports a compaction that could not start, and schedules the next attempt.
+    /// Reports a compaction that has lacked a resource, and schedules the next attempt.
     fn postpone(&mut self, error: &io::Error) {
         let path = self.files.first().display();
         tracing::warn!(%path, %error, "the compaction of the write-ahead log is postponed");
