@@ -6,7 +6,7 @@
 pub(crate) mod demotion;
 
 use std::collections::BTreeMap;
-use std::sync::Once;
+use std::sync::{Arc, Once};
 
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
@@ -24,6 +24,8 @@ pub(crate) type AnswerTimes = BTreeMap<i64, Instant>;
 pub(crate) struct Control {
     pub answers: signal::Sender<AnswerTimes>,
     pub demotion: Mutex<Option<Demotion>>,
+    /// A token, of which each running call that demotes this very replica holds a clone.
+    pub self_demotions: Arc<()>,
     /// The warning that a leader still counts on this node's deleted replica.
     pub deletion_warning: Once,
     sender: mpsc::Sender<(i64, Message)>,
@@ -37,6 +39,7 @@ impl Control {
         Self {
             answers: signal::Sender::default(),
             demotion: Mutex::default(),
+            self_demotions: Arc::default(),
             deletion_warning: Once::new(),
             sender,
             outgoing: outgoing.into(),

@@ -1,7 +1,8 @@
 //! The demotion of a voter, which consists of two changes that the model has: a removal, and the addition of a learner.
 //!
-//! The voter requests both itself, so it knows to keep running in between. It drops the message that announces its
-//! removal, as the network could.
+//! The voter requests its removal itself, so it knows to keep running. It drops the message that announces the removal,
+//! as the network could. The caller requests the addition. If that is the voter, which no longer gets the log, the
+//! dropped message tells it the configuration.
 
 use mpcal_runtime::host;
 use mpcal_runtime::value::Str;

@@ -4,6 +4,8 @@
 //! acknowledgement only from the disk that the configuration names, so the new replica never stands in for the old one.
 //! But the model also halts a server that a peer knows by another disk, which is wrong if that peer merely lags.
 
+use std::sync::Arc;
+
 use mpcal_runtime::host;
 
 use super::Group;
@@ -45,7 +47,10 @@ impl Group {
                 });
             }
             if let Some(order) = self.readmission(configuration) {
-                self.send_order(*from, order);
+                // Only a running call adds the node again, or an abandoned one could undo a later removal.
+                if Arc::strong_count(&self.control.self_demotions) > 1 {
+                    self.send_order(*from, order);
+                }
                 return None;
             }
         } else if let Message::Propose { order, .. } = &envelope.message {
@@ -140,7 +145,7 @@ impl Group {
             return None;
         }
 
-        // Without these limits, an abandoned demotion would undo a later removal.
+        // Without these limits, an abandoned demotion would hide a later removal.
         let ours = self.configuration.load();
         let mut slot = self.control.demotion.lock();
         slot.take_if(|demotion| {

@@ -69,7 +69,8 @@ impl Node {
     /// [`Replica::start`] is named `default`.
     ///
     /// The node may have any id, and becomes the only member. Call this function on one node, start that node as usual,
-    /// and [add](Replica::add_voter) empty ones. The new group and the one that was backed up refuse each other.
+    /// and [add](Replica::add_voter) empty ones. **Start those with [`Config::joining`]**, because a majority of empty
+    /// founders would form a group of its own. The new group and the one that was backed up refuse each other.
     ///
     /// # Errors
     /// Fails if the node is running or has data of the group, or if the backup is damaged or does not fit `S`. The call

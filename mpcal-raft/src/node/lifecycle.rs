@@ -48,7 +48,8 @@ impl Node {
     /// it as a member that is down. The store of a [`DiskStateMachine`](crate::DiskStateMachine) is yours to delete.
     ///
     /// The node remembers the deletion. A later replica of that name waits to be [added](crate::Replica::add_voter),
-    /// even on a founder. Only a node that was the last member can found the group again.
+    /// even on a founder. Only a founder that was the last member founds the group again, alone. If there is none, use
+    /// a new name, or [`restore`](Self::restore) a backup.
     ///
     /// # Errors
     /// Fails if the replica is running, or if the data cannot be deleted. The call can be repeated.

@@ -15,7 +15,6 @@ use crate::control::demotion::DEMOTE;
 use crate::error::{Error, Result};
 use crate::ledger::{Member, Membership};
 use crate::model::{Order, ADD_LEARNER, MOVE_LEADER, PROMOTE, REMOVE};
-use crate::transfer::PROBE_INDEX;
 
 impl<S> Replica<S> {
     /// Adds the node `id` as a [learner](Self::add_learner), and [promotes](Self::promote) it once it has caught up.
@@ -37,8 +36,8 @@ impl<S> Replica<S> {
     /// this node during the call. If none does within the request timeout, [`Error::Invalid`] names the silent nodes.
     ///
     /// # Errors
-    /// Fails if the id or the address is invalid or in use, if the id was removed and a member runs release 0.1.3, or
-    /// if the call times out.
+    /// Fails if the id or the address is invalid or in use, or if the call times out. A removed id is refused if its
+    /// replica had diverged, or while a member runs release 0.1.3.
     pub async fn add_learner(&self, id: u64, address: impl ToString) -> Result<()> {
         let address = parse_address(&address.to_string())?.to_string();
         if self.group.settings.addresses.is_empty() {
@@ -48,6 +47,14 @@ impl<S> Replica<S> {
         }
 
         let is_done = |now: &Membership| {
+            // The log records a divergence by id, and would stop the new replica too.
+            let version = self.group.progress.borrow().report.version;
+            if is_removed(now, id) && now.is_disputed(version, id.cast_signed(), &BTreeSet::new()) {
+                return Err(Error::Invalid(format!(
+                    "node {id} had diverged before its removal: choose a new id"
+                )));
+            }
+
             for (other, member) in &now.members {
                 if (*other == id) != (member.address == address) {
                     return Err(Error::Invalid(format!(
@@ -73,16 +80,24 @@ impl<S> Replica<S> {
     /// Makes the voter `id` a learner, which keeps its data and its replica. It may be the leader or this node, and
     /// must be running. Does nothing if it is a learner.
     ///
-    /// The node leaves the membership for a moment. If it crashes just then, it stays removed: call
-    /// [`add_learner`](Self::add_learner) before you restart it.
+    /// The node is removed and added again, so do not call [`remove`](Self::remove) for it meanwhile. If the call fails
+    /// or is dropped in between, the node stays removed: call [`add_learner`](Self::add_learner). Start its replica
+    /// again if that has stopped with [`Error::Removed`].
     ///
     /// # Errors
     /// Fails like [`remove`](Self::remove), or if a member runs release 0.1.3. Times out if the node is down.
     pub async fn demote(&self, id: u64) -> Result<()> {
+        let is_this_node = id == self.group.settings.id.cast_unsigned();
+        let _token = is_this_node.then(|| self.group.control.self_demotions.clone());
+
         let mut was_voter = false;
         let is_done = |now: &Membership| {
-            if was_voter && is_removed(now, id) {
-                return Ok(false);
+            if is_removed(now, id) {
+                return was_voter.then_some(false).ok_or_else(|| {
+                    Error::Invalid(format!(
+                        "node {id} is not a member any more: call `add_learner`"
+                    ))
+                });
             }
             if member(now, id)?.is_voter {
                 was_voter = true;
@@ -144,7 +159,7 @@ impl<S> Replica<S> {
         let group = &self.group;
         let timeout = group.settings.election_timeout;
         let is_transfer = operation == MOVE_LEADER;
-        let order = Order {
+        let mut order = Order {
             operation,
             server: server_id(id)?,
             details: address.into(),
@@ -161,8 +176,15 @@ impl<S> Replica<S> {
                 if is_done(&membership)? {
                     return Ok(());
                 }
-                if !is_submitted {
-                    self.check_releases(&membership, &order).await?;
+
+                // A member that has just started is about to announce its release.
+                if !is_submitted && check_releases(&membership, &order).is_err() {
+                    host::sleep(timeout / 5).await;
+                    continue;
+                }
+                // A demotion adds its node again at this address.
+                if let Some(member) = membership.members.get(&id) {
+                    order.details = member.address.as_str().into();
                 }
 
                 let base = membership.index;
@@ -211,45 +233,49 @@ impl<S> Replica<S> {
 
         // Once an order is under way, it may take effect, so the call can no longer be refused.
         if result == Err(Error::TimedOut) && !is_submitted && !is_transfer {
-            let voters = voters_after(&group.progress.borrow().membership, &order);
-            return roll_call.refusal(&voters).map_or(result, Err);
+            let membership = group.progress.borrow().membership.clone();
+            if let Some(refusal) = roll_call.refusal(&voters_after(&membership, &order)) {
+                return Err(refusal);
+            }
+            check_releases(&membership, &order)?;
         }
         result
     }
 
-    /// Passes `order` to this replica's server, or a demotion to the voter that it names. Either may be lost.
+    /// Passes `order` to this replica's server, or the first half of a demotion to its voter. Either may be lost.
     fn submit(&self, mut order: Order, membership: &Membership) {
-        if order.operation.as_str() != DEMOTE {
-            let _ = self.orders.try_send(order);
-        } else if voters(membership).contains(&order.server.cast_unsigned()) {
-            order.base = -order.base;
-            self.group.send_order(order.server, order);
-        }
-    }
-
-    /// Fails if `order` makes an id return while a member runs release 0.1.3, whose `remove` would then ignore that id.
-    async fn check_releases(&self, membership: &Membership, order: &Order) -> Result<()> {
-        let id = order.server.cast_unsigned();
-        if order.operation.as_str() != DEMOTE && !is_removed(membership, id) {
-            return Ok(());
-        }
-
-        let transport = self.node.transport().await.ok_or(Error::ShutDown)?;
-        let limit = self.group.settings.election_timeout;
-        for other in membership.members.keys() {
-            let probe = (self.group.name.clone(), PROBE_INDEX, 0);
-            if let Ok(Err(_)) = transport
-                .chunks
-                .call(&other.cast_signed(), probe, limit)
-                .await
-            {
-                return Err(Error::Invalid(format!(
-                    "node {id} cannot be demoted or added again while node {other} runs release 0.1.3: upgrade that node"
-                )));
+        if order.operation.as_str() == DEMOTE {
+            match membership.members.get(&order.server.cast_unsigned()) {
+                Some(member) if member.is_voter => {
+                    order.base = -order.base;
+                    return self.group.send_order(order.server, order);
+                }
+                Some(_) => return,
+                None => order.operation = ADD_LEARNER,
             }
         }
-        Ok(())
+        let _ = self.orders.try_send(order);
     }
+}
+
+/// Fails if `order` makes an id return while a member may run release 0.1.3, whose `remove` would then ignore that id.
+fn check_releases(membership: &Membership, order: &Order) -> Result<()> {
+    let id = order.server.cast_unsigned();
+    let is_return = order.operation.as_str() == DEMOTE
+        || order.operation == ADD_LEARNER && is_removed(membership, id);
+    let is_old = |other: &&u64| {
+        let announcement = membership.versions.announcement(other.cast_signed());
+        announcement.is_none_or(|known| known.format == 0)
+    };
+
+    let old: Vec<_> = membership.members.keys().filter(is_old).collect();
+    if is_return && !old.is_empty() {
+        return Err(Error::Invalid(format!(
+            "node {id} cannot be demoted or added again, because the members {old:?} have not announced a release \
+             after 0.1.3: start, upgrade or remove them"
+        )));
+    }
+    Ok(())
 }
 
 fn is_removed(membership: &Membership, id: u64) -> bool {

@@ -201,6 +201,14 @@ fn first_configuration(group: &Group, founders: &[u64]) -> Result<Configuration>
         return Ok(configuration);
     }
 
+    // The other founders have left or deleted this group, and would never vote.
+    let alone = [settings.id.cast_unsigned()];
+    let founders = if group.storage.was_erased.load() {
+        &alone[..]
+    } else {
+        founders
+    };
+
     for founder in founders {
         let id = server_id(*founder)?;
         if id != settings.id && !settings.addresses.contains_key(&id) {

@@ -17,7 +17,8 @@ use crate::{Error, Result};
 ///
 /// The log discards entries that have been read, so the state that a model derives from them must come from another
 /// replica, the *donor*. Stop the donor's node, [`write`](Self::write) the seed, and start both nodes. The replacement
-/// reads on from the donor's position. The uncommitted appends of the lost replica are gone.
+/// reads on from the donor's position. The uncommitted appends of the lost replica are gone. The other replicas
+/// must be a majority.
 ///
 /// The model checker does not explore a replacement. You state which of the donor's values are the same on every
 /// replica at one position of the log, and the others return to their initial values. A name has `_` for the
@@ -40,6 +41,7 @@ use crate::{Error, Result};
 pub struct LogSeed {
     donor_path: PathBuf,
     donor: Value,
+    config: WalConfig,
     logs: Vec<String>,
     copied: Vec<String>,
     reset: Vec<String>,
@@ -52,10 +54,17 @@ impl LogSeed {
         Self {
             donor_path: path.into(),
             donor: id.to_value(),
+            config: WalConfig::default(),
             logs: Vec::new(),
             copied: Vec::new(),
             reset: Vec::new(),
         }
+    }
+
+    /// Opens both write-ahead logs with `config`. Call this if the deployment's `Settings::log` has a schema number.
+    pub fn wal_config(mut self, config: WalConfig) -> Self {
+        self.config = config;
+        self
     }
 
     /// Names a variable that the process maps via `ReplicatedLog`.
@@ -99,10 +108,10 @@ impl LogSeed {
             )));
         }
 
-        let source = open(&self.donor_path)?;
+        let source = open(&self.donor_path, &self.config)?;
         let written = async {
             self.check_names(&source)?;
-            let target = create(path)?;
+            let target = create(path, &self.config)?;
             let filled = self.fill(&source, &target, &id).await;
             filled.and(target.close().await).map_err(Error::failed)
         };
@@ -168,13 +177,13 @@ fn substitute(name: &str, old: &dyn Display, new: &dyn Display) -> String {
         .replacen(&format!("({old})"), &format!("({new})"), 1)
 }
 
-fn open(path: &Path) -> Result<Wal> {
-    Wal::open_with_watermark(path, &WalConfig::default())
+fn open(path: &Path, config: &WalConfig) -> Result<Wal> {
+    Wal::open_with_watermark(path, config)
         .map_err(|error| Error::Failed(format!("cannot open {}: {error}", path.display())))
 }
 
 /// Creates the log `NODE.wal`, unless its directory has any file of that node.
-fn create(path: &Path) -> Result<Wal> {
+fn create(path: &Path, config: &WalConfig) -> Result<Wal> {
     let disk = host::disk();
     let parent = path
         .parent()
@@ -195,5 +204,5 @@ fn create(path: &Path) -> Result<Wal> {
             directory.join(name).display()
         )));
     }
-    open(path)
+    open(path, config)
 }

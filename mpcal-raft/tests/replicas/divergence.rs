@@ -52,6 +52,9 @@ async fn a_diverged_minority_stops_and_stays_stopped() {
         stop([odd]).await;
         let restarted = start::<7>(&cluster, 3).await;
         assert_fails(restarted.read(|_| ()).await, "than the voters [1, 2]");
+
+        one.remove(3).await.unwrap();
+        assert_fails(one.add_voter(3, cluster.address(3)).await, "had diverged");
     }
 }
 

@@ -160,10 +160,7 @@ fn a_group_moves_away_and_back_beside_another() {
         assert_eq!(length(&other).await, 2);
         three.node().stop_group("other").await?;
         three.node().delete_group("other").await?;
-        assert_eq!(
-            length(&three.node().replica_among("other", &[3]).await?).await,
-            0
-        );
+        assert_eq!(length(&three.node().replica("other").await?).await, 0);
         Ok::<_, Error>(())
     });
 }
@@ -243,7 +240,7 @@ fn a_backup_under_load_restores_its_commands_and_keys() {
     });
 }
 
-/// Runs one node of a group from which node 3 moves away and back. `step` survives crashes, as an operator does.
+/// Runs one node of a group in which node 3 leaves, returns and is demoted. `step` survives crashes.
 async fn leave_and_return(id: u64, step: Arc<AtomicU64>) -> Result<()> {
     let address = |id| format!("10.0.0.{id}:7000");
     let config = Config::member(id, "data", (1..=3).map(|id| (id, address(id))))
@@ -252,7 +249,7 @@ async fn leave_and_return(id: u64, step: Arc<AtomicU64>) -> Result<()> {
     let mut replica = Replica::<Journal>::start(config).await?;
 
     loop {
-        host::sleep(Duration::from_millis(400)).await;
+        host::sleep(Duration::from_millis(200)).await;
         let current = step.load(Relaxed);
         match (current, id) {
             (0 | 1 | 6 | 8, 3) | (3, 2) => {
@@ -267,7 +264,16 @@ async fn leave_and_return(id: u64, step: Arc<AtomicU64>) -> Result<()> {
             }
             (5, 2) => replica.add_voter(3, address(3)).await?,
             (7, 1) => replica.transfer_leadership(3).await?,
-            (9, 1) | (10, 2) | (11, 3) => {
+            (9, 2) => match replica.demote(3).await {
+                Err(Error::Invalid(_)) => replica.add_learner(3, address(3)).await?,
+                demoted => demoted?,
+            },
+            (9..=10, 3) if replica.read_stale(|_| ()) == Err(Error::Removed) => {
+                replica = replica.node().replica(GROUP).await?;
+                continue;
+            }
+            (10, 1) => replica.promote(3).await?,
+            (11, 1) | (12, 2) | (13, 3) => {
                 assert_eq!(replica.read(|journal| journal.0.concat()).await?, "01368");
             }
             _ => continue,
@@ -293,10 +299,20 @@ fn a_member_leaves_and_returns_under_faults() {
             ..Faults::default()
         };
         simulation.faults(faults).run(|_| async move {
-            while step.load(Relaxed) < 12 {
+            while step.load(Relaxed) < 14 {
                 host::sleep(Duration::from_millis(100)).await;
             }
             Ok::<_, Error>(())
         })
+    });
+}
+
+#[test]
+fn a_demotion_is_refused_while_the_release_of_a_member_is_unknown() {
+    simulate(|| async {
+        let [one, _two, _three] = found().await?;
+        one.add_learner(4, address(4)).await?;
+        assert_fails(one.demote(2).await, "the members [4] have not announced");
+        Ok::<_, Error>(())
     });
 }
