@@ -70,6 +70,13 @@ impl Applier {
             snapshot_lock: Mutex::new(()),
         };
 
+        group
+            .with_files(|files| {
+                files.remove_temporary();
+                Ok(())
+            })
+            .await?;
+
         let machine = group.machine.load();
         applier.with_core(move |core| core.load(&machine)).await?;
         Ok(applier)

@@ -152,6 +152,13 @@ impl SnapshotFiles {
         Ok(is_last)
     }
 
+    /// Deletes any incomplete files that a crash has left. A file that remains only wastes space.
+    pub(crate) fn remove_temporary(&self) {
+        for name in [SAVING, RECEIVING] {
+            let _ = remove(&self.directory.join(name));
+        }
+    }
+
     /// Deletes an incomplete download.
     pub(crate) fn discard_download(&self) -> Result<()> {
         remove(&self.directory.join(RECEIVING))
@@ -250,7 +257,8 @@ impl Drop for Draft {
 
 /// The part of a verified snapshot that follows the ledger.
 pub(crate) struct Body {
-    pub reader: BufReader<Box<dyn DiskFile>>,
+    pub reader: BufReader<WatchedFile>,
+    pub header: Header,
     pub file_bytes: u64,
     path: PathBuf,
 }
@@ -260,22 +268,29 @@ impl Body {
         let (file, file_bytes) =
             open_verified(&path).map_err(|error| Error::file("read", &path, &error))?;
         let mut body = Self {
-            reader: BufReader::with_capacity(CHUNK_BYTES, file),
+            reader: BufReader::with_capacity(
+                CHUNK_BYTES,
+                WatchedFile {
+                    file,
+                    has_failed: false,
+                },
+            ),
+            header,
             file_bytes,
             path,
         };
 
-        let version = header
+        body.header.version = header
             .check(&mut body.reader)
-            .map_err(|reason| body.incompatible(&reason))?;
+            .map_err(|reason| body.decoding_error(&reason))?;
         let mut ledger: Ledger = body.decode()?;
-        ledger.assume_version(version);
+        ledger.assume_version(body.header.version);
         Ok((ledger, body))
     }
 
     /// Reads the next value.
     pub(crate) fn decode<T: Serialize + DeserializeOwned>(&mut self) -> Result<T> {
-        codec::read(&mut self.reader).map_err(|reason| self.incompatible(&reason))
+        codec::read(&mut self.reader).map_err(|reason| self.decoding_error(&reason))
     }
 
     /// Returns the remaining bytes before the checksum.
@@ -289,8 +304,33 @@ impl Body {
             .take(self.file_bytes.saturating_sub(position + CHECKSUM_BYTES)))
     }
 
-    fn incompatible(&self, reason: &str) -> Error {
-        Error::Incompatible(format!("{} {reason}", self.path.display()))
+    fn decoding_error(&self, reason: &str) -> Error {
+        let message = format!("{} {reason}", self.path.display());
+        if self.reader.get_ref().has_failed {
+            Error::Failed(message)
+        } else {
+            Error::Incompatible(message)
+        }
+    }
+}
+
+/// A file that remembers a failed read, which may pass, unlike a value that does not fit its type.
+pub(crate) struct WatchedFile {
+    file: Box<dyn DiskFile>,
+    has_failed: bool,
+}
+
+impl Read for WatchedFile {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        self.file
+            .read(buffer)
+            .inspect_err(|_| self.has_failed = true)
+    }
+}
+
+impl Seek for WatchedFile {
+    fn seek(&mut self, position: SeekFrom) -> io::Result<u64> {
+        self.file.seek(position)
     }
 }
 

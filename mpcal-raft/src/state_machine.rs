@@ -62,7 +62,8 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + Send + Sync + '
     ///
     /// With the default of `None`, the replica rebuilds a large state in the background, from its previous snapshot
     /// and its log. That takes as much memory as the state, and applies each command a second time. Return
-    /// `Some(self.clone())` if cloning is quick, as for persistent collections: commands wait for this method.
+    /// `Some(self.clone())` if cloning is quick, as for persistent collections: commands wait for this method. With a
+    /// deep copy, the state can be in memory three times or more.
     fn snapshot_copy(&self) -> Option<Self> {
         None
     }

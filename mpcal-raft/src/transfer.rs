@@ -15,6 +15,7 @@ use tokio::task::JoinSet;
 use crate::codec::Encoded;
 use crate::error::{Error, Result};
 use crate::group::Group;
+use crate::ledger::Membership;
 use crate::model::{Envelope, Message};
 use crate::snapshots::{Kind, CHUNK_BYTES};
 use crate::transport::{Route, Transport};
@@ -53,12 +54,18 @@ pub(crate) async fn serve(transport: Arc<Transport>) {
 }
 
 async fn read_chunk(group: &Group, index: i64, offset: u64) -> Result<Encoded> {
+    // An opponent's removal counts before it commits, because the commit may need the member that is asking.
+    let newest = group.configuration.load().members;
+    let mut membership = Membership::clone(&group.progress.borrow().membership);
+    membership
+        .members
+        .retain(|id, _| newest.get(&id.cast_signed()).is_some());
+
     // A copy of a wrong state would agree with it, and the two could outvote a correct replica.
     let header = group.snapshots.header();
-    let membership = group.progress.borrow().membership.clone();
     if membership.is_disputed(header.version, group.settings.id, &group.disputed.borrow()) {
         return Err(Error::failed(
-            "its results differ from those of another member, so it sends no snapshot: remove the faulty member",
+            "its results differ from those of another member, so it sends no snapshot: remove and stop the faulty one",
         ));
     }
     if index != group.storage.snapshot.load().index {
@@ -103,6 +110,7 @@ pub(crate) async fn receive(
 ) -> Result<()> {
     let group = &route.group;
     let mut downloaded = None;
+    let mut declined = None;
     while let Some(envelope) = offers.recv().await {
         let Message::InstallSnapshot { from, snapshot, .. } = &envelope.message else {
             continue;
@@ -111,7 +119,9 @@ pub(crate) async fn receive(
         // The model acknowledges a snapshot that it has passed, without installing it.
         let offer = Some((envelope.cluster, snapshot.index));
         if snapshot.index > group.machine.load().index && offer != downloaded {
-            if let Err(error) = download(&transport, group, *from, snapshot.index).await {
+            if let Err(error) =
+                download(&transport, group, *from, snapshot.index, &mut declined).await
+            {
                 let failure = format!("cannot download the snapshot of node {from}: {error}");
                 group.report_snapshot(&Err(Error::Failed(failure)));
 
@@ -126,7 +136,14 @@ pub(crate) async fn receive(
     Ok(())
 }
 
-async fn download(transport: &Transport, group: &Group, leader: i64, index: i64) -> Result<()> {
+/// Downloads a snapshot. `declined` is the last leader and index whose header this program could not accept.
+async fn download(
+    transport: &Transport,
+    group: &Group,
+    leader: i64,
+    index: i64,
+    declined: &mut Option<(i64, i64)>,
+) -> Result<()> {
     let mut header = Ok(());
     for offset in (0..).step_by(CHUNK_BYTES) {
         let chunk = loop {
@@ -136,8 +153,8 @@ async fn download(transport: &Transport, group: &Group, leader: i64, index: i64)
             }
         };
 
-        // Once installed, a snapshot that this program cannot load would stop the replica. The verdict waits for the
-        // last chunk, because only then does the leader check whether the cause is damage.
+        // Once installed, a snapshot that this program cannot load would stop the replica. The first verdict waits
+        // for the last chunk, because only then does the leader check whether the cause is damage.
         if offset == 0 {
             header = group
                 .snapshots
@@ -146,8 +163,9 @@ async fn download(transport: &Transport, group: &Group, leader: i64, index: i64)
                 .map(drop);
         }
         match &header {
-            Err(reason) if chunk.len() < CHUNK_BYTES => {
-                return Err(Error::Failed(format!("it {reason}")))
+            Err(reason) if chunk.len() < CHUNK_BYTES || *declined == Some((leader, index)) => {
+                *declined = Some((leader, index));
+                return Err(Error::Failed(format!("it {reason}")));
             }
             Err(_) => continue,
             Ok(()) => {}

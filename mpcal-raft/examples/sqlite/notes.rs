@@ -1,8 +1,9 @@
 //! A table of notes in SQLite. A command inserts a note, and returns its row id.
 
 use std::fs::File;
-use std::io::{self, Read, Write};
+use std::io::{self, Read, Seek, Write};
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use mpcal_raft::{Batch, DiskStateMachine, StoreResult};
 use parking_lot::Mutex;
@@ -10,6 +11,8 @@ use rusqlite::Connection;
 
 pub struct Notes {
     pub db: Mutex<Connection>,
+    /// The main file. It must outlive `db`, because closing it cancels SQLite's POSIX locks.
+    file: Arc<File>,
     directory: PathBuf,
 }
 
@@ -18,7 +21,7 @@ impl DiskStateMachine for Notes {
     type Output = i64;
     /// The directory of the node.
     type Context = PathBuf;
-    type Checkpoint = (Connection, File);
+    type Checkpoint = (Connection, Arc<File>);
 
     fn open(directory: &PathBuf) -> StoreResult<Self> {
         let db = Connection::open(directory.join("db"))?;
@@ -29,6 +32,7 @@ impl DiskStateMachine for Notes {
         )?;
         Ok(Self {
             db: Mutex::new(db),
+            file: Arc::new(File::open(directory.join("db"))?),
             directory: directory.clone(),
         })
     }
@@ -67,13 +71,14 @@ impl DiskStateMachine for Notes {
         // While this transaction is open, SQLite keeps later writes out of the main file.
         let reader = Connection::open(self.directory.join("db"))?;
         reader.execute_batch("BEGIN; SELECT id FROM raft LIMIT 1")?;
-        Ok((reader, File::open(self.directory.join("db"))?))
+        Ok((reader, self.file.clone()))
     }
 
     fn write_checkpoint(
         (_reader, mut file): Self::Checkpoint,
         sink: &mut dyn Write,
     ) -> StoreResult<()> {
+        file.rewind()?;
         io::copy(&mut file, sink)?;
         Ok(())
     }

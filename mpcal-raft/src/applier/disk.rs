@@ -197,12 +197,18 @@ impl<D: DiskStateMachine> DiskBackend<D> {
     }
 
     /// Writes the snapshot at `index` for a store that is durable up to there. Returns the size of the file.
-    fn write(group: &Group, ledger: &Ledger, index: i64, checksum: u64) -> Result<u64> {
+    fn write(
+        group: &Group,
+        header: Header,
+        ledger: &Ledger,
+        index: i64,
+        checksum: u64,
+    ) -> Result<u64> {
         let manifest = Manifest {
             checksum,
             has_checkpoint: false,
         };
-        let draft = group.draft(Self::HEADER, ledger, |sink| codec::write(sink, &manifest))?;
+        let draft = group.draft(header, ledger, |sink| codec::write(sink, &manifest))?;
         draft.publish(index)
     }
 }
@@ -235,12 +241,14 @@ impl<D: DiskStateMachine> Backend for DiskBackend<D> {
             return Ok((ledger, body.file_bytes));
         }
 
+        // Raising the version here would keep the program from being rolled back during an upgrade.
+        let header = body.header;
         D::restore(&self.context, &mut body.into_rest()?)
             .map_err(|error| failure("restore", error))?;
         self.open_store(group, index)?;
 
         // The file keeps its checkpoint until here, so that an interrupted restore is repeated.
-        let file_bytes = Self::write(group, &ledger, index, self.checksum)?;
+        let file_bytes = Self::write(group, header, &ledger, index, self.checksum)?;
         Ok((ledger, file_bytes))
     }
 
@@ -291,7 +299,7 @@ impl<D: DiskStateMachine> Backend for DiskBackend<D> {
         Ok(SaveJob {
             is_long: false,
             write: Box::new(move |group, _| {
-                let file_bytes = Self::write(group, &ledger, index, checksum)?;
+                let file_bytes = Self::write(group, Self::HEADER, &ledger, index, checksum)?;
                 Ok(SaveOutcome {
                     file_bytes,
                     digest: None,

@@ -3,7 +3,7 @@
 //! A small state is serialized between two batches. A large one would make commands wait, and need not be `Clone`, so a
 //! background job rebuilds it from the previous snapshot and the log, as a restart would. The job also takes the digest
 //! that fell due in those entries, and checks that they produce the same outputs again. It drops its copy before it
-//! reads the file back, so the state is in memory at most twice.
+//! reads the file back, so a rebuilt state is in memory at most twice.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
@@ -13,7 +13,7 @@ use mpcal_runtime::value::Seq;
 
 use super::backend::{Backend, SaveJob, SaveOutcome};
 use super::interpreter::{execute, Interpreter};
-use crate::codec::{self, Encoding, Fingerprint};
+use crate::codec::{self, Encoded, Encoding, Fingerprint};
 use crate::digest::Digest;
 use crate::error::{Error, Result};
 use crate::group::Group;
@@ -60,7 +60,7 @@ impl<S: StateMachine> MemoryBackend<S> {
 
     /// Serializes and checks `state` at once, and returns the job that writes the bytes.
     fn encode(state: &S, ledger: Ledger, index: i64) -> Result<SaveJob> {
-        let (bytes, encoding) = codec::encode_checked(state).map_err(unreadable)?;
+        let (bytes, encoding) = encode_state(state).map_err(unreadable)?;
         ledger
             .membership
             .check_readable(S::VERSION, encoding)
@@ -126,7 +126,7 @@ impl<S: StateMachine> Backend for MemoryBackend<S> {
 
     fn load(&mut self, group: &Group, index: i64) -> Result<(Ledger, u64)> {
         // A type that can never have a snapshot is better refused before it has data.
-        codec::encode_checked(&S::default())
+        encode_state(&S::default())
             .map_err(|reason| Error::Invalid(format!("the state {reason}")))?;
 
         let (ledger, state, length) = Self::read(group, index)?;
@@ -163,8 +163,7 @@ impl<S: StateMachine> Backend for MemoryBackend<S> {
     }
 
     fn save_now(&mut self, group: &Group, interpreter: &Interpreter) -> Result<()> {
-        let (bytes, _) =
-            codec::encode_checked(&*self.state.read_blocking()?).map_err(unreadable)?;
+        let (bytes, _) = encode_state(&*self.state.read_blocking()?).map_err(unreadable)?;
         let draft = group.draft(Self::HEADER, &interpreter.ledger, |sink| {
             sink.write_all(&bytes)
         })?;
@@ -270,6 +269,13 @@ fn apply_entry<S: StateMachine>(
             Ok(state.apply(command))
         })
     })
+}
+
+/// Encodes `state`, and checks that it can be read from a stream. Unlike a slice, a file cannot lend a `&str`.
+fn encode_state<S: StateMachine>(state: &S) -> Result<(Encoded, Encoding), String> {
+    let (bytes, encoding) = codec::encode_checked(state)?;
+    codec::verify::<S>(&mut &bytes[..], Fingerprint::of(state)?)?;
+    Ok((bytes, encoding))
 }
 
 fn digest_of<S: StateMachine>(state: &S) -> Digest {

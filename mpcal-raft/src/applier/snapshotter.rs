@@ -239,6 +239,10 @@ impl<'a> Snapshotter<'a> {
         let file = group
             .with_files(move |files| files.open_export(kind, index))
             .await?;
+
+        // The limit on the log that is retained for a follower depends on this size, even before the first chunk.
+        let length = file.length().map_err(Error::failed)?;
+        group.snapshots.sent_bytes.store(length, Ordering::Relaxed);
         Ok((snapshot, file))
     }
 

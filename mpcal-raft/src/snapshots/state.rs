@@ -27,7 +27,7 @@ pub(crate) struct SnapshotState {
     pub file_bytes: AtomicU64,
     /// The size of the entries and records that have been applied since the snapshot.
     pub unsaved_bytes: AtomicI64,
-    /// The size of the last file of which a follower has fetched a chunk.
+    /// The size of the last file that was exported or sent.
     pub sent_bytes: AtomicU64,
     pub fetched_at: Mutex<Option<Instant>>,
     /// The reason why the last attempt to write or load a snapshot has failed.

@@ -4,8 +4,10 @@ use std::fs;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
 use std::time::{Duration, Instant};
 
-use mpcal_raft::{Config, Node, Replica, StateMachine};
-use serde::{Deserialize, Serialize, Serializer};
+use mpcal_raft::{Config, Error, Node, Replica, StateMachine};
+use mpcal_runtime::host;
+use mpcal_sim::simulation::Simulation;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use tokio::task::{JoinSet, LocalSet};
 
 use crate::cluster::{append, assert_fails, length, stop, stopped, Cluster, Journal, LIMIT};
@@ -260,31 +262,92 @@ async fn large_states_are_compared_at_their_snapshots() {
         .contains("different states"));
 }
 
-#[tokio::test]
-async fn a_disputed_leader_sends_no_snapshot() {
-    // With the third voter down, the dispute between the other two cannot be decided.
-    let cluster = Cluster::new(3);
-    let config = |id| cluster.config(id).snapshot_after(100_000);
-    let one = Replica::<Padded<1>>::start(config(1)).await.unwrap();
-    let two = Replica::<Padded<7>>::start(config(2)).await.unwrap();
-    for _ in 0..10 {
-        one.propose(String::new()).await.unwrap();
-        two.propose(String::new()).await.unwrap();
+/// Runs one of three founders. Node 3 starts so late that it needs a snapshot, and cannot decide the others' dispute.
+async fn dispute<const STEP: u64>(id: u64, stage: &AtomicUsize) -> Result<(), Error> {
+    let pause = Duration::from_millis(50);
+    while id == 3 && stage.load(SeqCst) < 2 {
+        host::sleep(pause).await;
     }
+    let founders = (1..=3).map(|id| (id, format!("10.0.0.{id}:7000")));
+    let config = Config::member(id, "data", founders).snapshot_after(20_000);
+    let replica = Replica::<Padded<STEP>>::start(config).await?;
 
-    one.propose("x".repeat(LARGE)).await.unwrap();
-    two.read(|_| ()).await.unwrap();
-    one.snapshot().await.unwrap();
-    two.snapshot().await.unwrap();
-
-    let learner = Replica::<Padded<1>>::start(config(4)).await.unwrap();
-    one.add_learner(4, cluster.address(4)).await.unwrap();
-    until(|| {
-        learner
+    if id == 3 {
+        while replica.status().snapshot_error.is_none() {
+            host::sleep(pause).await;
+        }
+        assert!(replica
             .status()
             .snapshot_error
-            .is_some_and(|error| error.contains("sends no snapshot"))
-    })
-    .await;
-    assert_eq!(learner.status().applied_index, 0);
+            .unwrap()
+            .contains("sends no snapshot"));
+        stage.fetch_add(1, SeqCst);
+        replica
+            .wait_for(|state| (state.1 == 22).then_some(()))
+            .await?;
+    } else {
+        replica.transfer_leadership(1).await?;
+        for length in [0; 10].into_iter().chain([30_000]) {
+            replica.propose("x".repeat(length)).await?;
+        }
+        replica.snapshot().await?;
+    }
+    stage.fetch_add(1, SeqCst);
+
+    if id == 1 {
+        while stage.load(SeqCst) < 3 {
+            host::sleep(pause).await;
+        }
+        replica.remove(2).await?;
+        stage.fetch_add(1, SeqCst);
+    }
+    std::future::pending().await
+}
+
+#[test]
+fn a_disputed_leader_sends_no_snapshot_until_its_opponent_is_removed() {
+    static STAGE: AtomicUsize = AtomicUsize::new(0);
+
+    let mut simulation = Simulation::new(1);
+    simulation.node("1", || dispute::<1>(1, &STAGE));
+    simulation.node("2", || dispute::<7>(2, &STAGE));
+    simulation.node("3", || dispute::<1>(3, &STAGE));
+    let run = simulation.run(|_| async {
+        while STAGE.load(SeqCst) < 5 {
+            host::sleep(Duration::from_millis(50)).await;
+        }
+        Ok::<_, Error>(())
+    });
+    run.outcome.unwrap();
+}
+
+#[tokio::test]
+async fn a_state_that_only_a_slice_can_supply_keeps_its_log() {
+    #[derive(Serialize)]
+    struct Word(String);
+    impl<'de> Deserialize<'de> for Word {
+        fn deserialize<D: Deserializer<'de>>(source: D) -> Result<Self, D::Error> {
+            <&str>::deserialize(source).map(|word| Self(word.to_owned()))
+        }
+    }
+
+    #[derive(Default, Serialize, Deserialize)]
+    struct Words(Vec<Word>);
+    impl StateMachine for Words {
+        type Command = String;
+        type Output = usize;
+
+        fn apply(&mut self, word: String) -> usize {
+            self.0.push(Word(word));
+            self.0.len()
+        }
+    }
+
+    let cluster = Cluster::new(1);
+    for count in 1..=2 {
+        let replica = Replica::<Words>::start(single(&cluster)).await.unwrap();
+        assert_eq!(replica.propose("word".into()).await, Ok(count));
+        assert_fails(replica.snapshot().await, "the state");
+        stop([replica]).await;
+    }
 }
