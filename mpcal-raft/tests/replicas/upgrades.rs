@@ -1,5 +1,7 @@
 //! Groups whose members run different versions of a state machine.
 
+use std::time::Duration;
+
 use mpcal_raft::simulation::check_upgrade;
 use mpcal_raft::{Replica, StateMachine};
 use serde::{Deserialize, Serialize};
@@ -91,4 +93,32 @@ async fn a_founder_that_never_started_does_not_hold_back_the_first_version() {
     let one = start_new(&cluster, 1).await;
     let _two = start_new(&cluster, 2).await;
     assert_eq!(one.propose(NewOrder::Sell(0)).await, Ok(Some(0)));
+}
+
+#[tokio::test]
+async fn an_old_node_that_joins_declines_a_newer_snapshot() {
+    let cluster = Cluster::new(1);
+    let one = start_new(&cluster, 1).await;
+    for _ in 0..40 {
+        one.propose(NewOrder::Deliver(1)).await.unwrap();
+    }
+    one.snapshot().await.unwrap();
+
+    let old = Replica::<Stock>::start(cluster.config(2)).await.unwrap();
+    one.add_learner(2, cluster.address(2)).await.unwrap();
+    let declined = async {
+        while !old
+            .status()
+            .snapshot_error
+            .is_some_and(|reason| reason.contains("`VERSION` 1"))
+        {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+    };
+    tokio::time::timeout(LIMIT, declined).await.unwrap();
+    assert_eq!(old.read_stale(Stock::clone), Ok(Stock(0)));
+
+    stop([old]).await;
+    let two = start_new(&cluster, 2).await;
+    assert_eq!(two.propose(NewOrder::Sell(1)).await, Ok(Some(39)));
 }
