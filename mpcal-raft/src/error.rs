@@ -14,8 +14,8 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 
 /// The reason why a call has failed or a replica has stopped.
 ///
-/// After [`Invalid`](Self::Invalid) or [`Overloaded`](Self::Overloaded), a command has had no effect. After any other
-/// error, its outcome is unknown.
+/// After [`Invalid`](Self::Invalid), [`Overloaded`](Self::Overloaded) or [`UpgradePending`](Self::UpgradePending), a
+/// command has had no effect. After any other error, its outcome is unknown.
 ///
 /// `Debug` prints the same text as `Display`, so that a `main` that returns this error shows the remedy.
 #[derive(Clone, PartialEq, Eq, thiserror::Error)]
@@ -34,6 +34,9 @@ pub enum Error {
     /// safe to retry.
     #[error("the group is overloaded, and the command has had no effect: retry after a pause")]
     Overloaded,
+    /// Some member could not read the command. It is safe to retry, and succeeds once all members are upgraded.
+    #[error("{0}")]
+    UpgradePending(String),
     /// The node has been shut down.
     #[error("the node has been shut down")]
     ShutDown,

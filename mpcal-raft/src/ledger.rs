@@ -81,12 +81,9 @@ impl Membership {
             ));
         }
 
-        let format = |id| {
-            self.versions
-                .announcement(id)
-                .map_or(0, |known| known.format)
-        };
-        let older: Vec<_> = ids.filter(|id| format(*id) < encoding.format()).collect();
+        let older: Vec<_> = ids
+            .filter(|id| self.versions.format_of(*id) < encoding.format())
+            .collect();
         if !older.is_empty() {
             return Err(format!(
                 "has a value that mpcal-raft 0.1.3 cannot read, such as `Some(None)` or a map with compound keys, and \
@@ -306,7 +303,7 @@ mod tests {
     }
 
     #[test]
-    fn a_silent_member_has_the_version_in_use_and_the_oldest_format() {
+    fn a_silent_member_has_the_version_and_the_format_in_use() {
         let mut ledger = three_voters();
         let mut of_release_0_1_3 = Report::default();
         of_release_0_1_3.version = 4;
@@ -322,6 +319,11 @@ mod tests {
             ledger = restored(&ledger);
         }
         assert_eq!(ledger.membership.versions.agreed(), Some(5));
+
+        // A joining member holds nothing back while it catches up.
+        let members = &mut Arc::make_mut(&mut ledger.membership).members;
+        members.insert(4, members[&1].clone());
+        ledger.settle();
         assert_eq!(
             ledger.membership.check_readable(5, Encoding::Extended),
             Ok(())

@@ -307,8 +307,7 @@ async fn client<P: StateMachine + Clone, S: StateMachine>(
             None => history.lock().calls[position].input = None,
         }
 
-        let agreed = replica.group.progress.borrow().membership.versions.agreed();
-        if is_read && agreed == Some(S::VERSION) {
+        if is_read && replica.status().version == Some(S::VERSION) {
             history.lock().readers.insert(id);
         }
         if let Some(divergence) = replica.status().divergence {
@@ -322,15 +321,9 @@ async fn propose<S: StateMachine>(
     replica: &Replica<S>,
     command: S::Command,
 ) -> Result<Option<S::Output>> {
-    let version = S::command_version(&command);
-    let encoding = codec::encode_checked(&command).map(|(_, encoding)| encoding);
-    let awaits_members = |encoding| {
-        let membership = &replica.group.progress.borrow().membership;
-        version <= S::VERSION && membership.check_readable(version, encoding).is_err()
-    };
-
+    let is_supported = S::command_version(&command) <= S::VERSION;
     match replica.propose(command).await {
-        Err(Error::Invalid(_)) if encoding.is_ok_and(awaits_members) => Ok(None),
+        Err(Error::UpgradePending(_)) if is_supported => Ok(None),
         Err(Error::Overloaded) => Ok(None),
         result => result.map(Some),
     }
@@ -374,8 +367,10 @@ where
             return Err(format!("`apply` is not deterministic for {command:?}"));
         }
 
-        let restored: S =
-            convert(&first).map_err(|reason| format!("the state after {command:?} {reason}"))?;
+        // A snapshot is read as a stream, which cannot lend strings as a slice does.
+        let restored: S = codec::encode_checked(&first)
+            .and_then(|(bytes, _)| codec::read(&mut std::io::Cursor::new(bytes)))
+            .map_err(|reason| format!("the state after {command:?} {reason}"))?;
         if restored != first {
             let [state, restored] = [first, restored].map(|state| format!("{state:?}"));
             return Err(format!(

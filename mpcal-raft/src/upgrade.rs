@@ -36,5 +36,5 @@ pub(crate) async fn admit(
     let _ = host::timeout(patience, group.progressed(is_admitted)).await;
 
     check(&group.progress.borrow())
-        .map_err(|reason| Error::Invalid(format!("the command {reason}")))
+        .map_err(|reason| Error::UpgradePending(format!("the command {reason}")))
 }

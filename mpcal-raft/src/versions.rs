@@ -2,7 +2,7 @@
 //!
 //! Every proposal announces its origin's `VERSION` and this crate's [`FORMAT`], so the table follows from the log. A member
 //! of release 0.1.3 announces nothing, nor does one that has not started. Such a member is taken to support the version
-//! that the group already uses, and only the format of 0.1.3.
+//! and the format that the group already uses. A new group starts with the format of 0.1.3.
 //!
 //! Release 0.1.3 refuses a snapshot with further fields, and would omit them from its own. It does keep disputes, so an
 //! announcement is stored as a dispute with a negative id, which no node has.
@@ -33,6 +33,7 @@ impl Announcement {
 pub(crate) struct Versions {
     announcements: BTreeMap<i64, Announcement>,
     agreed: Option<u32>,
+    agreed_format: u8,
 }
 
 impl Versions {
@@ -52,11 +53,20 @@ impl Versions {
             .or(self.agreed)
     }
 
+    pub(crate) fn format_of(&self, id: i64) -> u8 {
+        self.announcement(id)
+            .map_or(self.agreed_format, |announcement| announcement.format)
+    }
+
     /// Returns `true` if recording `announcement` would change nothing.
     pub(crate) fn knows(&self, id: i64, announcement: Announcement) -> bool {
         match self.announcement(id) {
             Some(known) => known == announcement,
-            None => announcement.format == 0 && self.agreed >= Some(announcement.version),
+            None => {
+                announcement.format == 0
+                    && self.agreed_format == 0
+                    && self.agreed >= Some(announcement.version)
+            }
         }
     }
 
@@ -64,6 +74,7 @@ impl Versions {
         if announcement.format == 0 {
             // Release 0.1.3 proposes without asking, so its version is in use.
             self.announcements.remove(&id);
+            self.agreed_format = 0;
             self.assume(announcement.version);
         } else {
             self.announcements.insert(id, announcement);
@@ -76,8 +87,10 @@ impl Versions {
         self.agreed = self.agreed.max(Some(version));
     }
 
-    /// Recomputes the agreed version among `members`.
-    pub(crate) fn settle(&mut self, members: impl Iterator<Item = i64>) {
+    /// Recomputes the agreed version and format among `members`.
+    pub(crate) fn settle(&mut self, members: impl Iterator<Item = i64> + Clone) {
+        let formats = members.clone().map(|id| self.format_of(id));
+        self.agreed_format = formats.min().unwrap_or(0);
         self.agreed = members.filter_map(|id| self.of(id)).min().or(self.agreed);
     }
 
@@ -85,7 +98,10 @@ impl Versions {
         let announcements = self.announcements.iter();
         announcements
             .map(|(id, announcement)| (announcement.version, *id, announcement.id(0)))
-            .chain(self.agreed.map(|version| (version, 0, 0)))
+            .chain(
+                self.agreed
+                    .map(|version| (version, 0, -i64::from(self.agreed_format))),
+            )
     }
 
     pub(crate) fn from_records(mut records: Vec<Record>) -> Self {
@@ -94,10 +110,11 @@ impl Versions {
 
         let mut versions = Self::default();
         for (version, id, other) in records {
+            let format = other.unsigned_abs() as u8;
             if id == 0 {
+                versions.agreed_format = format;
                 versions.agreed = Some(version);
             } else if id > 0 && other < 0 {
-                let format = other.unsigned_abs() as u8;
                 versions
                     .announcements
                     .insert(id, Announcement { version, format });
