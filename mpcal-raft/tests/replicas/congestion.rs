@@ -14,7 +14,7 @@ use tokio::task::JoinSet;
 
 const SECOND: Duration = Duration::from_secs(1);
 /// The time at which a scenario starts, and its fault strikes.
-const START: Duration = Duration::from_secs(4);
+const START: Duration = Duration::from_secs(5);
 const BANDWIDTH: usize = 200_000;
 
 /// The number of applied commands.
@@ -51,11 +51,15 @@ fn simulate<const SHARDS: usize, F: Future<Output = Result<()>>>(
             let replicas = replicas.clone();
             async move {
                 let founders = (1..=3).map(|id| (id, format!("10.0.0.{id}:7000")));
-                let node = Node::start(Config::member(id, "data", founders)).await?;
+                let node =
+                    Node::start(Config::member(id, "data", founders).election_timeout(SECOND))
+                        .await?;
                 for shard in 0..SHARDS {
                     let replica = node.replica::<Tally>(&shard.to_string()).await?;
-                    replica.transfer_leadership(shard as u64 + 1).await?;
-                    replicas.lock().insert((shard, id), replica);
+                    replicas.lock().insert((shard, id), replica.clone());
+                    tokio::spawn(host::task(async move {
+                        replica.transfer_leadership(shard as u64 + 1).await.unwrap();
+                    }));
                 }
                 std::future::pending::<Result<()>>().await
             }
@@ -66,7 +70,12 @@ fn simulate<const SHARDS: usize, F: Future<Output = Result<()>>>(
         host::sleep(START + SECOND / 100).await;
         world.set_bandwidth(Some(BANDWIDTH as u64));
         let take = |shard| [1, 2, 3].map(|id| replicas.lock().remove(&(shard, id)).unwrap());
-        scenario(world, std::array::from_fn(take)).await
+        let shards: [Shard; SHARDS] = std::array::from_fn(take);
+
+        for (leader, shard) in (1..).zip(&shards) {
+            assert_eq!(shard[0].status().leader, Some(leader));
+        }
+        scenario(world, shards).await
     });
     run.outcome.unwrap();
 }
@@ -131,12 +140,12 @@ fn data_for_a_leader_whose_disk_hangs_does_not_keep_it_in_office() {
         let calls = async {
             tokio::join!(
                 leader.propose(String::new()),
-                follower.propose("x".repeat(5 * BANDWIDTH))
+                follower.propose("x".repeat(8 * BANDWIDTH))
             )
         };
         let term = follower.status().term;
 
-        let _ = host::timeout(3 * SECOND, calls).await;
+        let _ = host::timeout(5 * SECOND, calls).await;
         assert!(follower.status().term > term);
         Ok(())
     });
@@ -144,7 +153,7 @@ fn data_for_a_leader_whose_disk_hangs_does_not_keep_it_in_office() {
 
 /// Proposes `abandoned` and `awaited` commands in one batch, on a leader that has just lost its followers.
 fn check_abandoned_commands(abandoned: usize, awaited: usize) {
-    let fault = Fault::Partition(vec!["1".into()], 3 * SECOND);
+    let fault = Fault::Partition(vec!["1".into()], 5 * SECOND);
     simulate(Some(fault), |_, [[leader, _, _]]| async move {
         let mut calls = JoinSet::new();
         for patience in [vec![SECOND; abandoned], vec![10 * SECOND; awaited]].concat() {

@@ -4,6 +4,7 @@ mod background;
 mod cluster;
 mod commands;
 mod congestion;
+mod descriptors;
 mod disks;
 mod divergence;
 mod machine;
