@@ -136,21 +136,31 @@ impl Transport {
     /// Passes each message to its group. Never returns.
     pub(crate) async fn demultiplex(self: Arc<Self>) {
         loop {
-            let (name, address, envelope) = self.mailboxes.receive(&self.id).await;
-            if let Some(route) = self.route(name.as_str()) {
-                // A node that has a member's id but not its disk must not divert that member's messages.
-                let from = *envelope.message.from();
-                let disk = route
-                    .group
-                    .configuration
-                    .inspect(|now| now.members.get(&from).map_or(0, |member| member.disk));
-                if [0, envelope.disk].contains(&disk) {
-                    self.book.lock().learn(from, &address);
-                }
-                route.deliver(envelope);
+            // Every group gets a turn for each turn of this task. With a fixed number of messages per turn, a busy node
+            // would fall behind its peers' heartbeats, until every vote arrived too late.
+            let group_count = self.routes.lock().len();
+            for _ in 0..group_count.max(1) {
+                self.dispatch(self.mailboxes.receive(&self.id).await);
             }
             tokio::task::coop::consume_budget().await;
         }
+    }
+
+    fn dispatch(&self, (name, address, envelope): Packet) {
+        let Some(route) = self.route(name.as_str()) else {
+            return;
+        };
+
+        // A node that has a member's id but not its disk must not divert that member's messages.
+        let from = *envelope.message.from();
+        let disk = route
+            .group
+            .configuration
+            .inspect(|now| now.members.get(&from).map_or(0, |member| member.disk));
+        if [0, envelope.disk].contains(&disk) {
+            self.book.lock().learn(from, &address);
+        }
+        route.deliver(envelope);
     }
 
     /// Prevents timeouts while heartbeats wait behind data. Never returns.

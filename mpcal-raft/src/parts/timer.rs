@@ -17,6 +17,8 @@ use tokio::time::Instant;
 pub(crate) const HEARTBEATS_PER_TIMEOUT: u32 = 10;
 /// The longest time by which a busy server, this one or a peer, can postpone a timeout.
 const MAX_POSTPONEMENT: Duration = Duration::from_secs(10);
+/// The time by which tokio's timers can be late on an idle node.
+const TIMER_RESOLUTION: Duration = Duration::from_millis(2);
 
 /// A randomized timer. A write restarts it, and a read returns `true` once it has expired. Clones refer to the same
 /// timer.
@@ -121,24 +123,38 @@ impl ElectionTimer {
     }
 
     /// Sends `true` to `beat` in each heartbeat interval, and wakes the server then and at each expiry. Never returns.
+    ///
+    /// The heartbeats of many groups can use up a node's CPU by themselves. While this task keeps waking up late, it
+    /// therefore sends only about three in each timeout.
     pub async fn tick(self, beat: InputSender<bool>) {
-        let mut next_beat = host::now();
+        let interval = self.heartbeat_interval;
+        let mut next_tick = host::now();
+        let mut last_beat = next_tick;
+        let mut mean_lateness = Duration::ZERO;
+
         loop {
-            let (now, deadline) = (host::now(), self.schedule.lock().deadline);
-            if now >= next_beat {
-                next_beat = now + self.heartbeat_interval;
-                // One pending heartbeat is enough, so a full queue is not an error.
-                let _ = beat.try_send(true);
+            let now = host::now();
+            if now >= next_tick {
+                // The cap keeps a single pause from counting as starvation.
+                mean_lateness = (7 * mean_lateness + interval.min(now - next_tick)) / 8;
+                let is_starved = mean_lateness > interval / 4 + TIMER_RESOLUTION;
+                next_tick = now + interval;
+
+                if !is_starved || next_tick - last_beat > self.timeout / 3 {
+                    last_beat = now;
+                    // One pending heartbeat is enough, so a full queue is not an error.
+                    let _ = beat.try_send(true);
+                }
             }
+
+            let deadline = self.schedule.lock().deadline;
             self.ticks.update(|ticks| Some(ticks.wrapping_add(1)));
-            host::sleep(
-                if deadline > now {
-                    deadline.min(next_beat)
-                } else {
-                    next_beat
-                } - now,
-            )
-            .await;
+            let wake_at = if deadline > now {
+                deadline.min(next_tick)
+            } else {
+                next_tick
+            };
+            host::sleep(wake_at - now).await;
         }
     }
 }
@@ -168,5 +184,55 @@ impl MappingMacro for ElectionTimer {
         schedule.responders.clear();
         schedule.excused.clear();
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use mpcal_runtime::atomically;
+    use mpcal_runtime::resource::input;
+
+    use super::*;
+
+    const INTERVAL: Duration = Duration::from_millis(100);
+    const TIMEOUT: Duration = Duration::from_secs(1);
+
+    /// Returns `true` if server 1, which leads five voters, delays a quorum check that is due.
+    async fn delays_check(responders: &[i64], excused: &[i64]) -> bool {
+        let timer = ElectionTimer::new(INTERVAL, TIMEOUT, false);
+        host::sleep(2 * TIMEOUT).await;
+
+        for follower in responders {
+            timer.observe_response(*follower);
+        }
+        for follower in excused {
+            timer.excuse_follower(*follower, 1, &(1..=5).collect());
+        }
+        let deadline = timer.schedule.lock().deadline;
+        deadline > host::now()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_quorum_check_waits_only_for_responses_that_would_decide_it() {
+        assert!(delays_check(&[], &[2, 3]).await);
+        assert!(delays_check(&[2], &[3]).await);
+        assert!(!delays_check(&[2], &[2, 6]).await);
+        assert!(!delays_check(&[2, 3], &[4, 5]).await);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn heartbeats_are_rarer_only_while_the_node_is_starved() {
+        let (beat, mut beats) = input(1);
+        tokio::spawn(ElectionTimer::new(INTERVAL, TIMEOUT, false).tick(beat));
+
+        for (period, expected) in [(INTERVAL * 3 / 2, 50..60), (INTERVAL, 90..101)] {
+            let mut count = 0;
+            for _ in 0..100 {
+                tokio::time::advance(period).await;
+                tokio::task::yield_now().await;
+                count += u32::from(atomically(|section| beats.read(section, &())).await.is_ok());
+            }
+            assert!(expected.contains(&count), "{count}");
+        }
     }
 }

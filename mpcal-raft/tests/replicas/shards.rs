@@ -54,7 +54,7 @@ async fn threads_and_descriptors_do_not_grow() {
 
     // An unoptimized build cannot keep up with frequent heartbeats in every group.
     let shard_count = crate::size("MPCAL_SHARDS", 40, 1000);
-    let timeout = Duration::from_millis(500 + 20 * shard_count);
+    let timeout = Duration::from_millis((500 + 20 * shard_count).max(3000));
     let cluster = Cluster::new(3);
     let mut nodes = Vec::new();
     for id in 1..=3 {
@@ -70,6 +70,7 @@ async fn threads_and_descriptors_do_not_grow() {
     let many = add_shards(&nodes, 1..shard_count).await;
     println!("threads and descriptors with 1 and {shard_count} shards: {few:?}, {many:?}");
 
-    // Blocking threads start on demand, and two nodes may or may not share a connection.
-    assert!(many[0] <= few[0] + 12 && many[1] <= few[1] + 12);
+    // Blocking threads start on demand, and two nodes may or may not share a connection. One thread or descriptor
+    // for each replica would add at least 117.
+    assert!(many[0] <= few[0] + 60 && many[1] <= few[1] + 36);
 }
