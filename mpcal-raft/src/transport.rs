@@ -232,6 +232,9 @@ impl Route {
             term: group.storage.term.load(),
             leader: group.leader.load(),
             voters: group.configuration.inspect(|now| now.voters.clone()),
+            members: group
+                .configuration
+                .inspect(|now| now.members.keys().collect()),
             timer: self.timer.clone(),
         })
     }

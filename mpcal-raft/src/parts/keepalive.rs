@@ -5,7 +5,8 @@
 //! other, and holds off the timeouts of those groups. The model lets any timeout be late, so safety is not affected.
 //!
 //! Pulses count only while data flows. They therefore do not protect a leader whose disk hangs, whose connection is
-//! stuck, or whose group has stopped. A node of release 0.1.3 lacks the channel, and the pulses to it are dropped.
+//! stuck, or whose group has stopped. A server that takes no steps counts as busy for about ten seconds, and as dead
+//! after that. A node of release 0.1.3 lacks the channel, and the pulses to it are dropped.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -31,6 +32,7 @@ pub struct GroupView {
     pub term: i64,
     pub leader: i64,
     pub voters: Set<i64>,
+    pub members: Set<i64>,
     pub timer: ElectionTimer,
 }
 
@@ -40,7 +42,7 @@ struct Pulse {
     wants_reply: bool,
     /// `true` if the recipient's messages to the sender are waiting behind data.
     is_receiving: bool,
-    /// The cluster, term and leader of each group in which the sender leads, or follows the recipient.
+    /// The cluster, term and leader of each group in which the sender leads or follows the recipient.
     groups: BTreeMap<Str, (i64, i64, i64)>,
 }
 
@@ -132,9 +134,13 @@ impl Keepalive {
     }
 
     fn pulse(&self, to: i64, is_receiving: bool, groups: &[GroupView]) -> Pulse {
+        // A removed member gets no heartbeats, and must time out to learn of its removal.
+        let is_shared = |group: &GroupView| {
+            group.leader == to || (group.leader == self.id && group.members.contains(&to))
+        };
         let groups = groups
             .iter()
-            .filter(|group| [self.id, to].contains(&group.leader) && !group.timer.is_hung())
+            .filter(|group| is_shared(group) && !group.timer.is_hung())
             .map(|group| {
                 (
                     group.name.clone(),
