@@ -20,8 +20,12 @@ use crate::ledger::KeyedCommand;
 
 /// The size at which a batch takes no further command.
 const MAX_BATCH_BYTES: usize = 256 << 10;
+/// The least to which a slow link reduces that size. The floor protects a link that merely has a high latency.
+const MIN_BATCH_BYTES: usize = 32 << 10;
 /// The number of full batches that `apply` handles in one request timeout. A batch may wait for one of each member.
 const BATCHES_PER_TIMEOUT: u32 = 32;
+/// The least to which a high latency reduces that number, so that `apply` is not idle for most of the time.
+const MIN_BATCHES_PER_TIMEOUT: u32 = 8;
 /// Slow start: the commands of a burst may cost more than earlier ones, so its batches start at this length and grow.
 const INITIAL_BATCH_LENGTH: usize = 128;
 const BATCH_GROWTH: usize = 16;
@@ -37,12 +41,6 @@ impl ApplyCost {
         let (total_count, total_time) = &mut *self.0.lock();
         *total_count = total_count.saturating_add(command_count);
         *total_time += elapsed;
-    }
-
-    /// Returns the mean time per command since the last call, or zero if there was no command.
-    pub(crate) fn take(&self) -> Duration {
-        let (count, time) = std::mem::take(&mut *self.0.lock());
-        time.div_f64(count.max(1) as f64)
     }
 }
 
@@ -88,7 +86,6 @@ impl Sample {
 /// A batch in flight that was as large as the group's capacity allows.
 struct FullBatch {
     load: Load,
-    taken: Instant,
     oldest_call: Instant,
 }
 
@@ -100,10 +97,17 @@ pub(crate) struct CommandQueue {
     sweep_length: usize,
     slow_start_limit: usize,
     in_flight: Option<FullBatch>,
-    /// The latest samples since the queue was last empty, and the one that is still too short to count.
+    /// The latest samples since the queue last drained, and the one that is still too short to count.
     samples: VecDeque<Sample>,
     next_sample: Sample,
     is_overloaded: bool,
+    last_refusal: Option<Instant>,
+    /// The time at which the last batch was taken.
+    taken: Option<Instant>,
+    /// The recent time of `apply` per command.
+    apply_time: Duration,
+    /// The time that each of the last two batches took besides `apply`.
+    latencies: [Duration; 2],
 }
 
 impl CommandQueue {
@@ -118,7 +122,15 @@ impl CommandQueue {
             samples: VecDeque::new(),
             next_sample: Sample::default(),
             is_overloaded: false,
+            last_refusal: None,
+            taken: None,
+            apply_time: Duration::ZERO,
+            latencies: [Duration::ZERO; 2],
         }
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.calls.len()
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -138,6 +150,7 @@ impl CommandQueue {
         if self.calls.len() >= self.sweep_length {
             self.retain(|_, _, _| true);
         }
+        self.forget_past_load(call.started);
 
         // The other half of the timeout is a reserve, so that an admitted call is rarely refused after a long wait.
         if self.is_overloaded
@@ -145,6 +158,7 @@ impl CommandQueue {
                 .estimates(self.load)
                 .is_some_and(|[_, median, _]| median > self.timeout / 2)
         {
+            self.last_refusal = Some(call.started);
             return Err(Error::Overloaded);
         }
 
@@ -153,11 +167,11 @@ impl CommandQueue {
         Ok(())
     }
 
-    /// Takes the calls of the next proposal, given the recent time of `apply` per command.
-    pub(crate) fn take_batch(&mut self, now: Instant, apply_time: Duration) -> Vec<Call> {
-        let affordable = (self.timeout / BATCHES_PER_TIMEOUT).div_duration_f64(apply_time);
-        let max_count = (affordable as usize).max(1);
-        let is_full = |load: Load| load.count >= max_count || load.bytes >= MAX_BATCH_BYTES;
+    /// Takes the calls of the next proposal.
+    pub(crate) fn take_batch(&mut self, now: Instant, cost: &ApplyCost) -> Vec<Call> {
+        self.absorb(cost);
+        let limit = self.batch_limit();
+        let is_full = |load: Load| load.count >= limit.count || load.bytes >= limit.bytes;
 
         let mut batch = Vec::new();
         let mut load = Load::default();
@@ -177,27 +191,27 @@ impl CommandQueue {
             .filter(|_| is_full(load))
             .map(|oldest| FullBatch {
                 load,
-                taken: now,
                 oldest_call: oldest.started,
             });
 
-        if self.is_empty() {
-            self.samples.clear();
-            self.next_sample = Sample::default();
-            self.is_overloaded = false;
-        }
+        self.taken = Some(now);
+        self.forget_past_load(now);
         batch
     }
 
     /// Records that the last batch has ended, and refuses the calls that can no longer finish in time.
-    pub(crate) fn finish_batch(&mut self, now: Instant) {
+    pub(crate) fn finish_batch(&mut self, now: Instant, cost: &ApplyCost) {
+        let elapsed = now - self.taken.take().unwrap_or(now);
+        let latency = elapsed.saturating_sub(self.absorb(cost));
+        self.latencies = [self.latencies[1], latency];
+
         // The time of a smaller batch shows the group's latency, but not its capacity.
         let Some(batch) = self.in_flight.take() else {
             return;
         };
         self.next_sample.load.count += batch.load.count;
         self.next_sample.load.bytes += batch.load.bytes;
-        self.next_sample.elapsed += now - batch.taken;
+        self.next_sample.elapsed += elapsed;
         if self.next_sample.elapsed < self.timeout / BATCHES_PER_TIMEOUT {
             return;
         }
@@ -215,11 +229,59 @@ impl CommandQueue {
         if self.is_overloaded {
             // A call ends only with its whole batch, and the rate varies.
             let limit = self.timeout - (2 * sample_time).min(self.timeout / 2);
+            let count_before = self.calls.len();
             self.retain(|queue, call, load| {
                 queue
                     .estimates(load)
                     .is_none_or(|[_, median, _]| now - call.started + median <= limit)
             });
+            if self.calls.len() < count_before {
+                self.last_refusal = Some(now);
+            }
+        }
+    }
+
+    /// Updates the time per command from `cost`, and resets that. Returns the total time that it held.
+    fn absorb(&mut self, cost: &ApplyCost) -> Duration {
+        let (count, time) = std::mem::take(&mut *cost.0.lock());
+        if count > 0 {
+            self.apply_time = time.div_f64(count as f64);
+        }
+        time
+    }
+
+    /// Returns the count and the size at either of which a batch is full.
+    fn batch_limit(&self) -> Load {
+        let latency = self.latencies[0].min(self.latencies[1]);
+        let apply_budget = (4 * latency).clamp(
+            self.timeout / BATCHES_PER_TIMEOUT,
+            self.timeout / MIN_BATCHES_PER_TIMEOUT,
+        );
+        let count = apply_budget.div_duration_f64(self.apply_time) as usize;
+
+        // A call waits for the batch in flight and for its own, so each must leave most of the timeout.
+        let sizes = self.samples.iter().map(|sample| {
+            let scale = (self.timeout / 5).div_duration_f64(sample.elapsed);
+            (sample.load.bytes as f64 * scale) as usize
+        });
+        let bytes = sizes.max().unwrap_or(MAX_BATCH_BYTES);
+
+        Load {
+            count: count.max(1),
+            bytes: bytes.clamp(MIN_BATCH_BYTES, MAX_BATCH_BYTES),
+        }
+    }
+
+    /// Discards the samples if the queue has drained, unless it has done so only by refusing calls.
+    fn forget_past_load(&mut self, now: Instant) {
+        if self.is_empty()
+            && self
+                .last_refusal
+                .is_none_or(|at| now - at > self.timeout / 2)
+        {
+            self.samples.clear();
+            self.next_sample = Sample::default();
+            self.is_overloaded = false;
         }
     }
 
@@ -274,9 +336,9 @@ mod tests {
     const TIMEOUT: Duration = Duration::from_secs(10);
     const APPLY_TIME: Duration = Duration::from_millis(2);
 
-    fn call(started: Instant) -> (Call, oneshot::Receiver<Result<Encoded>>) {
+    fn call(started: Instant, size: usize) -> (Call, oneshot::Receiver<Result<Encoded>>) {
         let (reply, output) = oneshot::channel();
-        let command = (None, vec![0; 8].into());
+        let command = (None, vec![0; size].into());
         (
             Call {
                 command,
@@ -290,6 +352,16 @@ mod tests {
     /// Serves calls that arrive at the given milliseconds. `latency` gives the milliseconds that each batch takes besides
     /// `apply`. Returns the numbers of the calls that were applied in time, and too late.
     fn serve(arrivals: impl IntoIterator<Item = u64>, latency: fn(usize) -> u64) -> [usize; 2] {
+        serve_sized(arrivals, 8, |round, _| latency(round))
+    }
+
+    /// Serves commands of `size` bytes. `latency` also gets the length of the batch.
+    fn serve_sized(
+        arrivals: impl IntoIterator<Item = u64>,
+        size: usize,
+        latency: impl Fn(usize, u64) -> u64,
+    ) -> [usize; 2] {
+        let cost = ApplyCost::default();
         let start = Instant::now();
         let mut arrivals = arrivals
             .into_iter()
@@ -301,16 +373,25 @@ mod tests {
         let mut now = start;
 
         for round in 0.. {
-            while let Some((call, output)) = arrivals.next_if(|at| *at <= now).map(call) {
+            let batch = queue.take_batch(now, &cost);
+            let apply_time = APPLY_TIME * batch.len() as u32;
+            cost.record(batch.len(), apply_time);
+            now += apply_time
+                + Duration::from_millis(if batch.is_empty() {
+                    1
+                } else {
+                    latency(round, batch.len() as u64)
+                });
+
+            while let Some(at) = arrivals.next_if(|at| *at <= now) {
+                let (call, output) = call(at, size);
                 callers.extend(queue.push(call).map(|()| output));
             }
-            if queue.is_empty() && arrivals.peek().is_none() {
+            if batch.is_empty() && queue.is_empty() && arrivals.peek().is_none() {
                 break;
             }
 
-            let batch = queue.take_batch(now, APPLY_TIME);
-            now += APPLY_TIME * batch.len() as u32 + Duration::from_millis(latency(round));
-            queue.finish_batch(now);
+            queue.finish_batch(now, &cost);
             for call in batch {
                 counts[usize::from(now - call.started > TIMEOUT)] += 1;
             }
@@ -321,6 +402,26 @@ mod tests {
     #[test]
     fn a_burst_that_barely_fits_is_served_whole() {
         assert_eq!(serve(vec![0; 4900], |_| 2), [4900, 0]);
+    }
+
+    #[test]
+    fn a_high_latency_makes_batches_longer() {
+        assert_eq!(serve(vec![0; 2800], |_| 500), [2800, 0]);
+    }
+
+    #[test]
+    fn overload_is_shed_on_a_link_that_needs_seconds_for_a_batch() {
+        // Only the batches that measure the rate may be late.
+        let max_late = SAMPLE_COUNT * MAX_BATCH_BYTES.div_ceil(10_000);
+
+        for rate in [3, 5, 8] {
+            let arrivals = (0..1200 * rate).map(|call| call * 100 / rate);
+            let [in_time, late] = serve_sized(arrivals, 10_000, |_, count| count * 1000 / rate);
+            assert!(
+                in_time as u64 > 100 * rate && late <= max_late,
+                "{rate}: {in_time}, {late}"
+            );
+        }
     }
 
     #[test]
@@ -345,13 +446,13 @@ mod tests {
     fn abandoned_calls_do_not_pile_up_behind_a_waiting_one() {
         let now = Instant::now();
         let mut queue = CommandQueue::new(Duration::MAX);
-        let (waiting, _output) = call(now);
+        let (waiting, _output) = call(now, 8);
         queue.push(waiting).unwrap();
 
         for _ in 0..10_000 {
-            queue.push(call(now).0).unwrap();
+            queue.push(call(now, 8).0).unwrap();
         }
         assert!(queue.calls.len() < 2 * INITIAL_BATCH_LENGTH);
-        assert_eq!(queue.take_batch(now, Duration::ZERO).len(), 1);
+        assert_eq!(queue.take_batch(now, &ApplyCost::default()).len(), 1);
     }
 }

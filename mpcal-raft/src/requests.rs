@@ -28,6 +28,8 @@ use crate::storage::random_id;
 const MAX_QUEUED: usize = 4096;
 /// The delay of a refusal, which keeps a caller that retries at once from spinning.
 const REFUSAL_DELAY: Duration = Duration::from_millis(10);
+/// The number of times that a batch yields to other tasks, as long as each time brings further commands.
+const MAX_GATHER_TURNS: usize = 8;
 
 /// The number of a read request, and its read index.
 pub(crate) type ReadIndex = (i64, i64);
@@ -120,10 +122,30 @@ impl Requests {
             };
             self.group.leader_changed(NOBODY).await;
 
-            let apply_time = self.group.apply_cost.take();
-            let calls = self.commands.lock().take_batch(host::now(), apply_time);
+            let cost = &self.group.apply_cost;
+            let calls = self.commands.lock().take_batch(host::now(), cost);
+            let call_count = calls.len();
             self.replicate(&mut token, calls, is_required).await?;
-            self.commands.lock().finish_batch(host::now());
+            self.commands.lock().finish_batch(host::now(), cost);
+            self.gather(call_count).await;
+        }
+    }
+
+    /// Lets the `answered_count` callers of the last batch run, so that their next commands share one entry and fsync.
+    /// Otherwise the first to return would start a batch alone, and the others would wait for it.
+    async fn gather(&self, answered_count: usize) {
+        let mut queued_count = self.commands.lock().len();
+        let expected_count = queued_count + answered_count;
+
+        for _ in 0..MAX_GATHER_TURNS {
+            if expected_count <= 1 || queued_count >= expected_count {
+                break;
+            }
+            tokio::task::yield_now().await;
+            let before = std::mem::replace(&mut queued_count, self.commands.lock().len());
+            if queued_count <= before {
+                break;
+            }
         }
     }
 

@@ -87,6 +87,9 @@ impl<S: Replicated> Replica<S> {
             crate::upgrade::admit(&self.group, &self.requests, version, encoding).await?;
             self.requests.propose((key, command)).await
         };
+
+        // Each layer of `Group::call` would otherwise store and copy this large future.
+        let call = std::pin::pin!(call);
         codec::decode_output(&self.group.call(call).await?)
     }
 
