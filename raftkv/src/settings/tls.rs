@@ -4,7 +4,6 @@
 
 mod ecdsa;
 mod leaf;
-mod marking;
 mod profile;
 mod verifier;
 
@@ -16,7 +15,7 @@ use std::{fs, io};
 
 use anyhow::{ensure, Context, Result};
 use mpcal_runtime::host::{self, Stream};
-use mpcal_runtime::resource::TlsProfile;
+use mpcal_runtime::resource::{TlsMarking, TlsProfile};
 use parking_lot::Mutex;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
@@ -28,7 +27,6 @@ use tokio::time::Instant;
 use tokio_rustls::TlsAcceptor;
 
 use self::leaf::Leaf;
-use self::marking::Marking;
 pub(crate) use self::profile::EtcdProfile;
 use self::verifier::Verifier;
 use crate::throttle::Throttle;
@@ -220,7 +218,7 @@ impl Files {
             .flatten()
             .enumerate()
         {
-            if let Some(warning) = Marking::of(&certificate).warning() {
+            if let Some(warning) = warning(TlsMarking::of(&certificate)) {
                 warnings.push(format!(
                     "certificate {} in {} {warning}",
                     index + 1,
@@ -236,7 +234,7 @@ impl Files {
         let clients =
             match &self.authority {
                 Some(path) => {
-                    let verifier = Verifier::for_users(certificates(authority, path)?);
+                    let verifier = Verifier::new(certificates(authority, path)?);
                     Arc::new(verifier.with_context(|| {
                         format!("{} has an invalid certificate", path.display())
                     })?)
@@ -313,6 +311,18 @@ fn identity(
         })?;
     identity.cert = chain;
     Ok(Arc::new(identity.into()))
+}
+
+/// Returns the warning about a trusted certificate, as the rest of a sentence whose subject is the certificate.
+fn warning(marking: TlsMarking) -> Option<&'static str> {
+    match marking {
+        TlsMarking::Authority | TlsMarking::EndEntity => None,
+        TlsMarking::Absent => Some(
+            "has no basic constraints, so its holder can issue certificates for any user: reissue it with CA:TRUE \
+             for an authority, or CA:FALSE for a client",
+        ),
+        TlsMarking::Malformed => Some("has malformed extensions, so it is not trusted as an authority: reissue it"),
+    }
 }
 
 fn read(path: &Path) -> Result<Vec<u8>> {

@@ -3,6 +3,8 @@
 use std::fs;
 use std::process::Command;
 
+use mpcal_runtime::resource::Tls;
+
 use crate::cluster::{raftkv, text, Cluster};
 use crate::operating::{configure, wait_for_log};
 
@@ -187,12 +189,7 @@ async fn a_trusted_certificate_issues_others_unless_it_is_marked_otherwise() {
         );
     }
 
-    let log = wait_for_log(
-        &cluster,
-        0,
-        "its issuer is in --trusted-ca-file, but is marked CA:FALSE",
-    )
-    .await;
+    let log = wait_for_log(&cluster, 0, "its issuer is trusted, but is marked CA:FALSE").await;
     assert!(!log.contains("is not in --trusted-ca-file"), "{log}");
     assert_eq!(
         log.matches("roots has no basic constraints").count(),
@@ -307,4 +304,40 @@ async fn members_accept_a_self_signed_authority_and_restrict_versions() {
     cluster.run_all();
     cluster.leader();
     wait_for_log(&cluster, 0, "peer is incompatible").await;
+}
+
+/// A node checks its own certificate with the verifiers that it uses for its peers.
+#[test]
+fn a_members_certificate_cannot_issue_others() {
+    let cluster = Cluster::stopped();
+    let extensions = "basicConstraints=CA:FALSE\nsubjectAltName=DNS:kv";
+    issue(&cluster, "member", P256, "", extensions, "");
+    issue(&cluster, "bymember", P256, "member", extensions, "");
+    issue(&cluster, "ca", P256, "", "basicConstraints=CA:TRUE", "");
+    issue(&cluster, "byca", P256, "ca", extensions, "");
+    shell(&cluster, "cat member.crt ca.crt > both");
+
+    for (trusted, name, is_accepted) in [
+        ("member.crt", "member", true),
+        ("member.crt", "bymember", false),
+        ("both", "member", true),
+        ("both", "bymember", false),
+        ("both", "byca", true),
+    ] {
+        let trusted = cluster.path(trusted);
+        let certificate = cluster.path(&format!("{name}.crt"));
+        let key = cluster.path(&format!("{name}.key"));
+        let in_raftkv = crate::node::settings(&[
+            ("listen-peer-urls", "https://127.0.0.1:2380"),
+            ("peer-trusted-ca-file", trusted.to_str().unwrap()),
+            ("peer-cert-file", certificate.to_str().unwrap()),
+            ("peer-key-file", key.to_str().unwrap()),
+        ]);
+        let in_runtime = Tls::from_files(trusted, certificate, key, "kv");
+
+        for error in [in_raftkv.err(), in_runtime.err().map(anyhow::Error::from)] {
+            assert_eq!(error.is_none(), is_accepted, "{name}: {error:?}");
+            assert!(error.is_none_or(|error| format!("{error:#}").contains("CA:FALSE")));
+        }
+    }
 }

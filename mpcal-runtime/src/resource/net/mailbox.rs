@@ -100,7 +100,7 @@ mod wire;
 
 pub use self::builder::MailboxesBuilder;
 #[cfg(feature = "tls")]
-pub use self::tls::{Tls, TlsProfile, TlsVerifiers};
+pub use self::tls::{Tls, TlsMarking, TlsProfile, TlsVerifiers};
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

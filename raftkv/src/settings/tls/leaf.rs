@@ -20,7 +20,7 @@ const VERSION: Tag = Tag::ContextSpecific {
     constructed: true,
     number: TagNumber(0),
 };
-pub(super) const EXTENSIONS: Tag = Tag::ContextSpecific {
+const EXTENSIONS: Tag = Tag::ContextSpecific {
     constructed: true,
     number: TagNumber(3),
 };

@@ -1,7 +1,9 @@
 //! The verification of the certificates of clients and members, by etcd's rules.
 
+use std::fmt;
 use std::sync::Arc;
 
+use mpcal_runtime::resource::TlsMarking;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::verify_server_name;
 use rustls::pki_types::{
@@ -17,12 +19,20 @@ use webpki::{EndEntityCert, KeyUsage};
 
 use super::ecdsa::ALGORITHMS;
 use super::leaf::{Leaf, OriginalSignature};
-use super::marking::Marking;
 
 /// The error for a chain that leads to a trusted certificate that may not issue others.
-#[derive(Debug, thiserror::Error)]
-#[error("its issuer is in --trusted-ca-file, but is marked CA:FALSE or malformed: reissue the issuer with CA:TRUE")]
+#[derive(thiserror::Error)]
+#[error(
+    "its issuer is trusted, but is marked CA:FALSE or malformed: reissue the issuer with CA:TRUE"
+)]
 struct NotAnAuthority;
+
+// rustls shows the cause of a certificate's error with `Debug`.
+impl fmt::Debug for NotAnAuthority {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
+    }
+}
 
 /// A verifier that accepts the trusted certificates themselves, and the chains that lead to one.
 #[derive(Debug)]
@@ -35,32 +45,24 @@ pub(super) struct Verifier {
 }
 
 impl Verifier {
+    /// Returns a verifier that respects each trusted certificate's [`TlsMarking`]. The holder of a trusted certificate
+    /// could otherwise name itself `root`, or admit further members.
     pub(super) fn new(trusted: Vec<CertificateDer<'static>>) -> Result<Self, Error> {
-        let mut roots = RootCertStore::empty();
+        let mut issuers = RootCertStore::empty();
+        let mut non_issuers = RootCertStore::empty();
         for certificate in &trusted {
-            roots.add(certificate.clone())?;
+            if TlsMarking::of(certificate).may_issue() {
+                issuers.add(certificate.clone())?;
+            } else {
+                non_issuers.add(certificate.clone())?;
+            }
         }
+
         Ok(Self {
             trusted,
-            subjects: roots.subjects(),
-            issuers: roots.roots,
-            non_issuers: Vec::new(),
-        })
-    }
-
-    /// Returns a verifier that respects each trusted certificate's [`Marking`]. A client whose own certificate is trusted
-    /// could otherwise name itself `root`.
-    pub(super) fn for_users(trusted: Vec<CertificateDer<'static>>) -> Result<Self, Error> {
-        let (authorities, others) = trusted
-            .iter()
-            .cloned()
-            .partition(|trusted| Marking::of(trusted).may_issue());
-        let issuers = Self::new(authorities)?.issuers;
-        let non_issuers = Self::new(others)?.issuers;
-        Ok(Self {
-            issuers,
-            non_issuers,
-            ..Self::new(trusted)?
+            subjects: [issuers.subjects(), non_issuers.subjects()].concat(),
+            issuers: issuers.roots,
+            non_issuers: non_issuers.roots,
         })
     }
 

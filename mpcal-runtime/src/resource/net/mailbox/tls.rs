@@ -3,6 +3,9 @@
 //! A node checks its own certificate as a peer would, when it loads the certificate. Files are read again before a
 //! handshake, so a renewed certificate needs no restart and an idle node does no polling.
 
+mod marking;
+mod verifier;
+
 use std::fmt::Display;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr};
@@ -13,16 +16,18 @@ use std::time::Duration;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use parking_lot::Mutex;
 use rustls::client::danger::ServerCertVerifier;
-use rustls::client::{verify_server_name, WebPkiServerVerifier};
+use rustls::client::verify_server_name;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::server::danger::ClientCertVerifier;
-use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
-use rustls::{CertificateError, ClientConfig, RootCertStore, ServerConfig};
+use rustls::server::ParsedCertificate;
+use rustls::{CertificateError, ClientConfig, ServerConfig};
 use tokio::time::Instant;
 use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 
+pub use self::marking::TlsMarking;
+use self::verifier::Verifier;
 use crate::host::{self, Address, Members, Stream, Warnings};
 
 /// The shortest interval at which handshakes read the files again, so that a flood of connections costs few reads.
@@ -32,6 +37,8 @@ const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 const MAX_NAMES: usize = 32;
 
 /// A node's mutual TLS configuration: its own certificate and key, and the authority that it trusts.
+///
+/// A trusted certificate that is marked `CA:FALSE` admits no certificate but itself.
 ///
 /// Clones share the configuration, and see it [reloaded](Self::reload).
 #[derive(Clone)]
@@ -58,7 +65,7 @@ pub trait TlsProfile: Send + Sync {
     fn verifiers(&self, authorities: Vec<CertificateDer<'static>>) -> io::Result<TlsVerifiers>;
 }
 
-/// The defaults of rustls.
+/// The default algorithms of rustls, with [`Verifier`].
 struct DefaultProfile;
 
 impl TlsProfile for DefaultProfile {
@@ -67,19 +74,8 @@ impl TlsProfile for DefaultProfile {
     }
 
     fn verifiers(&self, authorities: Vec<CertificateDer<'static>>) -> io::Result<TlsVerifiers> {
-        let mut roots = RootCertStore::empty();
-        for root in authorities {
-            roots.add(root).map_err(io::Error::other)?;
-        }
-
-        let roots = Arc::new(roots);
-        let clients =
-            WebPkiClientVerifier::builder_with_provider(roots.clone(), self.provider()).build();
-        let servers = WebPkiServerVerifier::builder_with_provider(roots, self.provider()).build();
-        Ok((
-            clients.map_err(io::Error::other)?,
-            servers.map_err(io::Error::other)?,
-        ))
+        let verifier = Arc::new(Verifier::new(authorities, &self.provider())?);
+        Ok((verifier.clone(), verifier))
     }
 }
 
@@ -542,7 +538,10 @@ fn describe(fault: &CertificateError, authority: &str, name: Option<&ServerName<
             format!("it is not valid for {name}: issue it with that subject alternative name")
         }
         Fault::UnknownIssuer | Fault::BadSignature => {
-            format!("it is not signed by the {authority}: use one that is, followed by any intermediate certificates")
+            format!(
+                "it is not signed by the {authority}: use one that is, followed by any intermediate certificates. A \
+                 certificate that is marked CA:FALSE cannot sign others"
+            )
         }
         other => other.to_string(),
     }

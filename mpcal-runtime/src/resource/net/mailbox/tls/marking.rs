@@ -1,14 +1,20 @@
 //! The basic constraints of a trusted certificate, which say whether it is an authority.
 
-use x509_cert::der::asn1::Any;
-use x509_cert::der::oid::db::rfc5280;
-use x509_cert::der::{self, Decode, Tag, Tagged};
+use der::asn1::Any;
+use der::{Decode, Tag, TagNumber, Tagged};
 
-use super::leaf::EXTENSIONS;
+/// The tag of a certificate's extensions.
+const EXTENSIONS: Tag = Tag::ContextSpecific {
+    constructed: true,
+    number: TagNumber(3),
+};
+/// The encoding of the object identifier 2.5.29.19.
+const BASIC_CONSTRAINTS: &[u8] = &[0x55, 0x1d, 0x13];
 
 /// A certificate's statement about its right to issue others.
-#[derive(Clone, Copy)]
-pub(super) enum Marking {
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug)]
+pub enum TlsMarking {
     /// `CA:TRUE`.
     Authority,
     /// `CA:FALSE`.
@@ -17,12 +23,14 @@ pub(super) enum Marking {
     Malformed,
 }
 
-impl Marking {
-    pub(super) fn of(certificate: &[u8]) -> Self {
+impl TlsMarking {
+    /// Reads the marking of a certificate in DER.
+    #[must_use]
+    pub fn of(certificate: &[u8]) -> Self {
         Self::parse(certificate).unwrap_or(Self::Malformed)
     }
 
-    /// Decodes no other field, because `webpki` tolerates more than `x509_cert` does, such as long serial numbers.
+    /// Decodes no other field, because `webpki` tolerates more than a full parser does, such as long serial numbers.
     fn parse(certificate: &[u8]) -> der::Result<Self> {
         let parts = Vec::<Any>::from_der(certificate)?;
         let fields: Vec<Any> = parts.first().ok_or(der::ErrorKind::Failed)?.decode_as()?;
@@ -34,7 +42,7 @@ impl Marking {
             let [id, .., content] = &extension[..] else {
                 return Ok(Self::Malformed);
             };
-            if id.value() != rfc5280::ID_CE_BASIC_CONSTRAINTS.as_bytes() {
+            if id.value() != BASIC_CONSTRAINTS {
                 continue;
             }
 
@@ -53,19 +61,9 @@ impl Marking {
         Ok(Self::Absent)
     }
 
-    pub(super) fn may_issue(self) -> bool {
+    /// Returns `true` if a trusted certificate with this marking acts as an authority.
+    #[must_use]
+    pub fn may_issue(self) -> bool {
         matches!(self, Self::Authority | Self::Absent)
-    }
-
-    /// Returns a warning, as the rest of a sentence whose subject is the certificate.
-    pub(super) fn warning(self) -> Option<&'static str> {
-        match self {
-            Self::Authority | Self::EndEntity => None,
-            Self::Absent => Some(
-                "has no basic constraints, so its holder can issue certificates for any user: reissue it with CA:TRUE \
-                 for an authority, or CA:FALSE for a client",
-            ),
-            Self::Malformed => Some("has malformed extensions, so it is not trusted as an authority: reissue it"),
-        }
     }
 }
