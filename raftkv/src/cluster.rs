@@ -127,8 +127,7 @@ impl Server {
         if let Some(peers) = details.peers().filter(|_| own.id.is_none()) {
             own.peers = peers;
         }
-        if settings.forces_new_cluster {
-            data.check_repeated_force(&port, &last, &own.peers).await?;
+        if data.must_force(settings, &port, &last, &own.peers).await? {
             last = data
                 .force_new_cluster(&origin.0.identity, &last.retired, &details, &constants)
                 .await?;

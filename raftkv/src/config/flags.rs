@@ -240,6 +240,9 @@ impl Options {
         })?;
         settings.joins = state.map_or(settings.joins, |state| state == "existing");
         settings.forces_new_cluster = self.is_on("force-new-cluster")?;
+        settings.replaces_cluster = self.parse("replace-cluster", |text| {
+            u64::from_str_radix(text, 16).context("write a cluster's id in hexadecimal")
+        })?;
         if let Some(token) = self.text("initial-cluster-token") {
             token.clone_into(&mut settings.token);
         }

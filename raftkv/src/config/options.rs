@@ -70,6 +70,7 @@ const OPTIONS: &[OptionSpec] = &[
     option(Always, "initial-cluster-state", "new|existing", "Whether a member without data forms or joins a cluster"),
     option(Always, "initial-cluster-token", "TEXT", "A text that distinguishes clusters with the same members"),
     option(Always, "force-new-cluster", "BOOL", "Make this member, with its data, the only one of a new cluster"),
+    option(Always, "replace-cluster", "ID", "Confirm --force-new-cluster for a cluster that this member has forced"),
     option(Always, "listen-metrics-urls", "URLS", "Where to serve only health checks and metrics"),
     option(Always, "heartbeat-interval", "MS", "The interval between heartbeats [default: 50]"),
     option(Always, "election-timeout", "MS", "The shortest election timeout [default: 200]"),

@@ -12,27 +12,46 @@ use super::members::{self, Details};
 use super::peers::PeerPort;
 use super::raft_log::Contents;
 use crate::raft::{self, Configuration, Constants, Identity, Snapshot};
+use crate::settings::ConsensusSettings;
 
 mpcal_raft::define_new_cluster!(raft, DataDirectory);
 
 impl DataDirectory {
-    /// Fails if this server, at `own`, has forced its `current` cluster, and a member that was added since is running.
-    /// The flag has then been left on, and would split a working cluster.
-    pub(crate) async fn check_repeated_force(
+    /// Returns `true` if `settings` call for a new cluster in place of the `current` one.
+    ///
+    /// If this server has forced that cluster itself, the flag may have been left on, and would drop the members that
+    /// were added since. The confirmation names the cluster to replace, so it cannot act twice either.
+    ///
+    /// # Errors
+    /// Fails if a confirmed repetition finds another member running. This server is at `address`.
+    pub(crate) async fn must_force(
         &self,
+        settings: &ConsensusSettings,
         port: &PeerPort,
         current: &Configuration,
-        own: &Address,
-    ) -> Result<()> {
+        address: &Address,
+    ) -> Result<bool> {
         let identity = self.identity.load();
         let has_forced = identity.cluster == current.cluster && self.term.load() > SKIPPED_TERMS;
+        if !settings.forces_new_cluster || !has_forced {
+            return Ok(settings.forces_new_cluster);
+        }
+
+        if settings.replaces_cluster != Some(current.cluster.cast_unsigned()) {
+            tracing::warn!(
+                "ignoring --force-new-cluster, which has already taken effect: remove the flag. To force another \
+                 cluster, which drops all other members, add --replace-cluster={:x}",
+                current.cluster
+            );
+            return Ok(false);
+        }
 
         ensure!(
-            !has_forced || !join::has_running_peer(port, current, identity.server, own).await?,
-            "--force-new-cluster has already taken effect, and members that were added since are running: remove the \
-             flag. To drop those members, stop them first"
+            !join::has_running_peer(port, current, identity.server, address).await?,
+            "other members of the cluster in --replace-cluster are running: remove the flag. To drop those members, \
+             stop them first"
         );
-        Ok(())
+        Ok(true)
     }
 
     /// Makes the server with the identity `old` the only member, in one record of the write-ahead log. Its old disk
@@ -66,7 +85,7 @@ impl DataDirectory {
 
         tracing::warn!(
             "this server is now the only member of the new cluster {:x}, with all {} entries of its log. Remove \
-             --force-new-cluster before the next start, and add members with empty data directories",
+             --force-new-cluster, and add members with empty data directories",
             cluster.identity.cluster,
             contents.last()
         );

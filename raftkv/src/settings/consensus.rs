@@ -20,6 +20,9 @@ pub struct ConsensusSettings {
     pub(crate) initial_cluster_error: Option<String>,
     /// `true` if the server makes itself the only member of a new cluster, which keeps everything in its log.
     pub forces_new_cluster: bool,
+    /// The id of a cluster that this server has forced itself. `forces_new_cluster` replaces such a cluster only if it
+    /// is named here.
+    pub replaces_cluster: Option<u64>,
     /// `true` if a server without data joins a running cluster instead of forming a new one.
     pub joins: bool,
     /// A string that distinguishes this cluster from others with the same members.
@@ -86,6 +89,7 @@ impl ConsensusSettings {
             data,
             initial_cluster_error: None,
             forces_new_cluster: false,
+            replaces_cluster: None,
             joins: false,
             token: String::new(),
             listen_peers: peers,

@@ -291,10 +291,12 @@ fn a_forced_cluster_keeps_the_whole_log_and_refuses_its_old_members() {
             .await?
             .is_some_and(|reason| reason.contains("Its log ends in term")));
 
-        // A second start with the flag must not forget the disk that the old members know.
+        // A second forced cluster must not forget the disk that the old members know.
+        let mut forced = forced(node);
         for _ in 0..2 {
-            operator.start(node, forced(node)).await;
+            operator.start(node, forced.clone()).await;
             assert_eq!(refusal(&operator, node).await?, None);
+            forced.consensus.replaces_cluster = Some(operator.handle(node).cluster_id());
         }
         operator.start(node, settings(node, 3)).await;
         let survivor = operator.handle(node);
@@ -338,20 +340,35 @@ fn a_flag_that_is_left_on_does_not_split_a_forced_cluster() {
             operator.handle(node).ready().await;
         }
 
-        operator.start(1, forced(1)).await;
+        let mut confirmed = forced(1);
+        confirmed.consensus.replaces_cluster = Some(operator.handle(1).cluster_id());
+        operator.start(1, confirmed.clone()).await;
         assert!(refusal(&operator, 1)
             .await?
             .is_some_and(|reason| reason.contains("remove the flag")));
-        operator.start(1, settings(1, 3)).await;
+
+        // After a power cut, the server with the flag starts first.
+        stop_all(&operator).await;
+        operator.start(1, forced(1)).await;
+        for node in [2, 3] {
+            operator
+                .start(node, operator::settings(node, 3, "empty"))
+                .await;
+        }
         operator.handle(1).run(put("kept")).await?;
         assert_eq!(operator.handle(1).members().len(), 3);
 
         stop_all(&operator).await;
-        operator.start(1, forced(1)).await;
+        operator.start(1, confirmed.clone()).await;
         let survivor = operator.handle(1);
         survivor.ready().await;
         assert!(has(&survivor, "kept"));
         assert_eq!(survivor.members().len(), 1);
+
+        let cluster_id = survivor.cluster_id();
+        operator.start(1, confirmed).await;
+        operator.handle(1).ready().await;
+        assert_eq!(operator.handle(1).cluster_id(), cluster_id);
         Ok(())
     });
 }
