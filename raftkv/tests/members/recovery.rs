@@ -71,9 +71,12 @@ async fn refusal(operator: &Operator, node: usize) -> Result<Option<String>> {
             .map(Some);
     }
 
+    let liveness = request(node, "GET /livez", "").await?;
+    ensure!(liveness.contains("200 OK"), "{liveness}");
+
     let calls = [
         request(node, "GET /health?serializable=true", ""),
-        request(node, "GET /livez", ""),
+        request(node, "GET /readyz/serializable_read", ""),
         request(
             node,
             "POST /v3/kv/range",

@@ -21,13 +21,15 @@ use crate::etcd::{EtcdService, CLUSTER_VERSION, VERSION};
 /// A check of `/livez` or `/readyz`.
 #[derive(Clone, Copy)]
 enum Check {
+    /// The check of `/livez`. It passes while the server waits to recover, because a restart would not help.
+    Responsive,
     DataCorruption,
     SerializableRead,
     LinearizableRead,
     NonLearner,
 }
 
-const LIVENESS: &[Check] = &[Check::SerializableRead];
+const LIVENESS: &[Check] = &[Check::Responsive];
 const READINESS: &[Check] = &[
     Check::DataCorruption,
     Check::SerializableRead,
@@ -39,14 +41,16 @@ impl Check {
     fn name(self) -> &'static str {
         match self {
             Self::DataCorruption => "data_corruption",
-            Self::SerializableRead => "serializable_read",
+            Self::Responsive | Self::SerializableRead => "serializable_read",
             Self::LinearizableRead => "linearizable_read",
             Self::NonLearner => "non_learner",
         }
     }
 
     async fn run(self, service: &EtcdService) -> Result<(), String> {
-        service.handle.parts.gate.pass().await?;
+        if !matches!(self, Self::Responsive) {
+            service.handle.parts.gate.pass().await?;
+        }
 
         let is_corrupt = || {
             service
@@ -62,6 +66,7 @@ impl Check {
                 return Err("not supported for learner".to_owned())
             }
             Self::DataCorruption | Self::NonLearner => return Ok(()),
+            Self::Responsive => Ok(service.state.now()),
             Self::SerializableRead => service.serializable_store().await,
             Self::LinearizableRead => service.linearizable_store().await,
         };
