@@ -25,11 +25,11 @@ pub fn records(store: &Store) -> impl Iterator<Item = Record> + Send + '_ {
         .leases
         .iter()
         .map(|(id, lease)| Record::Lease(LeaseRecord { id, ttl: lease.ttl }));
-    // An alarm concerns the servers of the old cluster.
+    // An alarm concerns the servers of the old cluster, and restored leases get their full TTL.
     let meta = store
         .meta
         .iter()
-        .filter(|(name, _)| !name.starts_with("alarm/"))
+        .filter(|(name, _)| !name.starts_with("alarm/") && *name != store::LEASE_CHECKPOINT)
         .map(|(name, entry)| {
             Record::Meta(MetaRecord {
                 name: (*name).to_owned(),
@@ -111,6 +111,8 @@ pub fn restore(reader: &mut Reader, bump: u64) -> Result<Store> {
                     },
                 );
             }
+            // A member of an earlier release copies this entry into its backups.
+            Record::Meta(record) if record.name == store::LEASE_CHECKPOINT.as_str() => {}
             Record::Meta(MetaRecord {
                 name,
                 version,

@@ -2,12 +2,14 @@
 
 use std::sync::LazyLock;
 
-use mpcal_runtime::value::{Bytes, Data, Eval, Function, Seq};
+use mpcal_runtime::value::{Bytes, Data, Eval, Function, Seq, Str};
 
 use crate::raft::{Action, Blob, Command, Condition, Content, Transaction};
 
 /// The value of a limit that is not enforced, and of an expected version or grant that is not checked.
 pub const UNCHECKED: i64 = -1;
+/// The entry of `meta` that holds the remaining times of leases.
+pub(crate) const LEASE_CHECKPOINT: Str = Str::literal("leases/checkpoint");
 /// The bytes that each version of a key, each action and each condition count in addition to their keys and values.
 const OVERHEAD: usize = 64;
 

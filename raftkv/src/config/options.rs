@@ -128,6 +128,8 @@ const OPTIONS: &[OptionSpec] = &[
     option(Ignored, "initial-corrupt-check", "BOOL", NO_HASH_CHECK),
     option(Only(&["InitialCorruptCheck=true", "InitialCorruptCheck=false"]), "feature-gates", "GATES", NO_HASH_CHECK),
     option(Only(&["basic", "extensive"]), "metrics", "LEVEL", "/metrics always has all metrics"),
+    option(Only(&["true"]), "enable-lease-checkpoint", "BOOL", "raftkv always checkpoints leases"),
+    option(Only(&["true"]), "enable-lease-checkpoint-persist", "BOOL", "raftkv always checkpoints leases"),
     option(Only(&["true"]), "pre-vote", "BOOL", "raftkv always holds a pre-vote"),
     option(Only(&["true"]), "strict-reconfig-check", "BOOL", "the checks of membership changes cannot be turned off"),
     option(Only(&["simple"]), "auth-token", "TYPE", "raftkv signs its own tokens, which every member accepts"),

@@ -1,19 +1,22 @@
 //! The leader's part in etcd's leases: it keeps their clocks, answers renewals, and expires the leases that are overdue.
 //!
-//! The replicated state contains no clock, so a renewal needs no log entry. These rules keep a lease alive for its TTL
-//! after each acknowledged renewal:
+//! The replicated state contains no clock, so a timely renewal needs no log entry. These rules keep a lease alive for
+//! its TTL after each acknowledged renewal:
 //!
 //! * The leader confirms its leadership with a quorum before it acknowledges a renewal, and a later leader starts every
-//!   lease with its full TTL.
+//!   lease with its full TTL, unless it has not been renewed since its [`checkpoint`].
 //! * The leader acknowledges no renewal of a lease that it has decided to expire.
 //! * The leader advances the replicated *epoch* before it starts its clocks, and each `Expire` command is guarded by
 //!   that epoch. A deposed leader's command, which may be forwarded or committed late, therefore has no effect.
 
+mod checkpoint;
 mod clocks;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use futures_util::{stream, StreamExt};
 use mpcal_runtime::host;
 use mpcal_runtime::value::{Seq, Str};
 use parking_lot::Mutex;
@@ -39,8 +42,12 @@ const PRECISION: Duration = Duration::from_millis(100);
 const SEARCH_PAUSE: Duration = Duration::from_micros(5);
 /// The longest time for which the leader sleeps.
 const MAX_SLEEP: Duration = Duration::from_secs(3600);
-/// The maximum number of `Expire` commands in flight.
-const MAX_EXPIRIES: usize = 256;
+/// The maximum number of `Expire` commands in flight, and of `Renew` commands for one batch of queries.
+const MAX_COMMANDS: usize = 256;
+/// The shortest interval between two checkpoints.
+const CHECKPOINT_INTERVAL: Duration = Duration::from_millis(500);
+/// The time that each record adds to that interval. This keeps checkpoints to a fixed share of the disk's bandwidth.
+const RECORD_PAUSE: Duration = Duration::from_micros(500);
 
 /// The clocks of all leases, which run while this server leads.
 pub(super) struct Timekeeper {
@@ -69,11 +76,32 @@ impl Timekeeper {
         if self.leads(term) {
             // Renew at once too, so that the time for the confirmation does not count against the leases.
             self.evaluate(term, queries);
+            self.log_renewals(queries).await;
             if self.confirm(term).await {
                 return self.evaluate(term, queries);
             }
         }
         vec![Answer::Undecided; queries.len()]
+    }
+
+    /// Outdates the checkpoint's records of the leases that `queries` renew. If that fails, the query stays undecided.
+    async fn log_renewals(&self, queries: &[Query]) {
+        let leases: Option<BTreeSet<i64>> = self.with_clocks(|clocks, _, _| {
+            let recorded = queries.iter().filter_map(|query| match *query {
+                Query::Renew(id) => clocks.needs_logged_renewal(id).then_some(id),
+                Query::Inspect(_) => None,
+            });
+            recorded.collect()
+        });
+
+        stream::iter(leases.unwrap_or_default())
+            .for_each_concurrent(MAX_COMMANDS, |lease| async move {
+                let _ = self
+                    .handle
+                    .run(store::single(Action::Renew { lease }))
+                    .await;
+            })
+            .await;
     }
 
     fn evaluate(&self, term: i64, queries: &[Query]) -> Vec<Answer> {
@@ -143,11 +171,40 @@ impl Timekeeper {
             if state.now().leases.is_empty() {
                 state.changed().await;
             } else if let Some(epoch) = self.advance_epoch(term).await {
-                *self.running.lock() = Some((term, Clocks::default()));
-                self.expire_overdue(term, epoch).await;
+                self.resume_clocks(term, epoch);
+                tokio::select! {
+                    biased;
+                    () = self.expire_overdue(term, epoch) => {}
+                    () = self.save_checkpoints(epoch) => {}
+                }
                 *self.running.lock() = None;
             }
             let _ = host::timeout(PRECISION, self.queried.notified()).await;
+        }
+    }
+
+    fn resume_clocks(&self, term: i64, epoch: i64) {
+        let store = self.state.now();
+        let clocks = Clocks::resume(&checkpoint::load(&store, epoch), &store.leases, host::now());
+        *self.running.lock() = Some((term, clocks));
+    }
+
+    /// Writes a checkpoint whenever one is due. Never returns.
+    async fn save_checkpoints(&self, epoch: i64) {
+        let start = host::now();
+        loop {
+            let lease_count = self.state.inspect(|store| store.leases.len());
+            host::sleep(CHECKPOINT_INTERVAL + SEARCH_PAUSE.mul_f64(lease_count as f64)).await;
+
+            let due = self.with_clocks(|clocks, _, now| clocks.checkpoint(now, now - start));
+            if let Some(records) = due.flatten() {
+                // A lost checkpoint only prolongs leases.
+                let _ = self
+                    .handle
+                    .run(in_epoch(checkpoint::save(&records), epoch))
+                    .await;
+                host::sleep(RECORD_PAUSE.mul_f64(records.len() as f64)).await;
+            }
         }
     }
 
@@ -156,13 +213,21 @@ impl Timekeeper {
         self.confirm(term).await.then_some(())?;
         let name = Str::literal(EPOCH);
         let value = Blob::new(term.to_string().into());
-        let action = Action::SetMeta {
+        let store = self.state.now();
+        let mut actions = Seq::from([Action::SetMeta {
             name: name.clone(),
-            version: epoch(&self.state.now()),
+            version: epoch(&store),
             value: value.clone(),
-        };
+        }]);
+
+        // Writing the checkpoint again carries it into the new epoch.
+        let records = checkpoint::load(&store, epoch(&store));
+        if !records.is_empty() {
+            actions.push(checkpoint::save(&records));
+        }
+
         self.handle
-            .run(store::single(action))
+            .run(store::command(Seq::new(), actions, Seq::new()))
             .await
             .ok()
             .filter(|outcome| outcome.failure == Failure::None)?;
@@ -219,7 +284,7 @@ impl Timekeeper {
             }
             let commands = self.with_clocks(|clocks, store, now| {
                 let overdue = std::iter::from_fn(|| clocks.take_overdue(&store.leases, now))
-                    .take(MAX_EXPIRIES);
+                    .take(MAX_COMMANDS);
                 overdue
                     .map(|(id, lease)| {
                         (
@@ -245,14 +310,7 @@ impl Timekeeper {
 
     /// Submits the `Expire` action for the lease `id` until it has an outcome.
     async fn expire(&self, id: i64, action: Action, epoch: i64) {
-        let guards = Seq::from([Guard {
-            name: Str::literal(EPOCH),
-            version: epoch,
-        }]);
-        let command = Command {
-            guards,
-            ..store::single(action)
-        };
+        let command = in_epoch(action, epoch);
         while self.handle.run(command.clone()).await.is_err() {
             host::sleep(PRECISION).await;
         }
@@ -264,6 +322,18 @@ impl Timekeeper {
             .lock()
             .as_mut()
             .map(|(_, clocks)| act(clocks, &self.state.now(), host::now()))
+    }
+}
+
+/// Returns a command that runs `action` unless `epoch` has ended.
+fn in_epoch(action: Action, epoch: i64) -> Command {
+    let guard = Guard {
+        name: Str::literal(EPOCH),
+        version: epoch,
+    };
+    Command {
+        guards: Seq::from([guard]),
+        ..store::single(action)
     }
 }
 

@@ -6,7 +6,17 @@ use std::time::Duration;
 use mpcal_runtime::value::Function;
 use tokio::time::Instant;
 
+use super::checkpoint::Record;
 use crate::raft::Lease;
+
+/// The maximum number of leases in a checkpoint. It also bounds the renewals that need a log entry after an election.
+const MAX_RECORDS: usize = 10_000;
+/// The number of checkpoints in the life of a lease that is not renewed, under a stable leader.
+const CHECKPOINTS_PER_TTL: u32 = 20;
+/// The longest time for which a lease runs without a checkpoint.
+const MAX_UNSAVED_TIME: Duration = Duration::from_secs(300);
+/// The shortest time after a renewal at which a lease enters a checkpoint.
+const MIN_IDLE_TIME: Duration = Duration::from_secs(2);
 
 /// The deadlines of the leases that one leader knows.
 ///
@@ -23,6 +33,26 @@ struct Clock {
     version: (i64, i64),
     /// The time at which the lease ends, or `None` once the leader has decided to expire it.
     deadline: Option<Instant>,
+    ttl: Duration,
+    /// `true` if this leader has seen a renewal.
+    is_renewed: bool,
+    /// The remaining time in the lease's last record, if this version may have one.
+    saved: Option<Duration>,
+}
+
+impl Clock {
+    /// Returns the remaining time, if it belongs in a checkpoint. A lease whose client renews it in good time stays out,
+    /// so that its renewals need no log entry.
+    fn time_to_save(&self, now: Instant) -> Option<Duration> {
+        let remaining = self.deadline.unwrap_or(now).saturating_duration_since(now);
+        let idle_limit = (self.ttl / 2).clamp(MIN_IDLE_TIME, MAX_UNSAVED_TIME);
+        (!self.is_renewed || remaining + idle_limit <= self.ttl).then_some(remaining)
+    }
+}
+
+fn ttl(lease: &Lease) -> Duration {
+    // A client of raftkv's own protocol can grant any TTL.
+    Duration::from_secs(lease.ttl.clamp(0, super::MAX_TTL).unsigned_abs())
 }
 
 fn version(lease: &Lease) -> (i64, i64) {
@@ -30,6 +60,78 @@ fn version(lease: &Lease) -> (i64, i64) {
 }
 
 impl Clocks {
+    /// Continues the clocks of those `leases` that have not changed since their `records` were made.
+    pub(super) fn resume(records: &[Record], leases: &Function<i64, Lease>, now: Instant) -> Self {
+        let mut clocks = Self::default();
+        for record in records {
+            let lease = leases.get(&record.id);
+            let Some(lease) = lease.filter(|lease| version(lease) == record.version) else {
+                continue;
+            };
+
+            let deadline = now + record.remaining.min(ttl(lease));
+            let clock = Clock {
+                version: record.version,
+                deadline: Some(deadline),
+                ttl: ttl(lease),
+                is_renewed: false,
+                saved: Some(record.remaining),
+            };
+            clocks.by_id.insert(record.id, clock);
+            clocks.by_deadline.insert((deadline, record.id));
+        }
+        clocks
+    }
+
+    /// Returns the records of a new checkpoint, or `None` if the last one is recent enough.
+    ///
+    /// `tenure` is the time for which the clocks have run. A new leader saves early, so that leases run out even if
+    /// elections are frequent.
+    pub(super) fn checkpoint(&mut self, now: Instant, tenure: Duration) -> Option<Vec<Record>> {
+        let mut idle: Vec<_> = self
+            .by_id
+            .iter_mut()
+            .filter_map(|(id, clock)| Some((*id, clock.time_to_save(now)?, clock)))
+            .collect();
+        if idle.len() > MAX_RECORDS {
+            // The leases with the smallest share of their TTL left are the most likely to be abandoned.
+            idle.select_nth_unstable_by_key(MAX_RECORDS, |(_, remaining, clock)| {
+                remaining
+                    .as_micros()
+                    .checked_div(clock.ttl.as_secs().into())
+            });
+            idle.truncate(MAX_RECORDS);
+        }
+
+        let is_due = idle.iter().any(|(_, remaining, clock)| {
+            let step = (clock.ttl / CHECKPOINTS_PER_TTL)
+                .min(tenure / 4)
+                .min(MAX_UNSAVED_TIME);
+            *remaining + step < clock.saved.unwrap_or(clock.ttl)
+        });
+        if !is_due {
+            return None;
+        }
+
+        let records = idle.into_iter().map(|(id, remaining, clock)| {
+            // Marked before the write, which may take effect even if it times out.
+            clock.saved = Some(remaining);
+            Record {
+                id,
+                version: clock.version,
+                remaining,
+            }
+        });
+        Some(records.collect())
+    }
+
+    /// Returns `true` if a renewal of the lease `id` must first outdate its record.
+    pub(super) fn needs_logged_renewal(&self, id: i64) -> bool {
+        self.by_id
+            .get(&id)
+            .is_some_and(|clock| clock.saved.is_some() && clock.deadline.is_some())
+    }
+
     /// Returns the clock of a lease, after starting it if the lease is new.
     fn clock(&mut self, id: i64, lease: &Lease, now: Instant) -> Clock {
         match self.by_id.get(&id) {
@@ -39,11 +141,16 @@ impl Clocks {
     }
 
     fn start(&mut self, id: i64, lease: &Lease, now: Instant) -> Clock {
-        // A client of raftkv's own protocol can grant any TTL.
-        let deadline = now + Duration::from_secs(lease.ttl.clamp(0, super::MAX_TTL).unsigned_abs());
+        let earlier = self.by_id.get(&id);
+        let deadline = now + ttl(lease);
         let clock = Clock {
             version: version(lease),
             deadline: Some(deadline),
+            ttl: ttl(lease),
+            is_renewed: earlier.is_some_and(|earlier| earlier.version.0 == lease.grant),
+            saved: earlier
+                .filter(|earlier| earlier.version == version(lease))
+                .and_then(|earlier| earlier.saved),
         };
         if let Some(earlier) = self
             .by_id
@@ -56,13 +163,10 @@ impl Clocks {
         clock
     }
 
-    /// Gives a lease its full TTL. Returns `false` instead if it is being expired.
+    /// Gives a lease its full TTL, unless it is being expired. Returns `true` if the renewal can be acknowledged.
     pub(super) fn renew(&mut self, id: i64, lease: &Lease, now: Instant) -> bool {
         let is_alive = self.clock(id, lease, now).deadline.is_some();
-        if is_alive {
-            self.start(id, lease, now);
-        }
-        is_alive
+        is_alive && self.start(id, lease, now).saved.is_none()
     }
 
     pub(super) fn remaining(&mut self, id: i64, lease: &Lease, now: Instant) -> Duration {

@@ -102,7 +102,7 @@ fn a_lease_that_is_granted_again_has_its_full_ttl() {
 }
 
 #[test]
-fn an_isolated_leader_renews_nothing_and_its_successor_starts_over() {
+fn an_isolated_leader_renews_nothing_and_its_successor_continues() {
     simulate(
         3,
         &[(4, Fault::Split(vec!["1".into()], 2 * SECOND))],
@@ -110,7 +110,7 @@ fn an_isolated_leader_renews_nothing_and_its_successor_starts_over() {
             let isolated = Client::to(1);
             let other = Client::to(2);
             servers.until(2.0).await;
-            isolated.grant(7, 3).await?;
+            isolated.grant(7, 5).await?;
             isolated.put(b"key", b"", 7).await?;
             servers.until(4.01).await;
             assert!(!matches!(
@@ -182,4 +182,49 @@ fn a_lagging_follower_does_not_report_a_revoked_lease() {
             Ok(())
         },
     );
+}
+
+#[test]
+fn frequent_elections_do_not_keep_an_abandoned_lease_alive() {
+    simulate(3, &[], |servers| async move {
+        let client = Client::to(1);
+        client.grant(7, 4).await?;
+        client.grant(8, 4).await?;
+        client.renew(&[7]).await?;
+
+        for leader in [2, 3, 1, 2, 3] {
+            servers.make_leader(leader).await;
+            host::sleep(6 * SECOND / 5).await;
+            assert_eq!(client.renew(&[8]).await?, [4]);
+        }
+        assert_eq!(client.ttl(7).await?, -1);
+        Ok(())
+    });
+}
+
+#[test]
+fn a_checkpoint_does_not_shorten_a_renewed_lease() {
+    simulate(2, &[], |servers| async move {
+        let client = Client::to(1);
+        client.grant(7, 10).await?;
+        client.grant(8, 10).await?;
+        host::sleep(2 * SECOND).await;
+        client.renew(&[7]).await?;
+        servers.make_leader(2).await;
+        assert_eq!((client.ttl(7).await?, client.ttl(8).await?), (9, 8));
+
+        // A leader of 0.1.3 advances the epoch, and may then renew leases without a trace.
+        let advance = Action::SetMeta {
+            name: Str::literal("leases/epoch"),
+            version: raftkv::store::UNCHECKED,
+            value: raftkv::store::blob(b"0"),
+        };
+        servers
+            .handle(2)
+            .run(raftkv::store::single(advance))
+            .await?;
+        servers.make_leader(1).await;
+        assert_eq!(client.ttl(8).await?, 9);
+        Ok(())
+    });
 }
