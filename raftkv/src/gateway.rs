@@ -4,6 +4,8 @@
 //! The gateway's only state is the connection that each session last used. A reply is dropped if its session has
 //! disconnected or if the connection's queue is full. The model allows both, because clients retry.
 
+mod large_reads;
+
 use std::collections::{HashMap, HashSet};
 use std::io;
 use std::net::IpAddr;
@@ -18,6 +20,7 @@ use parking_lot::Mutex;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
+use self::large_reads::{is_large_read, LargeRead};
 use crate::compat::{to_current, to_released};
 use crate::connections::{self, ConnectionLimit};
 use crate::gateway_access::GatewayAccess;
@@ -76,6 +79,12 @@ impl Gateway {
         let mut tasks = JoinSet::new();
         let routes = Arc::new(ConnectionRoutes::default());
         tasks.spawn(host::task(route_replies(replies, routes.clone())));
+        let (large_reads, queue) = mpsc::channel(large_reads::QUEUE_CAPACITY);
+        tasks.spawn(host::task(large_reads::serve(
+            service.handle.clone(),
+            queue,
+        )));
+
         let service = Arc::new(service);
         let numbers = AtomicU64::new(0);
         let limit = ConnectionLimit::new(service.access.max_connections());
@@ -88,6 +97,7 @@ impl Gateway {
                     address,
                     service: service.clone(),
                     routes: routes.clone(),
+                    large_reads: large_reads.clone(),
                     sessions: HashSet::new(),
                 };
                 connection.serve(stream, refusal)
@@ -120,6 +130,7 @@ struct ClientConnection {
     address: IpAddr,
     service: Arc<GatewayContext>,
     routes: Arc<ConnectionRoutes>,
+    large_reads: mpsc::Sender<LargeRead>,
     /// The ids of the client sessions that have sent requests on this connection. When the connection closes, the
     /// server stops routing their replies to it.
     sessions: HashSet<i64>,
@@ -209,7 +220,12 @@ impl ClientConnection {
                     self.service
                         .access
                         .limit_ranges(&mut request.command, self.address);
-                    self.service.requests.send(request).await;
+
+                    if is_large_read(&request.command, &handle) {
+                        let _ = self.large_reads.try_send((request, responses.clone()));
+                    } else {
+                        self.service.requests.send(request).await;
+                    }
                 }
                 ClientRequest::Watch(watch) => {
                     let news = wait_for_changes(&handle.machine, watch).await;

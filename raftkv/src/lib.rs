@@ -7,6 +7,7 @@
 #![warn(unnameable_types, unreachable_pub)]
 
 pub mod backup;
+mod blocking;
 pub mod client;
 pub mod cluster;
 mod compat;

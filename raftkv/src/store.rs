@@ -73,15 +73,20 @@ impl KeyRange {
     #[must_use]
     pub fn new(from: Blob, to: Option<Blob>) -> Self {
         match to {
-            Some(to) if to <= from => Self {
-                from: blob(&[1]),
-                to: blob(&[0]),
-            },
+            Some(to) if to <= from => Self::empty(),
             Some(to) => Self { from, to },
             None => Self {
                 from,
                 to: no_blob().clone(),
             },
+        }
+    }
+
+    /// Returns a range that no key can be in.
+    pub(crate) fn empty() -> Self {
+        Self {
+            from: blob(&[1]),
+            to: blob(&[0]),
         }
     }
 

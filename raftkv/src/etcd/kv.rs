@@ -1,6 +1,5 @@
 //! etcd's KV service: range reads, puts, deletes, transactions and compaction.
 
-use mpcal_runtime::host;
 use prost::Message;
 use tonic::{Request, Response, Status};
 
@@ -13,10 +12,15 @@ use super::error::{
     EtcdError, COMPACTED, FUTURE_REVISION, KEY_NOT_FOUND, LEASE_EXISTS, LEASE_NOT_FOUND, NO_SPACE,
     TIMED_OUT, TOO_LARGE, TOO_MANY_REQUESTS,
 };
-use super::{range, transaction, EtcdService, COMMAND_TIMEOUT};
+use super::transaction::Reads;
+use super::{range, transaction, EtcdService};
 use crate::raft::{Action, Command, Failure, Outcome, Store};
 use crate::range_limit;
 use crate::{defaults, state, store};
+
+/// The shortest history from which a writing transaction's ranges are read. A shorter one may lose the transaction's
+/// revision before the server answers.
+const MIN_HISTORY: i64 = 1024;
 
 #[tonic::async_trait]
 impl kv_server::Kv for EtcdService {
@@ -61,7 +65,7 @@ impl kv_server::Kv for EtcdService {
 
     async fn txn(&self, request: Request<TxnRequest>) -> Result<Response<TxnResponse>, Status> {
         let request = request.into_inner();
-        let command = transaction::command(&request, self.settings.api.max_txn_ops, None)?;
+        let command = transaction::command(&request, self.settings.api.max_txn_ops, Reads::Inside)?;
         let response = match command.reads {
             true => self.read_transaction(&request).await?,
             false => self.write_transaction(&request, command).await?,
@@ -159,13 +163,13 @@ impl EtcdService {
             transaction::any(request, |_| true) && !transaction::any(request, is_linearizable);
         let store = self.readable_store(is_serializable).await?;
         let now = state::revision(&store);
-        let command = transaction::command(request, usize::MAX, Some(now))?;
+        let command = transaction::command(request, usize::MAX, Reads::At(now))?;
         let done = defaults::client_constants(1).run(store.clone(), &command);
         let outcome = succeeded(
             done.map_err(|error| Status::internal(error.to_string()))?
                 .outcome,
         )?;
-        let response = transaction::response(request, &command, &outcome, &|range, at| {
+        let response = transaction::response(request, &command, &outcome, None, &|range, at| {
             self.read(&store, range, at)
         })?;
         Ok(TxnResponse {
@@ -188,6 +192,19 @@ impl EtcdService {
             )));
         }
 
+        let has_history = self
+            .state
+            .inspect(|store| !(0..MIN_HISTORY).contains(&store.history_limit));
+        let reads_outside = has_history
+            && transaction::any(
+                request,
+                |op| matches!(op, Operation::RequestRange(range) if transaction::is_limited(range)),
+            );
+        let command = match reads_outside {
+            true => transaction::command(request, usize::MAX, Reads::LimitedOutside)?,
+            false => command,
+        };
+
         // A compaction may follow the command at once, so keep a store that still has the revisions to read.
         let reads_past = transaction::any(
             request,
@@ -199,15 +216,9 @@ impl EtcdService {
             None
         };
         let outcome = self.write(request, command.clone()).await?;
-        let after = match reads_past {
-            true => host::timeout(
-                COMMAND_TIMEOUT,
-                self.state.wait_for_revision(outcome.revision),
-            )
-            .await
-            .ok(),
-            false => None,
-        };
+
+        // A command returns only after this server has applied it.
+        let after = (reads_past || reads_outside).then(|| self.state.now());
         let read = |range: &RangeRequest, revision| {
             let store = before
                 .as_ref()
@@ -218,7 +229,8 @@ impl EtcdService {
                 .and_then(|store| self.read(store, range, revision).ok())
                 .ok_or(TIMED_OUT)
         };
-        let response = transaction::response(request, &command, &outcome, &read)?;
+        let history = after.as_ref().filter(|_| reads_outside);
+        let response = transaction::response(request, &command, &outcome, history, &read)?;
         Ok(TxnResponse {
             header: Some(self.header(outcome.revision)),
             ..response

@@ -2,6 +2,9 @@
 //!
 //! A single put or delete is a transaction with one action. A read of a past revision becomes a `Require` action, which
 //! only checks the revision: the past never changes, so the server reads it outside the state machine.
+//!
+//! A `Get` action copies its whole range on every server. A read with a limit therefore becomes a `Get` of no keys, and
+//! the answering server reconstructs from the history what the action would have found.
 
 use std::collections::BTreeSet;
 
@@ -15,12 +18,12 @@ use super::api::{
     RangeResponse, RequestOp, ResponseHeader, ResponseOp, TxnRequest, TxnResponse,
 };
 use super::error::{
-    EtcdError, DUPLICATE_KEY, KEY_NOT_FOUND, LEASE_PROVIDED, NO_KEY, TOO_MANY_OPERATIONS,
-    VALUE_PROVIDED,
+    EtcdError, DUPLICATE_KEY, KEY_NOT_FOUND, LEASE_PROVIDED, NO_KEY, TIMED_OUT,
+    TOO_MANY_OPERATIONS, VALUE_PROVIDED,
 };
 use super::range;
 use crate::raft::{
-    Action, ActionResult, Command, Condition, ConditionPart, ConditionRelation, Outcome,
+    Action, ActionResult, Command, Condition, ConditionPart, ConditionRelation, Outcome, Store,
     Transaction,
 };
 use crate::state::View;
@@ -86,23 +89,38 @@ pub(super) fn delete_response(
     }
 }
 
+/// The place where a transaction's reads of the current keys are evaluated.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Reads {
+    /// The state machine evaluates all of them.
+    Inside,
+    /// The state machine skips the ranges with a limit, which [`response`] then reads from the history.
+    LimitedOutside,
+    /// The caller evaluates all of them at this revision.
+    At(i64),
+}
+
+/// Returns `true` if `request` reads the current keys of a range, and may return only some of them.
+pub(super) fn is_limited(request: &RangeRequest) -> bool {
+    request.revision == 0
+        && !request.range_end.is_empty()
+        && (request.limit > 0 || request.count_only)
+}
+
 /// The translation of a transaction and of those nested in it.
 struct Translator {
-    /// The revision at which all reads of the current keys are evaluated outside the state machine, if there is one.
-    read_at: Option<i64>,
+    reads: Reads,
     nested: Seq<Transaction>,
 }
 
 /// Converts an etcd transaction to a command, or returns the reason why etcd rejects it.
-///
-/// If `read_at` is `Some`, the command reads no keys, and the caller must read them at that revision.
 pub(super) fn command(
     request: &TxnRequest,
     max_operations: usize,
-    read_at: Option<i64>,
+    reads: Reads,
 ) -> Result<Command, EtcdError> {
     let mut translator = Translator {
-        read_at,
+        reads,
         nested: Seq::new(),
     };
     let outer = translator.transaction(request, max_operations)?;
@@ -155,15 +173,13 @@ impl Translator {
     ) -> Result<Action, EtcdError> {
         match operation.request.as_ref().ok_or(KEY_NOT_FOUND)? {
             Request::RequestRange(request) => {
-                let KeyRange { from, to } = range::checked(request)?;
-                let revision = Some(request.revision)
-                    .filter(|revision| *revision != 0)
-                    .or(self.read_at);
-                Ok(
-                    revision.map_or(Action::Get { from, to }, |revision| Action::Require {
-                        revision,
-                    }),
-                )
+                let keys = range::checked(request)?;
+                let get = |KeyRange { from, to }| Action::Get { from, to };
+                Ok(match (request.revision, self.reads) {
+                    (0, Reads::LimitedOutside) if is_limited(request) => get(KeyRange::empty()),
+                    (0, Reads::Inside | Reads::LimitedOutside) => get(keys),
+                    (0, Reads::At(revision)) | (revision, _) => Action::Require { revision },
+                })
             }
             Request::RequestPut(request) => put(request),
             Request::RequestDeleteRange(request) => delete(request),
@@ -283,11 +299,13 @@ pub(super) fn any(request: &TxnRequest, test: fn(&Request) -> bool) -> bool {
 }
 
 /// Converts the outcome of `command` to etcd's response. `read` serves the reads that the command only checks, and
-/// receives the revision to read.
+/// receives the revision to read. `after` is a store that has applied the command, if that was made with
+/// [`Reads::LimitedOutside`].
 pub(super) fn response(
     request: &TxnRequest,
     command: &Command,
     outcome: &Outcome,
+    after: Option<&Store>,
     read: &dyn Fn(&RangeRequest, i64) -> Result<RangeResponse, EtcdError>,
 ) -> Result<TxnResponse, EtcdError> {
     let mut responder = Responder {
@@ -296,9 +314,29 @@ pub(super) fn response(
         read,
         results: 0,
         first_change: None,
+        step_count: 0,
+        limited_reads: Vec::new(),
     };
     let mut response =
         responder.transaction(request, outcome.met, [&command.then, &command.otherwise])?;
+
+    // Only a command that changed a key has created a revision.
+    let base = outcome.revision - i64::from(responder.step_count > 0);
+    if let Some(store) = after {
+        let mut ranges = Vec::new();
+        collect_ranges(&mut response, &mut ranges);
+        for (response, read) in ranges.into_iter().zip(&responder.limited_reads) {
+            let Some((request, step_count)) = read else {
+                continue;
+            };
+            let keys = range::checked(request)?;
+
+            // The command has been applied, so the error must not say that it failed.
+            let view = View::after_steps(store, &keys, base, *step_count).ok_or(TIMED_OUT)?;
+            *response = range::respond(request, &view, None);
+        }
+    }
+
     stamp(
         &mut response,
         outcome.revision,
@@ -306,6 +344,17 @@ pub(super) fn response(
         &mut 0,
     );
     Ok(response)
+}
+
+/// Appends the responses to the ranges of `response`, at any depth and in the order in which they ran.
+fn collect_ranges<'r>(response: &'r mut TxnResponse, ranges: &mut Vec<&'r mut RangeResponse>) {
+    for operation in &mut response.responses {
+        match &mut operation.response {
+            Some(Response::ResponseRange(range)) => ranges.push(range),
+            Some(Response::ResponseTxn(nested)) => collect_ranges(nested, ranges),
+            Some(Response::ResponsePut(_) | Response::ResponseDeleteRange(_)) | None => {}
+        }
+    }
 }
 
 /// A walk over the operations that a command ran.
@@ -317,6 +366,10 @@ struct Responder<'r> {
     results: i64,
     /// The position, from 1, of the first action that changed a key.
     first_change: Option<i64>,
+    /// The number of actions so far that changed a key. Each is one step of the command's revision.
+    step_count: usize,
+    /// One item for each range so far. For a range with a limit, it holds the request and the `step_count` before it.
+    limited_reads: Vec<Option<(RangeRequest, usize)>>,
 }
 
 impl Responder<'_> {
@@ -366,21 +419,27 @@ impl Responder<'_> {
                     [&nested.then, &nested.otherwise],
                 )?)
             }
-            Request::RequestRange(request) => Response::ResponseRange(match action.revision() {
-                Ok(revision) => (self.read)(request, *revision)?,
-                Err(_) => range::respond(
-                    request,
-                    &View::new(&result.expect(FITS).found, &KeyRange::all()),
-                    None,
-                ),
-            }),
+            Request::RequestRange(request) => {
+                let limited = is_limited(request).then(|| (request.clone(), self.step_count));
+                self.limited_reads.push(limited);
+                Response::ResponseRange(match action.revision() {
+                    Ok(revision) => (self.read)(request, *revision)?,
+                    Err(_) => range::respond(
+                        request,
+                        &View::new(&result.expect(FITS).found, &KeyRange::all()),
+                        None,
+                    ),
+                })
+            }
             Request::RequestPut(_) => {
+                self.step_count += 1;
                 self.first_change.get_or_insert(self.results);
                 Response::ResponsePut(put_response(result, None))
             }
             Request::RequestDeleteRange(_) => {
                 let response = delete_response(result, None);
                 if response.deleted > 0 {
+                    self.step_count += 1;
                     self.first_change.get_or_insert(self.results);
                 }
                 Response::ResponseDeleteRange(response)

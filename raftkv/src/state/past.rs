@@ -114,6 +114,35 @@ impl<'s> View<'s> {
         }
     }
 
+    /// Returns the keys in `range` as they were after `revision` and the first `step_count` steps of the next revision.
+    /// Returns `None` if `store` has discarded the changes since then.
+    ///
+    /// This visits each later revision, so it suits only the recent past.
+    pub(crate) fn after_steps(
+        store: &'s Store,
+        range: &'s KeyRange,
+        revision: i64,
+        step_count: usize,
+    ) -> Option<Self> {
+        let now = super::revision(store);
+        let oldest = store.compacted - store.discarded.len() as i64;
+        if !(oldest..=now).contains(&revision) {
+            return None;
+        }
+
+        let deltas = (revision + 1..=now).filter_map(|later| super::delta(store, later));
+        let steps = deltas.flat_map(|delta| delta.steps.iter()).skip(step_count);
+        let mut replaced = BTreeMap::new();
+        for (key, change) in steps.flat_map(|step| range.select(step)) {
+            replaced.entry(key).or_insert(&change.before);
+        }
+        Some(Self {
+            keys: &store.keys,
+            range,
+            replaced: replaced.into_iter().collect(),
+        })
+    }
+
     /// Returns the number of keys, without visiting those that have not changed since the revision.
     pub(crate) fn count(&self) -> usize {
         let existed = self

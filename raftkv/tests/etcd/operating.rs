@@ -238,3 +238,34 @@ async fn ranges_are_limited_in_raftkvs_own_protocol() {
     }
     assert_eq!(client.get("a").await.unwrap().unwrap().value, "old");
 }
+
+#[tokio::test]
+async fn a_large_range_in_raftkvs_own_protocol_has_all_acknowledged_writes() {
+    let node = Node::start(&[]).await;
+    let client = Client::connect(&[node.native], None, TIMEOUT)
+        .await
+        .unwrap();
+    let command = |reads, then| Command {
+        reads,
+        conditions: Seq::new(),
+        then,
+        otherwise: Seq::new(),
+    };
+
+    for round in 1..=4 {
+        let puts = (0..100).map(|key| Action::Put {
+            key: format!("k{round}/{key}").into(),
+            value: "".into(),
+            lease: 0,
+        });
+        let written = client.run(command(false, puts.collect())).await.unwrap();
+
+        let range = Action::Get {
+            from: "a".into(),
+            to: "z".into(),
+        };
+        let read = client.run(command(true, Seq::from([range]))).await.unwrap();
+        assert_eq!(read.revision, written.revision);
+        assert_eq!(read.results.at(1).unwrap().len(), 100 * round);
+    }
+}

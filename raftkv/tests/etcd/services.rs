@@ -4,6 +4,7 @@ mod backups;
 mod isolation;
 mod leases;
 mod locks;
+mod ranges;
 
 use std::collections::BTreeMap;
 use std::future::Future;

@@ -3,9 +3,10 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{ensure, Context, Result};
+use raftkv::etcd::api::compare::CompareTarget;
 use raftkv::etcd::api::kv_client::KvClient;
 use raftkv::etcd::api::request_op::Request;
-use raftkv::etcd::api::{PutRequest, RangeRequest, RequestOp, TxnRequest};
+use raftkv::etcd::api::{Compare, PutRequest, RangeRequest, RequestOp, TxnRequest};
 
 use crate::process::in_directory;
 use crate::servers::{Profile, Servers, System};
@@ -53,20 +54,21 @@ async fn term(servers: &mut Servers) -> Result<u64> {
     Ok(servers.until("the term is read", read).await?.raft_term)
 }
 
-/// The state machine evaluates the ranges of a transaction that writes. The store grows until that takes long.
+/// The state machine compares the ranges of a transaction that writes. The store grows until that takes long.
 #[test]
 fn a_long_request_causes_no_election() {
     in_directory(async |directory| {
         let mut servers = Servers::start(System::Raftkv, Profile::Quick, directory).await?;
-        let all = RangeRequest {
+        let all = Compare {
             key: "\0".into(),
             range_end: "\0".into(),
-            count_only: true,
-            ..RangeRequest::default()
+            target: CompareTarget::Lease.into(),
+            ..Compare::default()
         };
-        let long = transaction(
-            std::iter::repeat_n(Request::RequestRange(all), OPERATIONS).chain([put(0)]),
-        );
+        let long = TxnRequest {
+            compare: vec![all; OPERATIONS],
+            ..transaction([put(0)].into_iter())
+        };
         let mut keys = 0;
         let mut wanted = OPERATIONS;
         let mut elections = 0;
