@@ -6,9 +6,11 @@
 mod auth;
 mod compat;
 mod contenders;
+mod corruption;
 mod election;
 mod error;
 mod expiry;
+mod hash;
 mod kv;
 mod lease;
 mod lock;
@@ -164,6 +166,9 @@ impl EtcdGateway {
         let mut tasks = JoinSet::new();
         let (state, follow) = LocalStore::new(handle.machine.clone());
         tasks.spawn(host::task(follow));
+
+        // A server may have several gateways, but each channel of its peer port opens once.
+        let is_first = handle.parts.leases.get().is_none();
         let leases = Relay::of(&handle, &state, &mut tasks);
         let (departures, departed) = tokio::sync::mpsc::unbounded_channel();
         let service = EtcdService {
@@ -186,6 +191,9 @@ impl EtcdGateway {
         tasks.spawn(host::task(service.watches.clone().run()));
         tasks.spawn(host::task(service.clone().report_exposure()));
         tasks.spawn(host::task(service.clone().log_applied_changes()));
+        if is_first {
+            tasks.spawn(host::task(corruption::run(service.clone())));
+        }
         let port = Port::new(service);
         for (listener, settings) in listeners {
             tasks.spawn(host::task(port.clone().serve(listener, settings)));

@@ -223,7 +223,11 @@ impl ClientConnection {
 
                     if is_large_read(&request.command, &handle) {
                         let _ = self.large_reads.try_send((request, responses.clone()));
-                    } else {
+                    } else if !self
+                        .service
+                        .access
+                        .is_blocked(&request.command, self.address)
+                    {
                         self.service.requests.send(request).await;
                     }
                 }

@@ -14,7 +14,7 @@ use crate::handle::Handle;
 use crate::raft::{Command, Guard};
 use crate::settings::Settings;
 use crate::throttle::Throttle;
-use crate::{range_limit, store};
+use crate::{range_limit, state, store};
 
 const REFUSAL: &str =
     "the cluster authenticates its clients, but has no `secret_file` with which to authenticate this \
@@ -74,6 +74,20 @@ impl GatewayAccess {
             guards: Seq::from([unsatisfiable]),
             ..store::empty_read()
         };
+    }
+
+    /// Returns `true` if `command` must be dropped because of the `CORRUPT` alarm. The protocol has no error for that.
+    pub(crate) fn is_blocked(&self, command: &Command, from: IpAddr) -> bool {
+        let is_blocked = self
+            .handle
+            .machine
+            .inspect(|machine| state::is_blocked_by_corruption(&machine.store, command));
+        if is_blocked {
+            self.refusals.warn(format!(
+                "dropping a write from {from}: the cluster has the CORRUPT alarm"
+            ));
+        }
+        is_blocked
     }
 
     /// Fails if a client that has completed the handshake must not be served.

@@ -10,9 +10,9 @@ use std::sync::Arc;
 use mpcal_runtime::resource::Shared;
 
 pub(crate) use self::past::{PastIndex, View};
-use crate::raft::{Blob, Change, Delta, Machine, Store};
+use crate::raft::{Action, Blob, Change, Command, Delta, Machine, Store};
 use crate::signal;
-use crate::store::KeyRange;
+use crate::store::{KeyRange, CORRUPT_ALARM};
 
 /// Read access to this server's copy of the key-value store, with a way to wait for changes. The copy may lag behind
 /// the leader's.
@@ -109,6 +109,22 @@ pub(crate) fn revision(store: &Store) -> i64 {
 /// Returns the size of the keys, the values and the history of `store`, in bytes. The quota limits this size.
 pub(crate) fn size(store: &Store) -> i64 {
     store.live + store.past
+}
+
+/// Returns `true` if `store` has the `CORRUPT` alarm, and `command` may change keys, leases or the history. Users and
+/// alarms can still be changed.
+pub(crate) fn is_blocked_by_corruption(store: &Store, command: &Command) -> bool {
+    let is_allowed = |action: &Action| {
+        matches!(
+            action,
+            Action::SetMeta { .. }
+                | Action::DeleteMeta { .. }
+                | Action::Configure { .. }
+                | Action::Renew { .. }
+        )
+    };
+    let mut actions = command.then.iter().chain(command.otherwise.iter());
+    store.meta.get(&CORRUPT_ALARM).is_some() && !command.reads && !actions.all(is_allowed)
 }
 
 /// Returns the first revision at which a watch of `store` can start.

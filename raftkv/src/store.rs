@@ -10,6 +10,8 @@ use crate::raft::{Action, Blob, Command, Condition, Content, Transaction};
 pub const UNCHECKED: i64 = -1;
 /// The entry of `meta` that holds the remaining times of leases.
 pub(crate) const LEASE_CHECKPOINT: Str = Str::literal("leases/checkpoint");
+/// The entry of `meta` that exists while a member has the `CORRUPT` alarm.
+pub(crate) const CORRUPT_ALARM: Str = Str::literal("alarm/corrupt");
 /// The bytes that each version of a key, each action and each condition count in addition to their keys and values.
 const OVERHEAD: usize = 64;
 

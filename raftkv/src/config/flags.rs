@@ -291,6 +291,10 @@ impl Options {
             Ok((!period.is_zero()).then_some(AutoCompaction::Periodic(period)))
         })?;
         settings.auto_compaction = retention.flatten();
+
+        if let Some(interval) = self.parse("corrupt-check-time", duration)? {
+            settings.corruption_check_interval = (!interval.is_zero()).then_some(interval);
+        }
         Ok(())
     }
 

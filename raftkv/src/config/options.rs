@@ -55,8 +55,7 @@ const NO_DISCOVERY: &str = "list the members in --initial-cluster";
 const NO_AUTO_TLS: &str = "create a certificate, and name its files";
 const NO_NAME_FILTER: &str = "use an authority that signs only the certificates to admit";
 const NO_HASH_CHECK: &str =
-    "raftkv verifies its log's checksums at start, but does not compare hashes between members; \
-                             `etcdctl endpoint hashkv` does";
+    "raftkv verifies its log's checksums at start, and compares the members at each --corrupt-check-time";
 
 #[rustfmt::skip]
 const OPTIONS: &[OptionSpec] = &[
@@ -78,6 +77,7 @@ const OPTIONS: &[OptionSpec] = &[
     option(Always, "auto-compaction-mode", "periodic|revision", "The unit of --auto-compaction-retention"),
     option(Always, "auto-compaction-retention", "AMOUNT", "The history to retain, such as 30m or 1000 [default: all]"),
     option(Always, "quota-backend-bytes", "BYTES", "The store size that raises the NOSPACE alarm [default: 2 GiB]"),
+    option(Always, "corrupt-check-time", "DURATION", "How often to compare the members' keys, or 0s [default: 5m]"),
     option(Always, "max-request-bytes", "BYTES", "The largest write [default: 1572864]"),
     option(Always, "max-txn-ops", "N", "The most operations in a transaction [default: 128]"),
     option(Always, "max-txn-range-keys", "N", "The most keys in a writing transaction's ranges [default: 1000000]"),

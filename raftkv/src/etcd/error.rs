@@ -51,6 +51,7 @@ pub(super) const NO_SPACE: EtcdError = EtcdError(
     Code::ResourceExhausted,
     "etcdserver: mvcc: database space exceeded",
 );
+pub(super) const CORRUPT: EtcdError = EtcdError(Code::DataLoss, "etcdserver: corrupt cluster");
 pub(super) const INVALID_SORT_OPTION: EtcdError =
     EtcdError(Code::InvalidArgument, "etcdserver: invalid sort option");
 pub(super) const TIMED_OUT: EtcdError =

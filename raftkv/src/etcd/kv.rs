@@ -9,8 +9,8 @@ use super::api::{
     PutRequest, PutResponse, RangeRequest, RangeResponse, TxnRequest, TxnResponse,
 };
 use super::error::{
-    EtcdError, COMPACTED, FUTURE_REVISION, KEY_NOT_FOUND, LEASE_EXISTS, LEASE_NOT_FOUND, NO_SPACE,
-    TIMED_OUT, TOO_LARGE, TOO_MANY_REQUESTS,
+    EtcdError, COMPACTED, CORRUPT, FUTURE_REVISION, KEY_NOT_FOUND, LEASE_EXISTS, LEASE_NOT_FOUND,
+    NO_SPACE, TIMED_OUT, TOO_LARGE, TOO_MANY_REQUESTS,
 };
 use super::transaction::Reads;
 use super::{range, transaction, EtcdService};
@@ -244,6 +244,13 @@ impl EtcdService {
     }
 
     pub(super) async fn run_command(&self, command: Command) -> Result<Outcome, Status> {
+        if self
+            .state
+            .inspect(|store| state::is_blocked_by_corruption(store, &command))
+        {
+            return Err(CORRUPT.into());
+        }
+
         let _permit = self
             .command_permits
             .try_acquire()

@@ -1,12 +1,10 @@
 //! The maintenance of the store: alarms, defragmentation and hashes.
 //!
-//! The `NOSPACE` alarm is an entry of the store's `meta` map, which lists the members that have raised it. The state
-//! machine refuses puts and grants while that entry exists.
+//! Each alarm is an entry of the store's `meta` map, which lists the members that have it. The state machine refuses
+//! puts and grants under `NOSPACE`. Under `CORRUPT`, each server refuses its own clients' writes.
 
 use std::collections::BTreeSet;
-use std::hash::Hasher;
 
-use fnv::FnvHasher;
 use mpcal_runtime::value::Str;
 use tonic::Status;
 
@@ -15,19 +13,15 @@ use super::api::{
     AlarmMember, AlarmRequest, AlarmResponse, AlarmType, DefragmentResponse, HashKvRequest,
     HashKvResponse, HashResponse,
 };
-use super::error::unsupported;
-use super::{kv, EtcdService};
+use super::{hash, kv, EtcdService};
 use crate::raft::{Action, Failure, Outcome, Store, NO_SPACE_ALARM};
 use crate::state;
-use crate::store::{blob, KeyRange};
+use crate::store::{blob, CORRUPT_ALARM};
 
 impl EtcdService {
     /// Returns the active alarms, as far as this server knows.
     pub(super) fn alarms(&self) -> Vec<AlarmMember> {
-        alarmed_members(&self.state.now())
-            .into_iter()
-            .map(no_space)
-            .collect()
+        alarms(&self.state.now())
     }
 
     /// Returns the size of the store in bytes, which `Status` and the metrics report.
@@ -37,9 +31,13 @@ impl EtcdService {
 
     /// Returns `outcome` like [`kv::succeeded`], and first raises the `NOSPACE` alarm if its command exceeded the quota.
     pub(super) async fn within_quota(&self, outcome: Outcome) -> Result<Outcome, Status> {
-        if outcome.failure == Failure::NoSpace && self.alarms().is_empty() {
+        if outcome.failure == Failure::NoSpace
+            && alarmed_members(&self.state.now(), &NO_SPACE_ALARM).is_empty()
+        {
             // If this fails, the next command that exceeds the quota tries again.
-            if let Ok(true) = Box::pin(self.set_alarm(self.header(0).member_id, true)).await {
+            if let Ok(true) =
+                Box::pin(self.set_alarm(NO_SPACE_ALARM, self.header(0).member_id, true)).await
+            {
                 tracing::warn!(
                     "the store has reached its quota, and refuses writes: delete keys, compact the history or raise \
                      --quota-backend-bytes, then run `etcdctl alarm disarm`"
@@ -49,11 +47,17 @@ impl EtcdService {
         kv::succeeded(outcome)
     }
 
-    /// Raises or clears the `NOSPACE` alarm of `member`. Returns `false` if nothing had to change.
-    async fn set_alarm(&self, member: u64, is_raised: bool) -> Result<bool, Status> {
+    /// Raises or clears the alarm of `member` in the given `entry`. Returns `false` if nothing had to change.
+    pub(super) async fn set_alarm(
+        &self,
+        entry: Str,
+        member: u64,
+        is_raised: bool,
+    ) -> Result<bool, Status> {
         loop {
-            let (store, name): (_, Str) = (self.linearizable_store().await?, NO_SPACE_ALARM);
-            let mut members = alarmed_members(&store);
+            let store = self.linearizable_store().await?;
+            let name = entry.clone();
+            let mut members = alarmed_members(&store, &name);
             let version = store.meta.get(&name).map_or(0, |meta| meta.version);
             if !if is_raised {
                 members.insert(member)
@@ -86,26 +90,25 @@ impl EtcdService {
         &self,
         request: AlarmRequest,
     ) -> Result<AlarmResponse, Status> {
-        let alarms = match (request.action(), request.alarm()) {
-            (AlarmAction::Get, AlarmType::None | AlarmType::Nospace) => {
-                alarmed_members(&self.linearizable_store().await?)
-                    .into_iter()
-                    .map(no_space)
-                    .collect()
+        let AlarmRequest {
+            member_id, alarm, ..
+        } = request;
+        let named = AlarmMember { member_id, alarm };
+        let alarms = match (request.action(), entry_of(request.alarm())) {
+            (AlarmAction::Get, entry) => {
+                let mut active = alarms(&self.linearizable_store().await?);
+                active.retain(|active| entry.is_none() || active.alarm == alarm);
+                active
             }
-            (AlarmAction::Activate, AlarmType::Nospace) => {
-                self.set_alarm(request.member_id, true).await?;
-                vec![no_space(request.member_id)]
+            (AlarmAction::Activate, Some(entry)) => {
+                self.set_alarm(entry, member_id, true).await?;
+                vec![named]
             }
-            (AlarmAction::Deactivate, AlarmType::Nospace) => Vec::from_iter(
-                self.set_alarm(request.member_id, false)
-                    .await?
-                    .then(|| no_space(request.member_id)),
-            ),
-            (AlarmAction::Activate, AlarmType::Corrupt) => {
-                return Err(unsupported("the CORRUPT alarm"))
+            (AlarmAction::Deactivate, Some(entry)) => {
+                let was_active = self.set_alarm(entry, member_id, false).await?;
+                Vec::from_iter(was_active.then_some(named))
             }
-            (_, AlarmType::None | AlarmType::Corrupt) => Vec::new(),
+            (AlarmAction::Activate | AlarmAction::Deactivate, None) => Vec::new(),
         };
         Ok(AlarmResponse {
             header: Some(self.header(state::revision(&self.state.now()))),
@@ -130,20 +133,9 @@ impl EtcdService {
     pub(super) async fn handle_hash(&self) -> Result<HashResponse, Status> {
         let store = self.serializable_store().await?;
         let revision = state::revision(&store);
-        let mut hasher = self.hash_keys(&store, revision).await;
-        for (id, lease) in store.leases.iter() {
-            hash_record(&mut hasher, &[id, lease.ttl, lease.grant], &[]);
-        }
-        for (name, meta) in store.meta.iter() {
-            hash_record(
-                &mut hasher,
-                &[meta.version],
-                &[name.as_bytes(), &meta.value],
-            );
-        }
         Ok(HashResponse {
             header: Some(self.header(revision)),
-            hash: folded(&hasher),
+            hash: hash::of_store(store).await,
         })
     }
 
@@ -153,11 +145,7 @@ impl EtcdService {
         request: HashKvRequest,
     ) -> Result<HashKvResponse, Status> {
         let store = self.serializable_store().await?;
-        let hash = folded(
-            &self
-                .hash_keys(&store, kv::revision(&store, request.revision)?)
-                .await,
-        );
+        let hash = hash::of_keys(store.clone(), kv::revision(&store, request.revision)?).await;
         // etcd reports -1 until the first compaction.
         let compact_revision = if store.compacted > 1 {
             store.compacted
@@ -170,54 +158,33 @@ impl EtcdService {
             compact_revision,
         })
     }
-
-    async fn hash_keys(&self, store: &Store, revision: i64) -> FnvHasher {
-        let mut hasher = FnvHasher::default();
-        let all = KeyRange::all();
-        let view = self.state.view(store, &all, revision);
-        for (key, content) in view.iter() {
-            let numbers = [
-                content.version,
-                content.created,
-                content.modified,
-                content.lease,
-            ];
-            hash_record(&mut hasher, &numbers, &[&key, &content.value]);
-            tokio::task::coop::consume_budget().await;
-        }
-        hasher
-    }
 }
 
-fn alarmed_members(store: &Store) -> BTreeSet<u64> {
-    let ids = store
-        .meta
-        .get(&NO_SPACE_ALARM)
-        .map_or(&[][..], |meta| &meta.value);
+fn alarmed_members(store: &Store, entry: &Str) -> BTreeSet<u64> {
+    let ids = store.meta.get(entry).map_or(&[][..], |meta| &meta.value);
     ids.chunks_exact(8)
         .filter_map(|id| id.try_into().ok())
         .map(u64::from_be_bytes)
         .collect()
 }
 
-fn no_space(member_id: u64) -> AlarmMember {
-    AlarmMember {
-        member_id,
-        alarm: AlarmType::Nospace.into(),
+/// Returns the entry of `meta` for a kind of alarm.
+fn entry_of(kind: AlarmType) -> Option<Str> {
+    match kind {
+        AlarmType::None => None,
+        AlarmType::Nospace => Some(NO_SPACE_ALARM),
+        AlarmType::Corrupt => Some(CORRUPT_ALARM),
     }
 }
 
-/// Hashes `numbers` and `strings` in an encoding that is the same on every platform.
-fn hash_record(hasher: &mut FnvHasher, numbers: &[i64], strings: &[&[u8]]) {
-    numbers
-        .iter()
-        .for_each(|number| hasher.write(&number.to_be_bytes()));
-    for string in strings {
-        hasher.write(&(string.len() as u64).to_be_bytes());
-        hasher.write(string);
+fn alarms(store: &Store) -> Vec<AlarmMember> {
+    let mut alarms = Vec::new();
+    for kind in [AlarmType::Nospace, AlarmType::Corrupt] {
+        let members = entry_of(kind).map(|entry| alarmed_members(store, &entry));
+        alarms.extend(members.into_iter().flatten().map(|member_id| AlarmMember {
+            member_id,
+            alarm: kind.into(),
+        }));
     }
-}
-
-fn folded(hasher: &FnvHasher) -> u32 {
-    (hasher.finish() ^ hasher.finish() >> 32) as u32
+    alarms
 }

@@ -12,6 +12,8 @@ pub struct StorageSettings {
     pub auto_compaction: Option<AutoCompaction>,
     /// The size of the store, in bytes, above which the `NOSPACE` alarm is raised.
     pub quota_bytes: u64,
+    /// The interval at which the leader compares the members' keys, or `None` to never compare them.
+    pub corruption_check_interval: Option<Duration>,
 }
 
 /// A policy for compacting the history.
@@ -30,6 +32,7 @@ impl Default for StorageSettings {
             history: None,
             auto_compaction: None,
             quota_bytes: 2 << 30,
+            corruption_check_interval: Some(Duration::from_secs(300)),
         }
     }
 }

@@ -37,7 +37,7 @@ pub(crate) struct View<'s> {
 }
 
 impl PastIndex {
-    pub(super) fn view<'s>(
+    pub(crate) fn view<'s>(
         &self,
         store: &'s Store,
         range: &'s KeyRange,

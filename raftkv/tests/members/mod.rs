@@ -1,5 +1,6 @@
 //! Scenarios in which an operator starts, stops, wipes, adds and removes simulated servers.
 
+mod corruption;
 mod migration;
 mod operator;
 mod recovery;

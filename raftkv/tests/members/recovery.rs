@@ -24,7 +24,7 @@ fn client_address(node: usize) -> Address {
         .expect("the address is valid")
 }
 
-fn settings(node: usize, count: usize) -> Settings {
+pub(super) fn settings(node: usize, count: usize) -> Settings {
     let mut settings = operator::settings(node, count, DATA);
     settings.api.listeners = vec![ClientListener::new(client_address(node))];
     settings
@@ -37,7 +37,7 @@ fn forced(node: usize) -> Settings {
 }
 
 /// Sends an HTTP request without credentials, and returns the whole response.
-async fn request(node: usize, line: &str, body: &str) -> Result<String> {
+pub(super) async fn request(node: usize, line: &str, body: &str) -> Result<String> {
     let mut stream = client_address(node).connect().await?;
     stream
         .write_all(
@@ -54,7 +54,7 @@ async fn request(node: usize, line: &str, body: &str) -> Result<String> {
     Ok(response)
 }
 
-async fn post(node: usize, route: &str, body: &str) -> Result<()> {
+pub(super) async fn post(node: usize, route: &str, body: &str) -> Result<()> {
     let response = request(node, &format!("POST /v3/{route}"), body).await?;
     ensure!(response.contains("200 OK"), "{route}: {response}");
     Ok(())
