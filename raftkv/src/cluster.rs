@@ -19,11 +19,13 @@ use crate::consensus::fate::Fate;
 use crate::consensus::heartbeat::AdmittedHeartbeats;
 use crate::consensus::members::Details;
 use crate::consensus::orders::Orders;
-use crate::consensus::peers::{self, PeerPort};
+use crate::consensus::peers::{self, InboxContext, PeerPort};
+use crate::consensus::readmission::Readmission;
 use crate::consensus::recovery::RecoveryGate;
 use crate::consensus::requests::{Answers, Requests};
 use crate::consensus::sessions::Sessions;
 use crate::consensus::timer::ElectionTimer;
+use crate::consensus::unexpected_id::IdCheck;
 use crate::consensus::{join, pacemaker, probes, progress};
 use crate::defaults;
 use crate::etcd::EtcdGateway;
@@ -146,7 +148,13 @@ impl Server {
         let machine = Shared::new(constants.new_machine()?);
         let configuration = Shared::new(none.clone());
         let settled = Shared::new(none);
-        let (inbox, send) = peers::link(&port, id, &own, &all.storage, &settled)?;
+        let context = InboxContext {
+            leader: leader.clone(),
+            configuration: configuration.clone(),
+            settled: settled.clone(),
+            readmission: Readmission::new(settings, origin.0.identity.disk),
+        };
+        let (inbox, send) = peers::link(&port, id, &own, &all.storage, context)?;
 
         let applied =
             AppliedFile::open(&settings.data, origin.0.identity.disk).with_context(|| {
@@ -212,7 +220,6 @@ impl Server {
         tasks.spawn(probes::start(id, &port, configuration.clone())?);
         tasks.spawn(trigger_early_heartbeats(handle.clone(), beat));
         tasks.spawn(port.clone().follow(configuration.clone()));
-        tasks.spawn(join::Lookup::for_member(&port)?.answer(configuration.clone()));
         tasks.spawn(handle.clone().follow_leadership());
         tasks.spawn(leaderless::warn(handle.clone(), settings.clone()));
         let client_urls = all.api.advertised_urls.clone();
@@ -220,6 +227,20 @@ impl Server {
             client_urls,
             ..Details::initial(&own, settings)
         }));
+
+        let id_check = IdCheck {
+            id,
+            address: own.peers.clone(),
+            port: port.clone(),
+            configuration: configuration.clone(),
+            backlog: inbox.backlog.clone(),
+            settings: settings.clone(),
+        };
+        let failure = inbox.failure.clone();
+        tasks.spawn(async move {
+            let outcome = id_check.run().await;
+            let _ = failure.set(outcome.unwrap_or_else(|error| format!("{error:#}")));
+        });
 
         let mut _gateway = None;
         if let Some(address) = &settings.listen_clients {

@@ -19,9 +19,11 @@ pub(crate) mod peers;
 pub(crate) mod probes;
 pub(crate) mod progress;
 pub(crate) mod raft_log;
+pub(crate) mod readmission;
 pub(crate) mod recovery;
 pub(crate) mod requests;
 pub(crate) mod sessions;
 pub(crate) mod timer;
+pub(crate) mod unexpected_id;
 
 use mpcal_raft::parts::forbidden;

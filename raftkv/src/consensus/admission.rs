@@ -48,6 +48,11 @@ impl Backlog {
         }
     }
 
+    /// Returns `true` if the server has read a message since it started.
+    pub(crate) fn has_received(&self) -> bool {
+        self.0.lock().read_count > 0
+    }
+
     /// Returns the number of messages read so far if the inbox is congested, and otherwise `None`.
     fn read_count_if_congested(&self) -> Option<i64> {
         let reads = *self.0.lock();

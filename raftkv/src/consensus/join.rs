@@ -128,6 +128,20 @@ pub(crate) async fn find_id(port: &PeerPort, settings: &ConsensusSettings) -> Re
     bail!("cannot join the cluster: {failure}")
 }
 
+/// Returns the configurations of those `peers` that answer the server at `address`.
+pub(super) async fn configurations(
+    port: &PeerPort,
+    peers: &[Address],
+    address: &Address,
+) -> Result<Vec<Configuration>> {
+    let lookup = Lookup::open(port, NEWCOMER)?;
+    let mut answers = Vec::new();
+    for peer in peers {
+        answers.extend(lookup.ask(peer, address).await);
+    }
+    Ok(answers)
+}
+
 /// Returns `true` if a member of `configuration` other than `id`, which is at `own`, is running in the same cluster.
 pub(super) async fn has_running_peer(
     port: &PeerPort,

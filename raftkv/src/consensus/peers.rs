@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::atomic::{AtomicI64, Ordering};
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use anyhow::Result;
@@ -16,13 +16,14 @@ use mpcal_raft::parts::link::{Link, Outbox, RaftEnvelope};
 use mpcal_runtime::host::{self, Address, Channels};
 use mpcal_runtime::resource::{Delivery, MailboxConfig, Mailboxes, Peers, Shared};
 use mpcal_runtime::value::Str;
-use mpcal_runtime::{Durability, Identity, MappingMacro, Section, StepResult};
+use mpcal_runtime::{Durability, Error, Identity, MappingMacro, Section, StepResult};
 use tokio::time::Instant;
 
 use super::admission::{Admission, Backlog};
 use super::forbidden;
 use super::members::Details;
-use crate::raft::{self, Configuration, Envelope, Message};
+use super::readmission::Readmission;
+use crate::raft::{self, Configuration, Envelope, Message, NOBODY};
 use crate::settings::{ConsensusSettings, InitialMember, StorageSettings};
 use crate::topology;
 
@@ -188,9 +189,19 @@ pub(super) type Packet = (Str, Str, Envelope);
 pub(crate) struct Inbox {
     mailboxes: Mailboxes<i64, Packet>,
     port: PeerPort,
-    settled: Shared<Configuration>,
+    context: InboxContext,
     warned: Option<Instant>,
-    backlog: Backlog,
+    pub backlog: Backlog,
+    /// The reason why the server must stop, once a background task has found one. The next read fails with it.
+    pub failure: Arc<OnceLock<String>>,
+}
+
+/// The model's variables and the filters that an [`Inbox`] consults.
+pub(crate) struct InboxContext {
+    pub leader: Shared<i64>,
+    pub configuration: Shared<Configuration>,
+    pub settled: Shared<Configuration>,
+    pub readmission: Readmission,
 }
 
 /// Opens the link of server `id`, whose own addresses are in `own`.
@@ -199,7 +210,7 @@ pub(crate) fn link(
     id: i64,
     own: &InitialMember,
     storage: &StorageSettings,
-    settled: &Shared<Configuration>,
+    context: InboxContext,
 ) -> Result<(Inbox, Outbox<Envelope>)> {
     // A lowered quota must not keep a snapshot of the existing store from being sent.
     let quota = storage
@@ -237,7 +248,8 @@ pub(crate) fn link(
         Inbox {
             mailboxes,
             port: port.clone(),
-            settled: settled.clone(),
+            context,
+            failure: Arc::default(),
             warned: None,
             backlog: Backlog::default(),
         },
@@ -250,6 +262,35 @@ impl Inbox {
     pub(crate) fn admission(&self, id: i64) -> Admission {
         Admission::new(id, self.backlog.clone(), self.mailboxes.lengths())
     }
+
+    /// Returns `true` if the model's `Receive` would halt the server `id` because `envelope` names another disk.
+    fn is_objection(&self, section: &mut Section, id: i64, envelope: &Envelope) -> bool {
+        let context = &self.context;
+        let disk = context.readmission.disk;
+        if [0, disk].contains(&envelope.your_disk) || *context.leader.get(section) != NOBODY {
+            return false;
+        }
+
+        let member = context.configuration.get(section).members.get(&id);
+        let is_bound = member.is_some_and(|member| member.disk == disk);
+        !is_bound || context.settled.get(section).cluster == 0
+    }
+}
+
+/// Replaces `envelope` with one that the model ignores. Skipping a message would not consume it, because a step that
+/// then finds the inbox empty is rolled back.
+fn without_effect(envelope: Envelope) -> Envelope {
+    let message = Message::Vote {
+        from: *envelope.message.from(),
+        term: 0,
+        ballot: 0,
+        granted: false,
+    };
+    Envelope {
+        message,
+        your_disk: 0,
+        ..envelope
+    }
 }
 
 impl raft::Inbox for Inbox {}
@@ -260,12 +301,16 @@ impl MappingMacro for Inbox {
     type Write = Envelope;
 
     fn read(&mut self, section: &mut Section, id: &i64) -> StepResult<Envelope> {
+        if let Some(reason) = self.failure.get() {
+            return Err(Error::Resource(reason.clone()).into());
+        }
+
         let packet = self.mailboxes.read(section, id);
         self.backlog.record(packet.is_ok());
 
         let (peers, clients, mut envelope) = packet?;
         let from = *envelope.message.from();
-        let ours = self.settled.get(section).cluster;
+        let ours = self.context.settled.get(section).cluster;
         let is_foreign = envelope.is_foreign_to(ours);
         if is_foreign
             && self
@@ -285,6 +330,7 @@ impl MappingMacro for Inbox {
         // disk's vote, but would adopt the term of the response, so its request counts only as a greeting.
         let is_misdirected = envelope.cluster == 0
             && self
+                .context
                 .settled
                 .get(section)
                 .retired
@@ -302,9 +348,16 @@ impl MappingMacro for Inbox {
                 clients.as_str(),
             );
         }
-        if !is_foreign {
-            envelope.report_to(&self.port.followers);
+        if is_foreign {
+            return Ok(envelope);
         }
+
+        let is_objection = self.is_objection(section, *id, &envelope);
+        if !self.context.readmission.admits(&envelope, is_objection) {
+            return Ok(without_effect(envelope));
+        }
+
+        envelope.report_to(&self.port.followers);
         Ok(envelope)
     }
 

@@ -15,7 +15,7 @@ use raftkv::raft::Command;
 
 use raftkv::model::Wish;
 
-use self::operator::{file_settings, has, peer_url, put, scenario, settings, until};
+use self::operator::{file_settings, has, peer_url, put, scenario, scenario_on, settings, until};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -411,5 +411,64 @@ fn the_log_is_compacted_by_its_size() {
         let retained = operator.handle(1).entries().1.len();
         assert!((16..=20).contains(&retained), "{retained} entries of 1 MiB");
         Result::Ok(())
+    });
+}
+
+#[test]
+fn a_readmitted_server_outwaits_a_lagging_peer_but_a_wiped_one_exits() {
+    scenario_on(4, |operator| async move {
+        let empty = |directory: &str| {
+            let mut settings = file_settings(4, 4);
+            settings.consensus.data = directory.into();
+            settings
+        };
+        for node in 1..=4 {
+            operator.start(node, file_settings(node, 4)).await;
+        }
+        for node in 1..=4 {
+            operator.handle(node).ready().await;
+        }
+        operator.handle(3).run(put("key")).await?;
+        operator.stop(3).await;
+        operator.handle(1).remove_member(4).await?;
+        operator.stop(4).await;
+        assert_eq!(operator.handle(1).add_member(&peer_url(4), false).await?, 4);
+
+        operator.stop(1).await;
+        operator.stop(2).await;
+        operator.start(3, file_settings(3, 4)).await;
+        operator.start(4, empty("readmitted")).await;
+        host::sleep(2 * SECOND).await;
+        for node in 1..=2 {
+            operator.start(node, file_settings(node, 4)).await;
+        }
+        operator.handle(4).ready().await;
+        assert!(has(&operator.handle(4), "key"));
+
+        operator.start(4, empty("wiped")).await;
+        let explanation = operator.exit(4).await.expect_err("the server must not run");
+        assert!(explanation.contains("wiped or replaced"), "{explanation}");
+        Ok(())
+    });
+}
+
+#[test]
+fn a_server_with_an_unexpected_id_exits_with_the_cause() {
+    scenario(|operator| async move {
+        operator.start(1, settings(1, 1, "data")).await;
+        let expected = operator.handle(1).add_member(&peer_url(2), false).await?;
+
+        // Without `joins`, the server derives its id from its name. Its first questions get no answer.
+        operator.stop(1).await;
+        operator.start(2, settings(2, 2, "data")).await;
+        host::sleep(3 * SECOND).await;
+        operator.start(1, settings(1, 1, "data")).await;
+
+        let explanation = operator.exit(2).await.expect_err("the server must not run");
+        assert!(
+            explanation.contains(&format!("expects member {expected:x}")),
+            "{explanation}"
+        );
+        Ok(())
     });
 }

@@ -1,4 +1,4 @@
-//! A simulated operator, who runs one program at a time on each of three nodes.
+//! A simulated operator, who runs one program at a time on each node.
 
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -33,9 +33,17 @@ pub struct Operator(Arc<Mutex<BTreeMap<usize, NodeState>>>);
 
 /// Runs `workload` in a simulation without random faults.
 pub fn scenario<F: Future<Output = Result<()>>>(workload: impl FnOnce(Operator) -> F) {
+    scenario_on(3, workload);
+}
+
+/// Runs `workload` like [`scenario`], on `node_count` nodes.
+pub fn scenario_on<F: Future<Output = Result<()>>>(
+    node_count: usize,
+    workload: impl FnOnce(Operator) -> F,
+) {
     let mut simulation = Simulation::new(1);
     let operator = Operator::default();
-    for node in 1..=3 {
+    for node in 1..=node_count {
         let operator = operator.clone();
         simulation.node(format!("node {node}"), move || {
             operator.clone().run_programs(node)
