@@ -23,6 +23,7 @@ use crate::consensus::peers::{self, InboxContext, PeerPort};
 use crate::consensus::readmission::Readmission;
 use crate::consensus::recovery::RecoveryGate;
 use crate::consensus::requests::{Answers, Requests};
+use crate::consensus::roll_call::RollCall;
 use crate::consensus::sessions::Sessions;
 use crate::consensus::timer::ElectionTimer;
 use crate::consensus::unexpected_id::IdCheck;
@@ -148,7 +149,17 @@ impl Server {
         let machine = Shared::new(constants.new_machine()?);
         let configuration = Shared::new(none.clone());
         let settled = Shared::new(none);
+
+        let (beat, beats) = input(1);
+        let (roll_call, confirmed, confirm_changes) = RollCall::new(
+            id,
+            leader.clone(),
+            configuration.clone(),
+            port.followers.clone(),
+            beat.clone(),
+        );
         let context = InboxContext {
+            roll_call: roll_call.clone(),
             leader: leader.clone(),
             configuration: configuration.clone(),
             settled: settled.clone(),
@@ -178,7 +189,6 @@ impl Server {
         let (transfer, transfers) = input(1);
         let (change, wishes) = input(1);
         let (order, orders) = input(MAX_ORDERS);
-        let (beat, beats) = input(1);
         let (removed, is_removed) = signal::channel(false);
         let sessions = Arc::new(Sessions::new(constants.clone(), requests.clone()));
         let parts = HandleParts {
@@ -216,6 +226,7 @@ impl Server {
             admission: inbox.admission(id),
         };
         tasks.spawn(linger);
+        tasks.spawn(confirm_changes);
         tasks.spawn(pacemaker::start(id, &port, &leader, &timer)?);
         tasks.spawn(probes::start(id, &port, configuration.clone())?);
         tasks.spawn(trigger_early_heartbeats(handle.clone(), beat));
@@ -289,6 +300,8 @@ impl Server {
                 id,
                 orders,
                 wishes,
+                roll_call,
+                confirmed,
                 port,
                 configuration: configuration.clone(),
             },

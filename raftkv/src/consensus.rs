@@ -22,6 +22,7 @@ pub(crate) mod raft_log;
 pub(crate) mod readmission;
 pub(crate) mod recovery;
 pub(crate) mod requests;
+pub(crate) mod roll_call;
 pub(crate) mod sessions;
 pub(crate) mod timer;
 pub(crate) mod unexpected_id;

@@ -6,6 +6,7 @@ use mpcal_runtime::{Abort, MappingMacro, Section, StepResult};
 use super::forbidden;
 use super::members::Details;
 use super::peers::PeerPort;
+use super::roll_call::RollCall;
 use crate::model::Wish;
 use crate::raft::{self, Configuration, Order, ADD_VOTER, PROMOTE, REMOVE};
 
@@ -14,11 +15,24 @@ pub(crate) struct Orders {
     pub id: i64,
     pub orders: Input<Order>,
     pub wishes: Input<Wish>,
+    pub roll_call: RollCall,
+    /// The requests that have passed the roll call.
+    pub confirmed: Input<Order>,
     pub port: PeerPort,
     pub configuration: Shared<Configuration>,
 }
 
 impl Orders {
+    /// Returns a request without effect: the promotion of the leader.
+    fn no_change(&self) -> Order {
+        Order {
+            operation: PROMOTE,
+            server: self.id,
+            details: Details::default().encode(),
+            base: 0,
+        }
+    }
+
     fn order(&self, Wish { server, decides }: Wish, configuration: &Configuration) -> Order {
         let order = |operation, server, details: Details| Order {
             operation,
@@ -47,8 +61,8 @@ impl Orders {
                 };
                 order(ADD_VOTER, server, details)
             }
-            // This protocol cannot remove the leader or add an unknown server. Promoting the leader changes nothing.
-            (false, _, _) | (true, None, None) => order(PROMOTE, self.id, Details::default()),
+            // This protocol cannot remove the leader or add an unknown server.
+            (false, _, _) | (true, None, None) => self.no_change(),
         }
     }
 }
@@ -61,13 +75,20 @@ impl MappingMacro for Orders {
     type Write = Order;
 
     fn read(&mut self, section: &mut Section, (): &()) -> StepResult<Order> {
-        match self.orders.read(section, &()) {
+        match self.confirmed.read(section, &()) {
+            Err(Abort::Retry) => {}
+            other => return other,
+        }
+
+        let order = match self.orders.read(section, &()) {
             Err(Abort::Retry) => {
                 let wish = self.wishes.read(section, &())?;
-                Ok(self.order(wish, self.configuration.get(section)))
+                self.order(wish, self.configuration.get(section))
             }
-            other => other,
-        }
+            other => other?,
+        };
+        let is_held = self.roll_call.holds(section, &order);
+        Ok(if is_held { self.no_change() } else { order })
     }
 
     fn write(&mut self, _: &mut Section, (): &(), _: Order) -> StepResult<()> {

@@ -23,6 +23,7 @@ use super::admission::{Admission, Backlog};
 use super::forbidden;
 use super::members::Details;
 use super::readmission::Readmission;
+use super::roll_call::RollCall;
 use crate::raft::{self, Configuration, Envelope, Message, NOBODY};
 use crate::settings::{ConsensusSettings, InitialMember, StorageSettings};
 use crate::topology;
@@ -202,6 +203,7 @@ pub(crate) struct InboxContext {
     pub configuration: Shared<Configuration>,
     pub settled: Shared<Configuration>,
     pub readmission: Readmission,
+    pub roll_call: RollCall,
 }
 
 /// Opens the link of server `id`, whose own addresses are in `own`.
@@ -358,6 +360,11 @@ impl MappingMacro for Inbox {
         }
 
         envelope.report_to(&self.port.followers);
+        if let Message::Propose { order, .. } = &envelope.message {
+            if self.context.roll_call.holds(section, order) {
+                return Ok(without_effect(envelope));
+            }
+        }
         Ok(envelope)
     }
 

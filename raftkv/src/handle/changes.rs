@@ -10,6 +10,7 @@ use mpcal_runtime::value::Str;
 
 use super::Handle;
 use crate::consensus::members::{self, peer_address, Details};
+use crate::consensus::roll_call::ROLL_CALL_TIMEOUT;
 use crate::raft::{
     Configuration, Order, ADD_LEARNER, ADD_VOTER, DESCRIBE, MOVE_LEADER, PROMOTE, REMOVE,
 };
@@ -257,7 +258,8 @@ impl Handle {
             .map_err(|_| ChangeError::TimedOut)?;
         let deadline = host::now() + REFUSAL_TIMEOUT;
         loop {
-            let is_last = host::now() >= deadline;
+            // A refusal must not be reported while the leader may still hold the last request.
+            let is_last = host::now() >= deadline + ROLL_CALL_TIMEOUT;
             if is_last {
                 self.read_barrier()
                     .await
@@ -275,7 +277,9 @@ impl Handle {
                     refusal
                 });
             }
-            self.order(request, &configuration);
+            if host::now() < deadline {
+                self.order(request, &configuration);
+            }
             let _ = host::timeout(RETRY_INTERVAL, settled.changed()).await;
         }
     }

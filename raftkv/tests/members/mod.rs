@@ -381,18 +381,19 @@ fn a_member_is_reached_at_its_updated_address() {
 }
 
 #[test]
-fn a_voter_is_not_removed_if_the_rest_would_have_no_quorum() {
-    scenario(|operator| async move {
-        let (leader, dead, alive) = operator.found().await;
-        operator.stop(dead).await;
-        host::sleep(SECOND).await;
-        let removal = operator
-            .handle(leader)
-            .remove_member(operator.handle(alive).id)
-            .await;
-        assert_eq!(removal, Err(ChangeError::TooFewVoters));
-        Ok(())
-    });
+fn a_voter_is_not_removed_if_the_rest_has_just_lost_its_quorum() {
+    for is_forwarded in [false, true] {
+        scenario(|operator| async move {
+            let (leader, dead, alive) = operator.found().await;
+            let server = operator.handle(if is_forwarded { alive } else { leader });
+            operator.stop(dead).await;
+
+            let removal = server.remove_member(operator.handle(alive).id).await;
+            assert_eq!(removal, Err(ChangeError::TooFewVoters));
+            server.run(put("key")).await?;
+            Ok(())
+        });
+    }
 }
 
 #[test]
