@@ -23,6 +23,7 @@ mod snapshot;
 mod storage;
 mod transaction;
 mod watch;
+mod write_window;
 
 pub use self::auth::bootstrap_password;
 pub(crate) use self::auth::AuthState;
@@ -40,8 +41,8 @@ use self::api::ResponseHeader;
 use self::contenders::Departures;
 use self::lease::Relay;
 use self::port::Port;
+use self::write_window::WriteWindow;
 use crate::client::Client;
-pub(crate) use crate::consensus::sessions::COMMAND_TIMEOUT;
 use crate::handle::Handle;
 use crate::network::UNRESOLVED;
 use crate::settings::{ClientListener, ConsensusSettings, Settings};
@@ -89,6 +90,7 @@ struct EtcdService {
     /// The semaphore that limits this server to `max_pending_requests` concurrent commands. A command that
     /// gets no permit is rejected.
     command_permits: Arc<Semaphore>,
+    window: Arc<WriteWindow>,
     handle: Handle,
     settings: Arc<Settings>,
     auth: Arc<AuthState>,
@@ -180,6 +182,7 @@ impl EtcdGateway {
             )),
             settings: Arc::new(settings.clone()),
             auth: Arc::default(),
+            window: Arc::new(WriteWindow::new()),
             handle,
             watches: Arc::new(watch::Dispatcher::new(state.clone())),
             state,
@@ -191,6 +194,9 @@ impl EtcdGateway {
         tasks.spawn(host::task(service.watches.clone().run()));
         tasks.spawn(host::task(service.clone().report_exposure()));
         tasks.spawn(host::task(service.clone().log_applied_changes()));
+        let window = service.window.clone();
+        let server = service.handle.clone();
+        tasks.spawn(host::task(async move { window.reclaim(&server).await }));
         if is_first {
             tasks.spawn(host::task(corruption::run(service.clone())));
         }

@@ -256,7 +256,10 @@ impl EtcdService {
             .try_acquire()
             .map_err(|_| TOO_MANY_REQUESTS)?;
         self.guarded(command, |command| async {
-            Ok(self.handle.run(command).await?)
+            let place = self.window.enter(command.size).await?;
+            let outcome = self.handle.run(command).await?;
+            place.complete();
+            Ok(outcome)
         })
         .await
     }
