@@ -27,7 +27,7 @@ use crate::consensus::roll_call::RollCall;
 use crate::consensus::sessions::Sessions;
 use crate::consensus::timer::ElectionTimer;
 use crate::consensus::unexpected_id::IdCheck;
-use crate::consensus::{join, pacemaker, probes, progress};
+use crate::consensus::{join, keepalive, pacemaker, probes, progress};
 use crate::defaults;
 use crate::etcd::EtcdGateway;
 use crate::gateway::{Gateway, GatewayContext};
@@ -159,6 +159,7 @@ impl Server {
             beat.clone(),
         );
         let context = InboxContext {
+            timer: timer.clone(),
             roll_call: roll_call.clone(),
             leader: leader.clone(),
             configuration: configuration.clone(),
@@ -228,6 +229,13 @@ impl Server {
         tasks.spawn(linger);
         tasks.spawn(confirm_changes);
         tasks.spawn(pacemaker::start(id, &port, &leader, &timer)?);
+        tasks.spawn(keepalive::start(
+            id,
+            &port,
+            &inbox,
+            data.term.clone(),
+            settings.election_timeout,
+        )?);
         tasks.spawn(probes::start(id, &port, configuration.clone())?);
         tasks.spawn(trigger_early_heartbeats(handle.clone(), beat));
         tasks.spawn(port.clone().follow(configuration.clone()));

@@ -10,6 +10,7 @@ pub(crate) mod data_directory;
 pub(crate) mod fate;
 pub(crate) mod heartbeat;
 pub(crate) mod join;
+pub(crate) mod keepalive;
 pub(crate) mod members;
 mod migration;
 mod new_cluster;

@@ -24,6 +24,7 @@ use super::forbidden;
 use super::members::Details;
 use super::readmission::Readmission;
 use super::roll_call::RollCall;
+use super::timer::ElectionTimer;
 use crate::raft::{self, Configuration, Envelope, Message, NOBODY};
 use crate::settings::{ConsensusSettings, InitialMember, StorageSettings};
 use crate::topology;
@@ -188,9 +189,9 @@ pub(super) type Packet = (Str, Str, Envelope);
 /// The receiving end of the link between the servers. Each sender's messages arrive in order, except that later
 /// messages overtake a snapshot.
 pub(crate) struct Inbox {
-    mailboxes: Mailboxes<i64, Packet>,
+    pub(super) mailboxes: Mailboxes<i64, Packet>,
     port: PeerPort,
-    context: InboxContext,
+    pub(super) context: InboxContext,
     warned: Option<Instant>,
     pub backlog: Backlog,
     /// The reason why the server must stop, once a background task has found one. The next read fails with it.
@@ -202,6 +203,7 @@ pub(crate) struct InboxContext {
     pub leader: Shared<i64>,
     pub configuration: Shared<Configuration>,
     pub settled: Shared<Configuration>,
+    pub timer: ElectionTimer,
     pub readmission: Readmission,
     pub roll_call: RollCall,
 }
@@ -360,6 +362,9 @@ impl MappingMacro for Inbox {
         }
 
         envelope.report_to(&self.port.followers);
+        if matches!(envelope.message, Message::Appended { .. }) {
+            self.context.timer.observe_response(from);
+        }
         if let Message::Propose { order, .. } = &envelope.message {
             if self.context.roll_call.holds(section, order) {
                 return Ok(without_effect(envelope));

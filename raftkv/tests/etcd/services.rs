@@ -1,6 +1,7 @@
 //! Tests of leases, locks, elections and backups. All but the backups run in the simulator, and so in simulated time.
 
 mod backups;
+mod congestion;
 mod isolation;
 mod leases;
 mod locks;

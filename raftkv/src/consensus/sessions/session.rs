@@ -28,6 +28,8 @@ const RETRY_TIMEOUT: std::ops::Range<Duration> =
     Duration::from_millis(500)..Duration::from_millis(1000);
 /// The factor up to which that timeout doubles with each expiry, because resending adds to a slow leader's backlog.
 const MAX_BACKOFF: u32 = 4;
+/// The size of a command for which that factor starts one higher, in bytes.
+const BACKOFF_BYTES: i64 = 128 << 10;
 /// The number of replies that can wait for a session, which gets several only if it has resent its request.
 const MAX_REPLIES: usize = 16;
 
@@ -131,7 +133,8 @@ impl Session {
 
     /// Sets the command that [`finish`](Self::finish) runs.
     pub(super) fn begin(&mut self, command: Command) {
-        self.backoff = 1;
+        // On a slow link, a large command may still be under way, and each copy would be replicated again.
+        self.backoff = (1 + command.size / BACKOFF_BYTES).clamp(1, MAX_BACKOFF.into()) as u32;
         self.mailbox.slots.lock().command = Some(command);
     }
 
