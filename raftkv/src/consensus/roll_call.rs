@@ -3,8 +3,12 @@
 //! The model takes a voter for alive until it misses a whole quorum check. A removal in that time could leave a
 //! configuration that can never commit. The leader therefore holds each removal and promotion back, until a majority of
 //! the new voters has answered since it arrived. The model lets any request be late or lost.
+//!
+//! A request that names its base configuration is repeated by its sender. The roll call only approves the next
+//! repetition, so that nothing changes after the sender has reported a refusal.
 
 use std::future::Future;
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::{stream, StreamExt};
@@ -12,12 +16,16 @@ use mpcal_raft::parts::followers::Followers;
 use mpcal_runtime::host;
 use mpcal_runtime::resource::{input, Input, InputSender, Shared};
 use mpcal_runtime::Section;
+use parking_lot::Mutex;
 use tokio::sync::mpsc;
+use tokio::time::Instant;
 
 use crate::raft::{Configuration, Order, PROMOTE, REMOVE};
 
 /// The longest time for which a request is held back. It is then dropped.
-pub(crate) const ROLL_CALL_TIMEOUT: Duration = Duration::from_secs(1);
+const ROLL_CALL_TIMEOUT: Duration = Duration::from_secs(1);
+/// The time for which an approval holds.
+const APPROVAL_TIME: Duration = Duration::from_millis(500);
 /// The number of requests that can be held back.
 const CAPACITY: usize = 64;
 /// The interval at which the leader looks for answers.
@@ -31,8 +39,16 @@ pub(crate) struct RollCall {
     id: i64,
     leader: Shared<i64>,
     configuration: Shared<Configuration>,
-    /// The queue of requests, each with the voters that it would leave.
-    held: mpsc::Sender<(Order, Vec<i64>)>,
+    held: mpsc::Sender<HeldOrder>,
+    /// The request that was approved last, and the time of its approval.
+    approved: Arc<Mutex<Option<(Order, Instant)>>>,
+}
+
+struct HeldOrder {
+    order: Order,
+    /// The voters after the change.
+    voters: Vec<i64>,
+    is_repeated: bool,
 }
 
 impl RollCall {
@@ -44,16 +60,30 @@ impl RollCall {
         followers: Followers,
         beat: InputSender<bool>,
     ) -> (Self, Input<Order>, impl Future<Output = ()>) {
-        let (held, mut queue) = mpsc::channel::<(Order, Vec<i64>)>(CAPACITY);
+        let (held, mut queue) = mpsc::channel::<HeldOrder>(CAPACITY);
         let (pass, passed) = input(1);
+        let approved = Arc::new(Mutex::new(None));
+        let entrance = Self {
+            id,
+            leader,
+            configuration,
+            held,
+            approved: approved.clone(),
+        };
+
         let task = async move {
-            let (followers, beat, pass) = (&followers, &beat, &pass);
+            let (followers, beat, pass, approved) = (&followers, &beat, &pass, &approved);
             let requests = stream::poll_fn(|context| queue.poll_recv(context));
             requests
-                .for_each_concurrent(CAPACITY, |(order, voters)| async move {
+                .for_each_concurrent(CAPACITY, |held| async move {
+                    let voters = held.voters;
                     let call = async {
                         majority_answers(id, &voters, followers, beat).await;
-                        pass.send(order).await;
+                        if held.is_repeated {
+                            *approved.lock() = Some((held.order, host::now()));
+                        } else {
+                            pass.send(held.order).await;
+                        }
                     };
                     if host::timeout(ROLL_CALL_TIMEOUT, call).await.is_err() {
                         tracing::debug!("dropping a change: no majority of {voters:x?} answers");
@@ -61,21 +91,16 @@ impl RollCall {
                 })
                 .await;
         };
-        (
-            Self {
-                id,
-                leader,
-                configuration,
-                held,
-            },
-            passed,
-            task,
-        )
+        (entrance, passed, task)
     }
 
     /// Returns `true` if `order` is held back, in which case the model must not receive it now.
     pub(super) fn holds(&self, section: &mut Section, order: &Order) -> bool {
-        if *self.leader.get(section) != self.id {
+        let is_approved =
+            self.approved.lock().as_ref().is_some_and(|(approved, at)| {
+                approved == order && host::now() - *at < APPROVAL_TIME
+            });
+        if is_approved || *self.leader.get(section) != self.id {
             return false;
         }
 
@@ -89,11 +114,16 @@ impl RollCall {
 
         // The answers hold only for these voters. The base also keeps a repeated step from acting twice.
         if [0, configuration.index].contains(&order.base) {
+            let is_repeated = order.base != 0;
             let order = Order {
                 base: configuration.index,
                 ..order.clone()
             };
-            let _ = self.held.try_send((order, voters));
+            let _ = self.held.try_send(HeldOrder {
+                order,
+                voters,
+                is_repeated,
+            });
         }
         true
     }

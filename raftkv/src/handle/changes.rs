@@ -10,7 +10,6 @@ use mpcal_runtime::value::Str;
 
 use super::Handle;
 use crate::consensus::members::{self, peer_address, Details};
-use crate::consensus::roll_call::ROLL_CALL_TIMEOUT;
 use crate::raft::{
     Configuration, Order, ADD_LEARNER, ADD_VOTER, DESCRIBE, MOVE_LEADER, PROMOTE, REMOVE,
 };
@@ -258,8 +257,7 @@ impl Handle {
             .map_err(|_| ChangeError::TimedOut)?;
         let deadline = host::now() + REFUSAL_TIMEOUT;
         loop {
-            // A refusal must not be reported while the leader may still hold the last request.
-            let is_last = host::now() >= deadline + ROLL_CALL_TIMEOUT;
+            let is_last = host::now() >= deadline;
             if is_last {
                 self.read_barrier()
                     .await
@@ -277,9 +275,7 @@ impl Handle {
                     refusal
                 });
             }
-            if host::now() < deadline {
-                self.order(request, &configuration);
-            }
+            self.order(request, &configuration);
             let _ = host::timeout(RETRY_INTERVAL, settled.changed()).await;
         }
     }
