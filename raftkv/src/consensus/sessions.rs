@@ -40,6 +40,8 @@ pub(crate) struct Sessions {
     /// The callers that wait for the next read index.
     readers: Mutex<Vec<oneshot::Sender<()>>>,
     has_readers: Notify,
+    /// The time that the last successful write took.
+    write_latency: Mutex<Duration>,
     failed_proposals: Counter,
 }
 
@@ -79,6 +81,7 @@ impl Sessions {
             idle,
             readers,
             has_readers: Notify::new(),
+            write_latency: Mutex::default(),
             failed_proposals,
         }
     }
@@ -104,15 +107,27 @@ impl Sessions {
     /// Runs `command` at most once, and returns its outcome after this server has applied it.
     pub(crate) async fn run(&self, command: Command) -> Result<Outcome, Error> {
         let mut proposal = Proposal((!command.reads).then_some(&self.failed_proposals));
-        let deadline = host::now() + COMMAND_TIMEOUT;
+        let start = host::now();
+        let deadline = start + COMMAND_TIMEOUT;
         let idle = self.idle.lock().pop();
         let mut routed = match idle {
             Some(routed) => routed,
             None if command.reads => self.open()?,
             None => self.open_for_writes(deadline).await?,
         };
-        routed.session.begin(command);
+
+        let is_write = !command.reads;
+        let latency = if is_write {
+            *self.write_latency.lock()
+        } else {
+            Duration::ZERO
+        };
+        routed.session.begin(command, latency);
         let outcome = routed.session.finish(&self.requests, deadline).await?;
+        if is_write {
+            *self.write_latency.lock() = host::now().saturating_duration_since(start);
+        }
+
         self.idle.lock().push(routed);
         proposal.0.take_if(|_| outcome.is_some());
         outcome.ok_or(Error::Forgotten)
@@ -171,7 +186,7 @@ impl Sessions {
     /// for an evicted one.
     async fn open_for_writes(&self, deadline: Instant) -> Result<RoutedSession, Error> {
         let mut routed = self.open()?;
-        routed.session.begin(store::empty_read());
+        routed.session.begin(store::empty_read(), Duration::ZERO);
         routed.session.finish(&self.requests, deadline).await?;
         Ok(routed)
     }

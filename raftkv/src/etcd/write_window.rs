@@ -16,13 +16,13 @@ use super::error::{EtcdError, TOO_MANY_REQUESTS};
 use crate::handle::Handle;
 
 /// The smallest window, in units.
-const MIN_SIZE: u32 = 32;
-const INITIAL_SIZE: u32 = 256;
+const MIN_SIZE: u32 = 8;
+const INITIAL_SIZE: u32 = 64;
 const MAX_SIZE: u32 = 1024;
 /// A write takes one unit, and another for each multiple of this size.
 const UNIT_BYTES: i64 = 64 << 10;
-/// The time from which a write counts as slow. Sessions begin to resend their writes then.
-const TARGET_LATENCY: Duration = Duration::from_millis(500);
+/// The time from which a write counts as slow.
+const TARGET_LATENCY: Duration = Duration::from_secs(1);
 /// The longest wait for the window.
 const BURST_WAIT: Duration = Duration::from_secs(2);
 /// The longest wait while the server is overloaded.

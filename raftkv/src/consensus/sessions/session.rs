@@ -131,10 +131,12 @@ impl Session {
         })
     }
 
-    /// Sets the command that [`finish`](Self::finish) runs.
-    pub(super) fn begin(&mut self, command: Command) {
-        // On a slow link, a large command may still be under way, and each copy would be replicated again.
-        self.backoff = (1 + command.size / BACKOFF_BYTES).clamp(1, MAX_BACKOFF.into()) as u32;
+    /// Sets the command that [`finish`](Self::finish) runs. `latency` is the time that it is expected to take.
+    pub(super) fn begin(&mut self, command: Command, latency: Duration) {
+        // A command that is merely slow should not be resent, because each copy is replicated again.
+        let for_size = command.size / BACKOFF_BYTES;
+        let for_load = (2 * latency).div_duration_f64(self.retry_timeout) as i64;
+        self.backoff = (1 + for_size.max(for_load)).clamp(1, MAX_BACKOFF.into()) as u32;
         self.mailbox.slots.lock().command = Some(command);
     }
 

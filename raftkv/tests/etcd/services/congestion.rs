@@ -41,7 +41,7 @@ fn excess_writes_are_refused_early_and_have_no_effect() {
 
         servers.until(2.1).await;
         let burst =
-            (0..300_u16).map(|key| async move { client.put(&key.to_be_bytes(), b"", 0).await });
+            (0..80_u16).map(|key| async move { client.put(&key.to_be_bytes(), b"", 0).await });
         let late = async {
             servers.until(4.5).await;
             host::timeout(SECOND / 5, client.put(b"late", b"", 0)).await
@@ -49,8 +49,8 @@ fn excess_writes_are_refused_early_and_have_no_effect() {
         let (burst, late) = tokio::join!(join_all(burst), late);
 
         assert_eq!(refusal(late?), Some(()));
-        assert_eq!(burst.into_iter().filter_map(refusal).count(), 300 - 256);
-        assert_eq!(client.keys().await?.len(), 256);
+        assert_eq!(burst.into_iter().filter_map(refusal).count(), 80 - 64);
+        assert_eq!(client.keys().await?.len(), 64);
         client.put(b"afterwards", b"", 0).await?;
         Ok(())
     });
