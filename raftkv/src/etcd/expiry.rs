@@ -42,7 +42,7 @@ const PRECISION: Duration = Duration::from_millis(100);
 const SEARCH_PAUSE: Duration = Duration::from_micros(5);
 /// The longest time for which the leader sleeps.
 const MAX_SLEEP: Duration = Duration::from_secs(3600);
-/// The maximum number of `Expire` commands in flight, and of `Renew` commands for one batch of queries.
+/// The maximum number of `Expire` commands in flight, and of `Renew` commands.
 const MAX_COMMANDS: usize = 256;
 /// The shortest interval between two checkpoints.
 const CHECKPOINT_INTERVAL: Duration = Duration::from_millis(500);
@@ -58,6 +58,9 @@ pub(super) struct Timekeeper {
     running: Mutex<Option<(i64, Clocks)>>,
     /// A signal that a query is waiting for the clocks to start.
     queried: Notify,
+    /// The leases whose renewal waits for a log entry.
+    unlogged: Mutex<BTreeSet<i64>>,
+    has_unlogged: Notify,
 }
 
 impl Timekeeper {
@@ -67,6 +70,8 @@ impl Timekeeper {
             state,
             running: Mutex::default(),
             queried: Notify::new(),
+            unlogged: Mutex::default(),
+            has_unlogged: Notify::new(),
         }
     }
 
@@ -76,7 +81,6 @@ impl Timekeeper {
         if self.leads(term) {
             // Renew at once too, so that the time for the confirmation does not count against the leases.
             self.evaluate(term, queries);
-            self.log_renewals(queries).await;
             if self.confirm(term).await {
                 return self.evaluate(term, queries);
             }
@@ -84,24 +88,23 @@ impl Timekeeper {
         vec![Answer::Undecided; queries.len()]
     }
 
-    /// Outdates the checkpoint's records of the leases that `queries` renew. If that fails, the query stays undecided.
-    async fn log_renewals(&self, queries: &[Query]) {
-        let leases: Option<BTreeSet<i64>> = self.with_clocks(|clocks, _, _| {
-            let recorded = queries.iter().filter_map(|query| match *query {
-                Query::Renew(id) => clocks.needs_logged_renewal(id).then_some(id),
-                Query::Inspect(_) => None,
-            });
-            recorded.collect()
-        });
-
-        stream::iter(leases.unwrap_or_default())
-            .for_each_concurrent(MAX_COMMANDS, |lease| async move {
-                let _ = self
-                    .handle
-                    .run(store::single(Action::Renew { lease }))
-                    .await;
-            })
-            .await;
+    /// Outdates the checkpoint's records of the leases that clients want to renew. Their queries stay undecided
+    /// meanwhile, so that other renewals do not wait for the disk. Never returns.
+    async fn log_renewals(&self) {
+        loop {
+            self.has_unlogged.notified().await;
+            let leases = self.unlogged.lock().clone();
+            stream::iter(leases)
+                .for_each_concurrent(MAX_COMMANDS, |lease| async move {
+                    // If this fails, the repeated query asks for it again.
+                    let _ = self
+                        .handle
+                        .run(store::single(Action::Renew { lease }))
+                        .await;
+                    self.unlogged.lock().remove(&lease);
+                })
+                .await;
+        }
     }
 
     fn evaluate(&self, term: i64, queries: &[Query]) -> Vec<Answer> {
@@ -119,7 +122,11 @@ impl Timekeeper {
             };
             let remaining = match (&mut clocks, query) {
                 (Some(clocks), Query::Renew(_)) => {
-                    clocks.renew(id, lease, now).then_some(lease.ttl)
+                    let is_renewed = clocks.renew(id, lease, now);
+                    if clocks.needs_logged_renewal(id) && self.unlogged.lock().insert(id) {
+                        self.has_unlogged.notify_one();
+                    }
+                    is_renewed.then_some(lease.ttl)
                 }
                 (Some(clocks), Query::Inspect(_)) => {
                     Some(clocks.remaining(id, lease, now).as_secs() as i64)
@@ -176,6 +183,7 @@ impl Timekeeper {
                     biased;
                     () = self.expire_overdue(term, epoch) => {}
                     () = self.save_checkpoints(epoch) => {}
+                    () = self.log_renewals() => {}
                 }
                 *self.running.lock() = None;
             }
@@ -184,6 +192,8 @@ impl Timekeeper {
     }
 
     fn resume_clocks(&self, term: i64, epoch: i64) {
+        self.unlogged.lock().clear();
+
         let store = self.state.now();
         let clocks = Clocks::resume(&checkpoint::load(&store, epoch), &store.leases, host::now());
         *self.running.lock() = Some((term, clocks));

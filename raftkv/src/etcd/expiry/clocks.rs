@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use super::checkpoint::Record;
 use crate::raft::Lease;
 
-/// The maximum number of leases in a checkpoint. It also bounds the renewals that need a log entry after an election.
+/// The maximum number of leases in a checkpoint.
 const MAX_RECORDS: usize = 10_000;
 /// The number of checkpoints in the life of a lease that is not renewed, under a stable leader.
 const CHECKPOINTS_PER_TTL: u32 = 20;
