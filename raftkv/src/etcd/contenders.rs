@@ -259,6 +259,6 @@ impl EtcdService {
 fn is_transient(status: &Status) -> bool {
     matches!(
         status.code(),
-        tonic::Code::Unavailable | tonic::Code::ResourceExhausted
+        tonic::Code::Unavailable | tonic::Code::ResourceExhausted | tonic::Code::DataLoss
     )
 }

@@ -19,6 +19,8 @@ use crate::store::CORRUPT_ALARM;
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The size of the keys for which a member gets another second, in bytes.
 const BYTES_PER_SECOND: u64 = 16 << 20;
+/// The delay between two attempts to raise an alarm.
+const RETRY_DELAY: Duration = Duration::from_millis(500);
 /// The member id in an alarm that cannot be attributed to a member.
 const WHOLE_CLUSTER: u64 = 0;
 
@@ -103,8 +105,13 @@ async fn compare(service: &EtcdService, rpc: &HashRpc) {
             "the members' keys differ at revision {revision} ({digests:x?}), so the cluster refuses writes: replace \
              each member that differs from the majority, or restore a backup, then run `etcdctl alarm disarm`"
         );
-        // If this fails, the next comparison tries again.
-        let _ = service.set_alarm(CORRUPT_ALARM, member, true).await;
+        while service
+            .set_alarm(CORRUPT_ALARM, member, true)
+            .await
+            .is_err()
+        {
+            host::sleep(RETRY_DELAY).await;
+        }
     }
 }
 

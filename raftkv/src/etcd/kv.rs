@@ -256,6 +256,19 @@ impl EtcdService {
             .try_acquire()
             .map_err(|_| TOO_MANY_REQUESTS)?;
         self.guarded(command, |command| async {
+            // An operator must be able to manage users, alarms and the history of an overloaded cluster.
+            if matches!(
+                command.then.iter().next(),
+                Some(
+                    Action::SetMeta { .. }
+                        | Action::DeleteMeta { .. }
+                        | Action::Configure { .. }
+                        | Action::Compact { .. }
+                )
+            ) {
+                return Ok(self.handle.run(command).await?);
+            }
+
             let place = self.window.enter(command.size).await?;
             let outcome = self.handle.run(command).await?;
             place.complete();

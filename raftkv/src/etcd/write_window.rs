@@ -21,7 +21,7 @@ const INITIAL_SIZE: u32 = 64;
 const MAX_SIZE: u32 = 1024;
 /// A write takes one unit, and another for each multiple of this size.
 const UNIT_BYTES: i64 = 64 << 10;
-/// The time from which a write counts as slow.
+/// The time from which a write counts as slow, unless the disks or links are always slow.
 const TARGET_LATENCY: Duration = Duration::from_secs(1);
 /// The longest wait for the window.
 const BURST_WAIT: Duration = Duration::from_secs(2);
@@ -39,6 +39,8 @@ pub(super) struct WriteWindow {
 
 struct State {
     size: u32,
+    /// The shortest time that a write has taken.
+    base_latency: Duration,
     /// The end of the last wait in vain.
     shed_at: Option<Instant>,
     /// The units of the writes that ended without an outcome, and may still be in the leader's queue.
@@ -67,6 +69,7 @@ impl WriteWindow {
             free_units: Semaphore::new(INITIAL_SIZE as usize),
             state: Mutex::new(State {
                 size: INITIAL_SIZE,
+                base_latency: TARGET_LATENCY,
                 shed_at: None,
                 abandoned_units: 0,
             }),
@@ -128,7 +131,18 @@ impl Drop for Place<'_> {
         let now = host::now();
         let elapsed = now.saturating_duration_since(self.since);
         let mut state = self.window.state.lock();
-        let shrinkage = self.units.min(state.size - MIN_SIZE);
+        if matches!(self.stage, Stage::Completed) {
+            state.base_latency = state.base_latency.min(elapsed);
+        }
+        let target = TARGET_LATENCY.max(4 * state.base_latency);
+
+        // A window that is mostly empty is not the cause of a delay.
+        let is_busy = self.window.free_units.available_permits() <= state.size as usize / 2;
+        let shrinkage = if is_busy {
+            self.units.min(state.size - MIN_SIZE)
+        } else {
+            0
+        };
 
         match self.stage {
             // A caller whose own deadline ends the wait also shows that the queue is too long.
@@ -139,7 +153,7 @@ impl Drop for Place<'_> {
                 state.abandoned_units += self.units - shrinkage;
                 self.window.has_abandoned.notify_one();
             }
-            Stage::Completed if elapsed >= TARGET_LATENCY => {
+            Stage::Completed if elapsed >= target => {
                 state.size -= shrinkage;
                 self.window
                     .free_units
@@ -147,8 +161,7 @@ impl Drop for Place<'_> {
             }
             Stage::Completed => {
                 // The window can double before the effect shows, so it stops growing at half of the target.
-                let grows =
-                    self.has_waited && elapsed < TARGET_LATENCY / 2 && state.size < MAX_SIZE;
+                let grows = self.has_waited && elapsed < target / 2 && state.size < MAX_SIZE;
                 let growth = u32::from(grows);
                 state.size += growth;
                 self.window
