@@ -119,7 +119,8 @@ fn an_isolated_leader_renews_nothing_and_its_successor_continues() {
             ));
             servers.until(6.9).await;
             assert_eq!(other.keys().await?, ["key"]);
-            servers.until(8.5).await;
+            // With its full TTL from the election on, the lease would still exist.
+            servers.until(9.1).await;
             assert_eq!(other.keys().await?.len(), 0);
             Ok(())
         },
