@@ -36,6 +36,7 @@ pub(crate) fn start(
             cluster: current.cluster,
             term: term.load(),
             leader: leader.load(),
+            members: current.members.keys().collect(),
             voters: current.voters,
             timer: timer.clone(),
         }]
