@@ -172,7 +172,8 @@ fn auditor(
 
 /// Waits for the audits to finish, then stops the archetypes that move money.
 async fn finish(mut auditors: Node, mut movers: Node, audits: i64) {
-    let limit = Duration::from_secs(10)
+    // The limit detects starvation, not slowness: the movers keep every core busy.
+    let limit = Duration::from_secs(120)
         + TIME_PER_AUDIT * u32::try_from(audits).expect("the audit count fits in a u32");
     timeout(limit, auditors.join())
         .await

@@ -461,14 +461,16 @@ async fn small_outbox_is_acknowledged_promptly() {
         ..MailboxConfig::default()
     };
     let receiver = receiver(&config).await;
-    let start = Instant::now();
     let (_links, _node) = sender(receiver.address, 1, 400, &config);
-    receiver.expect(1..=400).await;
-    assert!(
-        start.elapsed() < Duration::from_millis(1500),
-        "{:?}",
-        start.elapsed()
-    );
+
+    // The delay would slow every batch, whereas a busy machine slows only some.
+    let mut fastest = Duration::MAX;
+    for first in (1..=400).step_by(10) {
+        let start = Instant::now();
+        receiver.expect(first..=first + 9).await;
+        fastest = fastest.min(start.elapsed());
+    }
+    assert!(fastest < Duration::from_millis(30), "{fastest:?}");
 }
 
 /// A reply reuses the connection on which the request arrived.

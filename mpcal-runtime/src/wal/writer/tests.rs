@@ -6,6 +6,7 @@
 )]
 
 use std::sync::atomic::{AtomicBool, AtomicUsize};
+use std::sync::mpsc;
 
 use parking_lot::Mutex;
 use tokio::time::{sleep, timeout};
@@ -17,7 +18,7 @@ use crate::wal::{AppendOnly, LogContents, Storage};
 use crate::{MappingMacro, Node};
 
 /// The timeout for every wait in these tests.
-const TIMEOUT: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A fake disk with a configurable flush latency. It counts the writer thread's flushes and inline flushes separately.
 #[derive(Clone, Default)]
@@ -25,7 +26,10 @@ struct LatencyDisk {
     by_thread: Arc<AtomicUsize>,
     inline: Arc<AtomicUsize>,
     latency: Arc<Mutex<Duration>>,
+    /// If `true`, the next inline flush fails.
     fails: Arc<AtomicBool>,
+    /// If set, the next inline flush stalls until this channel delivers, and fails if it never does.
+    stall: Arc<Mutex<Option<mpsc::Receiver<()>>>>,
 }
 
 impl Storage for LatencyDisk {
@@ -44,6 +48,14 @@ impl Storage for LatencyDisk {
         let latency = *self.latency.lock();
         if !latency.is_zero() {
             std::thread::sleep(latency);
+        }
+        if is_thread {
+            return Ok(());
+        }
+
+        let stall = self.stall.lock().take();
+        if let Some(stall) = stall {
+            stall.recv_timeout(TIMEOUT).map_err(io::Error::other)?;
         }
         if self.fails.load(Ordering::SeqCst) {
             return Err(io::Error::other("the disk is broken"));
@@ -97,24 +109,30 @@ impl EchoServer {
     }
 }
 
+/// Lets the archetype and the writer thread go idle before another request, and fails after `TIMEOUT` from `start`.
+///
+/// Preemption, or another test's permit to block, can leave any flush to the writer thread. The tests therefore repeat
+/// their requests until enough flushes were inline, and assert no proportion.
+async fn pause(start: Instant) {
+    assert!(start.elapsed() < TIMEOUT, "too few flushes were inline");
+    sleep(Duration::from_millis(3)).await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_idle_archetype_flushes_inline() {
-    // On a busy machine, preemption can leave many flushes of one attempt to the writer thread.
-    let mut counts = Vec::new();
-    for _ in 0..10 {
-        let disk = LatencyDisk::default();
-        let server = EchoServer::start(&disk);
-        for request in 0..100 {
-            server.round_trip(request).await;
-        }
+    let disk = LatencyDisk::default();
+    let server = EchoServer::start(&disk);
+    let start = Instant::now();
 
-        let (_, inline) = disk.counts();
-        if inline > 50 {
-            return;
-        }
-        counts.push(inline);
+    let mut streak = 0;
+    while streak < 10 {
+        pause(start).await;
+        let (_, before) = disk.counts();
+        server.round_trip(streak).await;
+
+        let was_inline = disk.counts().1 > before;
+        streak = if was_inline { streak + 1 } else { 0 };
     }
-    panic!("only {counts:?} of 100 flushes were inline");
 }
 
 #[tokio::test]
@@ -138,72 +156,59 @@ async fn a_slow_disk_is_flushed_by_the_writer_thread() {
     assert_eq!(disk.counts(), (50, 0));
 }
 
-/// Checks that a slow inline flush barely delays other tasks that wait for sockets or timers. This must hold even if
-/// the flush blocks the worker thread that was running tokio's I/O and timer driver.
+/// Checks that timers fire during a stalled inline flush, even if the flush blocks the worker thread that was running
+/// tokio's I/O and timer driver.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn other_tasks_run_while_the_disk_stalls() {
-    const STALL: Duration = Duration::from_millis(150);
     let disk = LatencyDisk::default();
     let EchoServer {
         node: _node,
         requests,
         answers,
     } = EchoServer::start(&disk);
+
     let client = async move {
-        let mut inline = 0;
-        let mut longest = Duration::ZERO;
-        for request in 0..45 {
-            let other = tokio::spawn(async {
-                let start = Instant::now();
+        let start = Instant::now();
+        while disk.counts().1 < 15 {
+            let (release, stall) = mpsc::channel();
+            *disk.stall.lock() = Some(stall);
+            let timer = tokio::spawn(async move {
                 sleep(Duration::from_millis(6)).await;
-                start.elapsed()
+                release.send(()).expect("the disk keeps the receiver");
             });
+
             // The thread that drives the timers goes on to run the archetype, which leaves the timers without a driver.
-            sleep(Duration::from_millis(3)).await;
-            // Two fast flushes precede each stall, so that the stalling flush runs inline.
-            let stalls = request % 3 == 2;
-            *disk.latency.lock() = if stalls { STALL } else { Duration::ZERO };
-            let (_, before) = disk.counts();
-            requests.send(request).await;
-            assert_eq!(timeout(TIMEOUT, answers.receive()).await, Ok(request));
-            longest = longest.max(other.await.expect("the timer task finishes"));
-            inline += if stalls { disk.counts().1 - before } else { 0 };
+            pause(start).await;
+            requests.send(0).await;
+            assert_eq!(timeout(TIMEOUT, answers.receive()).await, Ok(0));
+            timer.await.expect("the timer task finishes");
         }
-        (inline, longest)
     };
-    let (inline, longest) = tokio::spawn(client).await.expect("the client finishes");
-    assert!(
-        inline > 5,
-        "only {inline} of 15 stalled flushes were inline"
-    );
-    assert!(longest < STALL / 2, "other tasks waited for {longest:?}");
+    tokio::spawn(client).await.expect("the client finishes");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_failed_inline_flush_stops_the_node() {
-    let mut inline = 0;
-    // Repeat, because on a busy machine a flush may seem slow, and the writer thread then does the next one.
-    for _ in 0..10 {
-        let disk = LatencyDisk::default();
-        let mut server = EchoServer::start(&disk);
-        for request in 0..20 {
-            server.round_trip(request).await;
+    let disk = LatencyDisk::default();
+    disk.fails.store(true, Ordering::SeqCst);
+    let mut server = EchoServer::start(&disk);
+
+    let start = Instant::now();
+    let client = async {
+        while disk.counts().1 == 0 {
+            pause(start).await;
+            server.requests.send(0).await;
+            server.answers.receive().await;
         }
-        disk.fails.store(true, Ordering::SeqCst);
-        let (_, before) = disk.counts();
-        server.requests.send(20).await;
-        let ended = timeout(TIMEOUT, server.node.join())
-            .await
-            .expect("the node stops")
-            .expect_err("the disk has failed");
-        assert!(ended.to_string().contains("the disk is broken"), "{ended}");
-        assert!(
-            server.answers.try_receive().is_none(),
-            "a request was answered before it was on disk"
-        );
-        inline += disk.counts().1 - before;
-    }
-    assert!(inline > 0, "none of the failed flushes was inline");
+    };
+    let ended = tokio::select! {
+        () = client => panic!("a request was answered before it was on disk"),
+        ended = timeout(TIMEOUT, server.node.join()) => ended.expect("the node stops"),
+    };
+
+    let error = ended.expect_err("the disk has failed");
+    assert!(error.to_string().contains("the disk is broken"), "{error}");
+    assert_eq!(server.answers.try_receive(), None);
 }
 
 /// Checks that a task does not flush inline once the log has failed or is closed, even if the storage is still open.
