@@ -329,7 +329,10 @@ impl Verdict {
             let _ = writeln!(text, "renamed: `{old}` to `{new}`, as in `{subject}`");
         }
         if !self.comparison.renames.is_empty() {
-            text.push('\n');
+            text.push_str(
+                "note: CRDTs and replicated variables do not convert their messages; if the program binds one to a \
+                 variable whose values or members have these types, stop all nodes for the switch\n\n",
+            );
         }
 
         for area in &self.areas {
