@@ -30,7 +30,7 @@ pub use value::delta;
 pub use value::dynamic::{Address, Value};
 pub use value::function::Function;
 #[doc(hidden)]
-pub use value::nesting::check_nesting;
+pub use value::nesting::{check_nesting, with_any_nesting};
 pub use value::opaque::{self, Bytes, Opaque};
 pub use value::schema::Schema;
 pub use value::sequence::{Seq, Slot};

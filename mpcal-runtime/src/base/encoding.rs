@@ -1,5 +1,7 @@
 //! Binary serialization of values in the postcard format, for the write-ahead log and the network.
 
+pub(crate) mod stored;
+
 use std::cell::Cell;
 use std::panic::{catch_unwind, AssertUnwindSafe};
 

@@ -16,7 +16,7 @@ use super::entry::{
 };
 use super::entry::{ALL_ENTRIES, CHUNK_BYTES, DESCRIPTOR, ENTRIES, RECORD, SEVERAL, WHOLE};
 use super::extent::{Extent, FileOffset};
-use crate::base::encoding::decode;
+use crate::base::encoding::stored::decode;
 use crate::value::delta::{Delta, DeltaSource};
 use crate::value::opaque::interning::with_interning;
 use crate::value::Data;

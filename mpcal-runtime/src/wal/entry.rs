@@ -12,7 +12,8 @@ use serde::Serialize;
 
 pub(super) use self::nested::{is_nested, parse_delta};
 use super::catalog::ChangeEmitter;
-use crate::base::encoding::{decode, decode_prefix, encode_into};
+use crate::base::encoding::stored::decode;
+use crate::base::encoding::{decode_prefix, encode_into};
 use crate::value::changes::{self, Change, Changes};
 use crate::value::delta::DeltaSource;
 use crate::value::Data;

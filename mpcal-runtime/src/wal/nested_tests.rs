@@ -588,3 +588,31 @@ async fn a_durable_archetype_logs_the_changes_of_its_variables_and_frames() {
         }
     }
 }
+
+#[tokio::test]
+async fn a_stored_value_beyond_the_nesting_limit_opens_and_migrates() {
+    let directory = tempfile::tempdir().unwrap();
+    let open = || Wal::open(directory.path().join("log"), &WalConfig::default()).unwrap();
+    let chain = (0..150).fold(Value::Int(0), |rest, _| Value::record([("rest", rest)]));
+
+    // No step can store this value, so append the entry as a step of 0.1.3 did.
+    let wal = open();
+    let mut variable = Durable::new(&wal, "chain", Value::Int(0)).unwrap();
+    let step = commit(|section| variable.write(section, &(), Value::Int(1)));
+    step.await.unwrap();
+    wal.append(&[Entry::whole(&"chain".into(), &chain)]);
+    wal.close().await.unwrap();
+    drop((variable, wal));
+
+    let wal = open();
+    let stored = Durable::new(&wal, "chain", Value::Int(0)).unwrap().load();
+    assert_eq!(stored, chain);
+    assert_eq!(decode::<Value>(&encode(&chain)), None);
+    wal.close().await.unwrap();
+    drop(wal);
+
+    let wal = open();
+    let is_whole = move |old: Value| Ok(old == chain);
+    wal.migrate("chain", 1, is_whole).unwrap();
+    assert!(Durable::new(&wal, "chain", false).unwrap().load());
+}

@@ -23,7 +23,8 @@ pub(crate) use self::layout::Layout;
 pub(super) use self::replay::replay;
 use super::content::ResourceContent;
 use super::format2::{as_in_format_2, has_dynamic_part};
-use crate::base::encoding::{decode, decode_dynamic, encode, take_dynamic};
+use crate::base::encoding::encode;
+use crate::base::encoding::stored::{decode, decode_dynamic, take_dynamic};
 use crate::base::shard_name;
 use crate::value::{Data, Schema, Value};
 

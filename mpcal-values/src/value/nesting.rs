@@ -17,6 +17,8 @@ thread_local! {
     static DEPTH: Cell<u32> = const { Cell::new(0) };
     /// The number of times that this thread has encoded a collection whose items exceed the limit.
     static EXCESS_COUNT: Cell<u64> = const { Cell::new(0) };
+    /// The callback of the enclosing [`with_any_nesting`].
+    static ON_EXCESS: Cell<Option<fn()>> = const { Cell::new(None) };
 }
 
 /// A guard for one level of nesting, which holds the depth outside it.
@@ -48,12 +50,30 @@ pub(super) fn nested<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
     deserializer: D,
 ) -> Result<T, D::Error> {
     if DEPTH.get() >= MAX_DEPTH {
-        return Err(D::Error::custom(format_args!(
-            "value is nested more than {MAX_DEPTH} levels deep"
-        )));
+        let Some(on_excess) = ON_EXCESS.get() else {
+            return Err(D::Error::custom(format_args!(
+                "value is nested more than {MAX_DEPTH} levels deep"
+            )));
+        };
+        on_excess();
     }
     let _level = Level::enter();
     T::deserialize(deserializer)
+}
+
+/// Runs `decode` on trusted input. Each level beyond the limit calls `on_excess`, instead of failing.
+#[inline]
+pub fn with_any_nesting<T>(on_excess: fn(), decode: impl FnOnce() -> T) -> T {
+    struct Restore(Option<fn()>);
+    impl Drop for Restore {
+        #[inline]
+        fn drop(&mut self) {
+            ON_EXCESS.set(self.0);
+        }
+    }
+
+    let _restore = Restore(ON_EXCESS.replace(Some(on_excess)));
+    decode()
 }
 
 pub(super) fn serialize_collection<T: Data, S: Serializer>(

@@ -7,7 +7,8 @@ use parking_lot::Mutex;
 use serde::Serialize;
 
 use super::Stepper;
-use crate::base::encoding::{decode, encode};
+use crate::base::encoding::encode;
+use crate::base::encoding::stored::decode;
 use crate::base::error::StepResult;
 use crate::exec::archetype::Archetype;
 use crate::txn::cell::{Cell, CellHeader};

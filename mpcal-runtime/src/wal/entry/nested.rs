@@ -9,7 +9,8 @@ use serde::Serialize;
 
 use super::{bundle_parts, framed, parse_change, take_framed, Bundle, DeltaEncoder, EncodedParts};
 use super::{NOTHING, RECORD};
-use crate::base::encoding::{decode, decode_prefix, encode_into, fits_in};
+use crate::base::encoding::stored::decode;
+use crate::base::encoding::{decode_prefix, encode_into, fits_in};
 use crate::value::changes::Changes;
 use crate::value::delta::{Delta, DeltaSink, DeltaSource};
 use crate::value::{Data, Schema, Value};

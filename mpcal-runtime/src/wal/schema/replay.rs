@@ -7,7 +7,7 @@
 //! would take linear time.
 
 use super::resolve::entries;
-use crate::base::encoding::decode_dynamic;
+use crate::base::encoding::stored::decode_dynamic;
 use crate::value::changes::Change;
 use crate::value::delta::{Delta, DeltaSource};
 use crate::value::{Data, Function, Schema, Seq, Set, Value};
