@@ -77,9 +77,26 @@ pub trait Factors {
 }
 
 /// Evaluates the Cartesian product `r \X s \X …`.
+///
+/// # Panics
+/// If the product has more than 2^30 tuples, or does not fit in memory. The panic fails the step.
 #[must_use]
 pub fn product<F: Factors>(factors: F) -> Set<F::Tuple> {
     factors.product()
+}
+
+/// The size of the largest product. Released signatures make products infallible, so only hopeless ones are refused.
+const MAX_TUPLES: usize = 1 << 30;
+
+/// Allocates the tuples of a product at once, because growing past the available memory would abort the process.
+fn allocate_tuples<T>(sizes: &[usize]) -> Vec<T> {
+    let count = sizes.iter().copied().fold(1, usize::saturating_mul);
+    let mut tuples = Vec::new();
+    assert!(
+        count <= MAX_TUPLES && tuples.try_reserve_exact(count).is_ok(),
+        "the product of sets with {sizes:?} elements is too large to enumerate"
+    );
+    tuples
 }
 
 macro_rules! factors {
@@ -89,7 +106,7 @@ macro_rules! factors {
 
             fn product(self) -> Set<Self::Tuple> {
                 let ($($set,)+) = self;
-                let mut tuples = Vec::new();
+                let mut tuples = allocate_tuples(&[$($set.len()),+]);
                 factors!(@each tuples, ($($item)+), $($set $item)+);
                 tuples.into_iter().collect()
             }
@@ -112,3 +129,15 @@ factors!(A r a, B s b, C t c, D u d, E v e);
 factors!(A r a, B s b, C t c, D u d, E v e, F w f);
 factors!(A r a, B s b, C t c, D u d, E v e, F w f, G x g);
 factors!(A r a, B s b, C t c, D u d, E v e, F w f, G x g, H y h);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    #[should_panic = "the product of sets with [2000, 2000, 2000] elements is too large"]
+    fn a_huge_product_is_refused_before_it_is_built() {
+        let side: Set<i64> = (0..2000).collect();
+        let _ = product((&side, &side, &side));
+    }
+}

@@ -201,6 +201,26 @@ impl Planner<'_> {
         }
     }
 
+    /// Rewrites `(IF c THEN f ELSE g)[key]` as `IF c THEN f[key] ELSE g[key]` if a branch would be converted.
+    pub(super) fn index_branches(&self, function: &Expr, key: &Expr, ty: &Type) -> Option<Expr> {
+        let ExprKind::If(condition, then, otherwise) = &function.kind else {
+            return None;
+        };
+        if self.payload_type(then) == self.payload_type(otherwise)
+            || !self.is_cheap(key)
+            || !self.is_pure(key)
+        {
+            return None;
+        }
+
+        let lookup = |branch: &Expr| {
+            let (_, value) = self.entry_types(branch)?;
+            let nested = self.index_branches(branch, key, ty);
+            Some(nested.unwrap_or_else(|| self.cast(self.index(branch, self.copy(key), value), ty)))
+        };
+        Some(self.branch((**condition).clone(), lookup(then)?, lookup(otherwise)?))
+    }
+
     /// Narrows the types in the fresh copy of an operator's body to those of its arguments.
     ///
     /// An operator that is typed once for several collections has their common type, to which each call would convert.

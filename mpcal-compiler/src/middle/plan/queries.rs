@@ -350,9 +350,11 @@ impl Planner<'_> {
         definitions: &mut Vec<LetDefinition>,
     ) -> Option<Expr> {
         let size = |set: &Expr| self.size(set.clone());
-        if matches!(set.kind, ExprKind::RecordSet(_))
-            || matches!(builtin(set), Some((Op::Product, _)))
-        {
+        let is_product = |set: &Expr| {
+            matches!(set.kind, ExprKind::RecordSet(_))
+                || matches!(builtin(set), Some((Op::Product, _)))
+        };
+        if is_product(set) {
             let sizes = children(set).into_iter().map(size);
             return sizes.reduce(|product, factor| self.infix(product, Op::Times, factor));
         }
@@ -368,24 +370,46 @@ impl Planner<'_> {
         let is_typed = children(set)
             .into_iter()
             .all(|operand| self.element_type(operand).is_some());
-        if !is_typed
-            || !children(set)
-                .into_iter()
-                .any(|operand| self.is_view(operand))
-        {
+        let has_view = children(set)
+            .into_iter()
+            .any(|operand| self.is_view(operand));
+
+        // A subtracted product may be infinite, and becomes a filter instead.
+        let has_one_product = matches!(children(set)[..], [left, right]
+            if is_product(left) != is_product(right)
+                && (op == Op::Union || is_product(left))
+                && self.ty(left) == self.ty(right));
+        if !is_typed || !(has_view || has_one_product) {
             return None;
         }
 
         // Inclusion and exclusion: the intersection visits only the smaller operand.
-        set.each_child_mut(&mut |operand| match self.is_keyed(operand) {
-            true => self.pin(operand, definitions),
-            false => self.pin_value(operand, "operand", definitions),
+        set.each_child_mut(&mut |operand| {
+            if has_one_product && is_product(operand) {
+                operand.each_child_mut(&mut |factor| match self.is_keyed(factor) {
+                    true => self.pin(factor, definitions),
+                    false => self.pin_value(factor, "factor", definitions),
+                });
+            } else if self.is_keyed(operand) {
+                self.pin(operand, definitions);
+            } else {
+                self.pin_value(operand, "operand", definitions);
+            }
         });
         let [left, right] = children(set)[..] else {
             return None;
         };
-        let shared = self.cardinality(self.infix(left.clone(), Op::Intersection, right.clone()));
-        let only_left = self.infix(size(left), Op::Minus, shared);
+        let shared = if has_one_product {
+            self.plan_restriction(
+                self.copy(left),
+                Op::Intersection,
+                self.copy(right),
+                self.ty(left),
+            )
+        } else {
+            self.infix(left.clone(), Op::Intersection, right.clone())
+        };
+        let only_left = self.infix(size(left), Op::Minus, self.cardinality(shared));
         Some(if op == Op::Union {
             self.infix(only_left, Op::Plus, size(right))
         } else {

@@ -167,6 +167,10 @@ impl Planner<'_> {
             return Some(self.with_exposed(set.clone(), &fold));
         }
 
+        if let ExprKind::Index(function, key) = &e.kind {
+            return self.index_branches(function, key, &self.ty(e));
+        }
+
         let Some((op, operands)) = builtin(e) else {
             return self.simplify_call(e);
         };
