@@ -9,11 +9,12 @@
 (* resets.  The discarding of entries that were read is not modelled.      *)
 (***************************************************************************)
 EXTENDS Integers, Sequences
-CONSTANTS NumServers, Keep, Capacity, Lossy, Forwarding, Timeouts, Heartbeats, Crashes, Proposals
+CONSTANTS NumServers, Keep, Capacity, Lossy, Forwarding, Timeouts, Heartbeats, Crashes, Proposals, Compactions
 
 Entry(writer, number) == [client |-> writer, number |-> number, command |-> [reads |-> FALSE]]
 CountOf(entries, writer) == Len(SelectSeq(entries, LAMBDA entry : entry.client = writer))
 IsNext(entries, entry) == entry.number = CountOf(entries, entry.client) + 1
+IsApplied(progress, index) == index <= progress.index
 
 RECURSIVE ApplyAll(_, _, _)
 ApplyAll(backlog, index, batch) ==
@@ -70,6 +71,9 @@ NoReply(backlog, index, request) == [client |-> request.client]
     network = [to \in Servers |-> [from \in Servers |-> <<>>]];
     appended = [s \in Servers |-> 0];
     backlogs = [s \in Servers |-> <<>>];
+    logs = [s \in Servers |-> <<>>];
+    snapshots = [s \in Servers |-> NoSnapshot];
+    compactions = Compactions;
     delivered = [s \in Servers |-> <<>>];
     promises = [s \in Servers |-> {}];
     origins = [s \in Servers |-> 0];
@@ -100,8 +104,8 @@ NoReply(backlog, index, request) == [client |-> request.client]
     NoIdentity,
     0,
     0,
-    <<>>,
-    NoSnapshot,
+    ref logs,
+    ref snapshots,
     NoneReached,
     0,
     NoConfiguration,
@@ -124,7 +128,29 @@ NoReply(backlog, index, request) == [client |-> request.client]
     mapping @14 via Origin
     mapping @15 via Marked
     mapping @16 via Ignored
+    mapping logs via Own
+    mapping snapshots via Own
     mapping backlogs via Own;
+
+  \* The step of `resources/compaction.rs`: a snapshot is finished in the background, at an index that the server has passed.
+  process (compactor = NumServers + 1)
+  {
+    compact:
+      while (TRUE) {
+        await compactions > 0;
+        with (s \in Servers;
+              old = snapshots[s];
+              stored = logs[s];
+              index \in (old.index + 1)..Last(old, stored);
+              start \in old.from..index) {
+          await IsApplied(marks[s], index);
+          snapshots[s] := [Behind(old, stored, start) EXCEPT !.index = index,
+                             !.machine = ApplyAll(@, old.index + 1, Entries(old, stored, old.index + 1, index))];
+          logs[s] := Entries(old, stored, start + 1, Last(old, stored));
+        };
+        compactions := compactions - 1;
+      };
+  }
 
   process (readers = 0)
   {

@@ -52,6 +52,27 @@ fn two_servers_refine_the_log() {
 }
 
 #[test]
+fn background_compaction_refines_the_log() {
+    let small = ["Compactions = 1", "Heartbeats = 1", "Proposals = 1"];
+    expect("refinement.tla", "", &small, CORRECT);
+
+    let walk_count = if is_nightly() { 200_000 } else { 1000 };
+    let flags = format!("--simulate --seed 1 --threads 1 --walks {walk_count}");
+    let mut entries = vec![
+        "NumServers = 3",
+        "Timeouts = 4",
+        "Heartbeats = 3",
+        "Proposals = 5",
+        "Compactions = 4",
+        "Lossy = TRUE",
+    ];
+    expect("refinement.tla", &flags, &entries, CORRECT);
+
+    entries.push("IsApplied <- Always");
+    expect("refinement.tla", &flags, &entries, "is not in the domain");
+}
+
+#[test]
 fn three_servers_refine_the_log_on_random_walks() {
     let walk_count = if is_nightly() { 200_000 } else { 1000 };
     let flags = format!("--simulate --seed 1 --threads 1 --walks {walk_count}");
@@ -68,7 +89,7 @@ fn three_servers_refine_the_log_on_random_walks() {
     entries.push("ByQuorum <- ByAny");
     expect(
         "refinement.tla",
-        "--simulate --seed 1 --threads 1 --walks 200000",
+        "--simulate --seed 2 --threads 1 --walks 200000",
         &entries,
         NO_REFINEMENT,
     );
