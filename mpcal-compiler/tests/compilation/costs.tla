@@ -58,6 +58,7 @@ Drain(left) == IF BagCardinality(left) = 0 THEN 0 ELSE 1 + Drain(left (-) SetToB
     negative: b := \E x \in -k..0 : x * x = 9; \* O(|k|)
     triples: n := Cardinality({f \in [1..3 -> s] : f[1] * f[2] = f[3]}); \* O(|s|^3) !
     wide: b := \E x \in s : x > k /\ \E e \in pairs : e[2] = x; \* O(|pairs| * matches(s)) !
+    branch: n := (IF b THEN table ELSE q)[k]; \* O(1)
     vacant: n := Cardinality((s \X s) \ pairs); \* O(|s| * matches)
     listed: n := Cardinality({e \in pairs : e[1] \in {k, 2}}); \* O(matches)
     subtract: bag := bag (-) SetToBag({k}); \* O(once(bag))

@@ -23,8 +23,7 @@ pub(crate) use self::layout::Layout;
 pub(super) use self::replay::replay;
 use super::content::ResourceContent;
 use super::format2::{as_in_format_2, has_dynamic_part};
-use crate::base::encoding::encode;
-use crate::base::encoding::stored::{decode, decode_dynamic, take_dynamic};
+use crate::base::encoding::{decode, decode_dynamic, encode, stored};
 use crate::base::shard_name;
 use crate::value::{Data, Schema, Value};
 
@@ -314,12 +313,13 @@ impl Converter<'_> {
     }
 
     fn decode_current(&self, payload: &[u8]) -> Option<Value> {
-        decode_dynamic(self.types.current.schemas[PAYLOAD].as_ref()?, payload)
+        stored::decode_dynamic(self.types.current.schemas[PAYLOAD].as_ref()?, payload)
     }
 
     /// Decodes `bytes`, a complete value that was written with an older type, and converts the value to `T`. A record
     /// field that the stored value lacks takes its value from `initial`.
     pub(crate) fn whole<T: Data>(&self, bytes: &[u8], initial: &T) -> io::Result<T> {
+        // A replicated value may come from a peer, so it keeps the limit on nesting.
         self.data(
             decode_dynamic(self.stored_schema(PAYLOAD)?, bytes),
             &initial.to_value(),
@@ -353,8 +353,8 @@ impl Converter<'_> {
         bytes: &mut &[u8],
         initial: Option<&Value>,
     ) -> io::Result<Vec<u8>> {
-        let value =
-            take_dynamic(self.stored_schema(index)?, bytes).ok_or_else(|| self.corrupt(index))?;
+        let value = stored::take_dynamic(self.stored_schema(index)?, bytes)
+            .ok_or_else(|| self.corrupt(index))?;
         self.convert(index, value, initial)
     }
 
@@ -475,7 +475,7 @@ fn typed<T: Data>(
         Some(schema) => {
             let bytes = resolve::resolve(schema, value, initial)
                 .map_err(|mismatch| mismatch.to_string())?;
-            decode(&bytes).ok_or_else(|| {
+            stored::decode(&bytes).ok_or_else(|| {
                 format!(
                     "`{}` does not match its own schema",
                     std::any::type_name::<T>()

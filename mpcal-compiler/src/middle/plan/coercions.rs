@@ -206,10 +206,7 @@ impl Planner<'_> {
         let ExprKind::If(condition, then, otherwise) = &function.kind else {
             return None;
         };
-        if self.payload_type(then) == self.payload_type(otherwise)
-            || !self.is_cheap(key)
-            || !self.is_pure(key)
-        {
+        if self.payload_type(then) == self.payload_type(otherwise) || !self.is_cheap(key) {
             return None;
         }
 

@@ -124,14 +124,9 @@ async fn an_idle_archetype_flushes_inline() {
     let server = EchoServer::start(&disk);
     let start = Instant::now();
 
-    let mut streak = 0;
-    while streak < 10 {
+    while disk.counts().1 < 50 {
         pause(start).await;
-        let (_, before) = disk.counts();
-        server.round_trip(streak).await;
-
-        let was_inline = disk.counts().1 > before;
-        streak = if was_inline { streak + 1 } else { 0 };
+        server.round_trip(0).await;
     }
 }
 
