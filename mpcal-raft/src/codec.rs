@@ -8,7 +8,6 @@
 
 mod buffered_fields;
 mod extended;
-mod fingerprint;
 #[cfg(test)]
 mod tests;
 mod tree;
@@ -18,11 +17,11 @@ use std::any::type_name;
 use std::fmt::Display;
 use std::io::{self, BufRead, Cursor, Read, Seek, SeekFrom, Write};
 
+pub(crate) use mpcal_runtime::value::opaque::fingerprint::Fingerprint;
 use serde::de::DeserializeOwned;
 use serde::{Deserializer, Serialize};
 
 use self::buffered_fields::Histogram;
-pub(crate) use self::fingerprint::Fingerprint;
 use self::tree::Tree;
 use crate::error::Error;
 

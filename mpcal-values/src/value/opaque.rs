@@ -6,6 +6,8 @@
 
 mod codec;
 #[doc(hidden)]
+pub mod fingerprint;
+#[doc(hidden)]
 pub mod interning;
 pub(crate) mod name;
 pub mod readable;
@@ -94,11 +96,20 @@ impl<T, S: OpaqueSet<T>> Opaque<T, S> {
     /// that cannot be read back never reaches a log or a peer.
     ///
     /// # Errors
-    /// Fails if `value` cannot be serialized or deserialized, or is nested more than 64 levels deep. Never fails for
-    /// [`Bytes`].
+    /// Fails if `value` cannot be serialized or deserialized, would be read back as another value, or is nested more than
+    /// 64 levels deep. Never fails for [`Bytes`].
     pub fn try_new(value: T) -> Eval<Self> {
+        let expected = S::Codec::fingerprint(&value);
         let encoded = S::Codec::encode(value).map_err(|why| Self::invalid(&why))?;
-        Self::decode(S::Codec::FORMAT, encoded)
+        let element = Self::decode(S::Codec::FORMAT, encoded)?;
+
+        if S::Codec::fingerprint(&*element) != expected {
+            return Err(Self::invalid(
+                "it would be read back as another value: use an enum instead of `Some(None)` or `Some(())`, and check \
+                 serde attributes such as `untagged`, `default` and `skip_serializing_if`",
+            ));
+        }
+        Ok(element)
     }
 
     /// Creates the *sample* that stands for the model value `name` of the TLC configuration.

@@ -10,6 +10,7 @@ use rmp_serde::config::{DefaultConfig, HumanReadableConfig, StructMapConfig};
 use serde::de::{DeserializeOwned, IgnoredAny, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use super::fingerprint::Fingerprint;
 use super::Format;
 
 /// The maximum nesting depth of a value, so that untrusted input cannot overflow the stack.
@@ -31,6 +32,12 @@ pub trait Codec<T> {
     /// # Errors
     /// Returns the reason why the bytes are not a `T`.
     fn decode(encoded: &Bytes) -> Result<T, String>;
+
+    /// Returns a hash that encoding and decoding must preserve, or `None` if they cannot change a value.
+    #[doc(hidden)]
+    fn fingerprint(_value: &T) -> Option<Fingerprint> {
+        None
+    }
 
     /// Returns a value to stand in for the model value `name`, if the type has one.
     fn stand_in(name: &str) -> Option<T>;
@@ -120,6 +127,10 @@ impl<T: Serialize + DeserializeOwned> Codec<T> for MessagePack {
         check_depth(encoded)
             .and_then(|()| rmp_serde::from_slice(encoded))
             .map_err(|error| error.to_string())
+    }
+
+    fn fingerprint(value: &T) -> Option<Fingerprint> {
+        Fingerprint::of(value).ok()
     }
 
     fn stand_in(name: &str) -> Option<T> {

@@ -196,6 +196,29 @@ fn samples_have_stand_ins() {
 }
 
 #[test]
+fn a_value_that_its_encoding_would_change_is_refused() {
+    #[derive(Debug, Serialize, Deserialize)]
+    #[serde(untagged)]
+    enum Amount {
+        Pieces(u32),
+        Grams(u64),
+        Scanned(std::net::IpAddr),
+    }
+
+    for error in [
+        Thing::try_new(Some(None::<u8>)).unwrap_err(),
+        Thing::try_new(Some(json!(null))).unwrap_err(),
+        Thing::try_new(Amount::Grams(500)).unwrap_err(),
+    ] {
+        assert!(error.0.contains("read back as another value"), "{error}");
+    }
+    assert!(Thing::try_new(Amount::Scanned([127, 0, 0, 1].into())).is_err());
+
+    let table: std::collections::HashSet<u8> = (0..50).collect();
+    assert!(Thing::try_new((Amount::Pieces(500), table, Uuid::from_u128(7))).is_ok());
+}
+
+#[test]
 fn invalid_values_are_errors() {
     let nested = |depth| (0..depth).fold(Nested::Leaf, |inner, _| Nested::Node(Box::new(inner)));
     assert!(Thing::try_new(nested(64)).is_ok() && Thing::try_new(nested(65)).is_err());

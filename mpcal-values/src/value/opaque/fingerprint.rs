@@ -11,7 +11,7 @@ use serde::ser::{self, Serialize, Serializer};
 
 /// The hash of a value, which differs from that of any value that a serializer could tell from it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Fingerprint {
+pub struct Fingerprint {
     sum: u64,
     has_compound_keys: bool,
 }
@@ -21,7 +21,7 @@ impl Fingerprint {
     ///
     /// # Errors
     /// Returns the reason why the value cannot be serialized.
-    pub(crate) fn of(value: &impl Serialize) -> Result<Self, String> {
+    pub fn of(value: &impl Serialize) -> Result<Self, String> {
         let mut hasher = Hasher::default();
         value
             .serialize(&mut hasher)
@@ -41,7 +41,7 @@ impl Fingerprint {
 
     /// Returns `true` if some map has a key that is not a string, an integer, a `bool` or an enum.
     #[must_use]
-    pub(crate) fn has_compound_keys(self) -> bool {
+    pub fn has_compound_keys(self) -> bool {
         self.has_compound_keys
     }
 }
