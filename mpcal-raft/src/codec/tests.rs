@@ -325,3 +325,22 @@ fn a_buffered_field_is_discarded_only_on_request() {
         assert_eq!(result, Ok(()));
     }
 }
+
+#[test]
+fn types_of_popular_crates_round_trip() {
+    for seed in 0..20 {
+        fastrand::seed(seed);
+        let number = fastrand::i64(..);
+        let json = serde_json::json!({ "none": null, "list": [number, u64::MAX, fastrand::f64(), {}, "é"] });
+        let time = chrono::DateTime::from_timestamp_nanos(number);
+
+        assert_round_trip_anywhere((
+            [maybe(json), maybe(serde_json::Value::Null)],
+            BTreeMap::from([(uuid::Uuid::from_u128(fastrand::u128(..)), time)]),
+            time.date_naive(),
+            rust_decimal::Decimal::new(number, fastrand::u32(..=28)),
+            bytes::Bytes::copy_from_slice(&number.to_le_bytes()),
+            indexmap::IndexMap::from([(3, 'a'), (number, 'b'), (1, 'c')]),
+        ));
+    }
+}
