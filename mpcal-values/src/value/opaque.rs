@@ -17,9 +17,10 @@ pub mod renaming;
 use std::cmp::Ordering;
 use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
+use std::io::{self, Write};
 use std::marker::PhantomData;
 use std::ops::Deref;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Once, OnceLock};
 
 pub use bytes::Bytes;
 use serde::{de, Deserialize, Deserializer, Serialize, Serializer};
@@ -80,14 +81,20 @@ enum Content<T> {
 /// The length of an encoding from which its abbreviation is cached.
 const MIN_CACHED_LENGTH: usize = 1024;
 
+const CHANGED: &str = "it is read back as another value: use an enum instead of `Some(None)` or `Some(())`, and check \
+                       serde attributes such as `untagged`, `default` and `skip_serializing_if`";
+
 impl<T, S: OpaqueSet<T>> Opaque<T, S> {
     /// Creates an element from a Rust value.
     ///
+    /// If the encoding changes `value`, the element holds the changed value, and the process warns once on standard error.
+    /// Use [`try_new`](Self::try_new) to refuse such a value.
+    ///
     /// # Panics
-    /// Panics if [`try_new`](Self::try_new) fails.
+    /// Panics if `try_new` would fail for any other reason.
     #[must_use]
     pub fn new(value: T) -> Self {
-        Self::try_new(value).unwrap_or_else(|error| panic!("{error}"))
+        Self::new_or_warn(value).unwrap_or_else(|error| panic!("{error}"))
     }
 
     /// Creates an element from a Rust value.
@@ -99,17 +106,34 @@ impl<T, S: OpaqueSet<T>> Opaque<T, S> {
     /// Fails if `value` cannot be serialized or deserialized, would be read back as another value, or is nested more than
     /// 64 levels deep. Never fails for [`Bytes`].
     pub fn try_new(value: T) -> Eval<Self> {
+        let (element, is_changed) = Self::round_trip(value)?;
+        if is_changed {
+            return Err(Self::invalid(CHANGED));
+        }
+        Ok(element)
+    }
+
+    /// Accepts a value that its encoding changes, because a client's input must not stop a node.
+    fn new_or_warn(value: T) -> Eval<Self> {
+        static WARNING: Once = Once::new();
+
+        let (element, is_changed) = Self::round_trip(value)?;
+        if is_changed {
+            WARNING.call_once(|| {
+                let _ = writeln!(io::stderr(), "warning: {}", Self::invalid(CHANGED));
+            });
+        }
+        Ok(element)
+    }
+
+    /// Returns the element for `value`, and `true` if it holds another value.
+    fn round_trip(value: T) -> Eval<(Self, bool)> {
         let expected = S::Codec::fingerprint(&value);
         let encoded = S::Codec::encode(value).map_err(|why| Self::invalid(&why))?;
         let element = Self::decode(S::Codec::FORMAT, encoded)?;
 
-        if S::Codec::fingerprint(&*element) != expected {
-            return Err(Self::invalid(
-                "it would be read back as another value: use an enum instead of `Some(None)` or `Some(())`, and check \
-                 serde attributes such as `untagged`, `default` and `skip_serializing_if`",
-            ));
-        }
-        Ok(element)
+        let is_changed = S::Codec::fingerprint(&*element) != expected;
+        Ok((element, is_changed))
     }
 
     /// Creates the *sample* that stands for the model value `name` of the TLC configuration.
@@ -305,7 +329,8 @@ impl<'de, T: Debug + Send + Sync + 'static, S: OpaqueSet<T>> Deserialize<'de> fo
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         crate::value::schema::probe::answer_probe::<Self, D>()?;
         if deserializer.is_human_readable() {
-            return Self::try_new(S::Codec::deserialize(deserializer)?).map_err(de::Error::custom);
+            return Self::new_or_warn(S::Codec::deserialize(deserializer)?)
+                .map_err(de::Error::custom);
         }
         let element =
             deserializer.deserialize_bytes(NameVisitor(|encoded: Encoded<'_>| match encoded {
@@ -336,7 +361,7 @@ impl<T: Debug + Send + Sync + 'static, S: OpaqueSet<T>> Data for Opaque<T, S> {
 
     fn from_value(value: &Value) -> Eval<Self> {
         if let Some(contents) = readable::decode::<T, S::Codec>(value) {
-            return Self::try_new(contents.map_err(|why| Self::invalid(&why))?);
+            return Self::new_or_warn(contents.map_err(|why| Self::invalid(&why))?);
         }
         let Value::Model(name) = value else {
             return fail(format!(

@@ -212,6 +212,7 @@ fn a_value_that_its_encoding_would_change_is_refused() {
     ] {
         assert!(error.0.contains("read back as another value"), "{error}");
     }
+    assert_eq!(*Thing::new(Some(json!(null))), None);
     assert!(Thing::try_new(Amount::Scanned([127, 0, 0, 1].into())).is_err());
 
     let table: std::collections::HashSet<u8> = (0..50).collect();
