@@ -105,7 +105,10 @@ fn dependencies_are_confined_to_wrapper_modules() {
         ),
         (
             "webpki::",
-            &["mpcal-runtime/src/resource/net/mailbox/tls.rs"],
+            &[
+                "mpcal-runtime/src/resource/net/mailbox/tls.rs",
+                "mpcal-runtime/src/resource/net/mailbox/tls/",
+            ],
         ),
         (
             "rustls::",
