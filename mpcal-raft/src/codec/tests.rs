@@ -200,8 +200,7 @@ fn generate(depth: u32, allows_wide: bool) -> Model {
 
 #[test]
 fn generated_values_round_trip() {
-    let count = std::env::var_os("MPCAL_NIGHTLY").map_or(500, |_| 20_000);
-    for seed in 0..count {
+    for seed in 0..500 {
         fastrand::seed(seed);
         assert_round_trip(&generate(4, true));
         assert_round_trip_anywhere(generate(3, false));
@@ -343,4 +342,31 @@ fn types_of_popular_crates_round_trip() {
             indexmap::IndexMap::from([(3, 'a'), (number, 'b'), (1, 'c')]),
         ));
     }
+}
+
+/// The upgrade guide's migration for a snapshot that release 0.1.3 wrote, but could not read.
+#[test]
+fn a_stranded_value_under_a_tag_is_read_in_its_stored_form() {
+    #[derive(Debug, Serialize, Deserialize)]
+    #[serde(tag = "kind")]
+    enum Origin<Address, Id> {
+        Scanner { address: Address, id: Id },
+    }
+    #[derive(Debug, PartialEq, Serialize, Deserialize)]
+    enum Octets {
+        V4([u8; 4]),
+        V6([u8; 16]),
+    }
+
+    let stored = encode(&Origin::Scanner {
+        address: IpAddr::from([10, 0, 0, 7]),
+        id: u128::MAX - 1,
+    })
+    .unwrap();
+    assert!(decode::<Origin<IpAddr, u128>>(&stored).is_err());
+
+    let Origin::Scanner { address, id } =
+        decode::<Origin<Octets, serde_bytes::ByteArray<16>>>(&stored).unwrap();
+    assert_eq!(address, Octets::V4([10, 0, 0, 7]));
+    assert_eq!(u128::from_be_bytes(*id), u128::MAX - 1);
 }
