@@ -132,6 +132,7 @@ impl<'s> View<'s> {
 
         let deltas = (revision + 1..=now).filter_map(|later| super::delta(store, later));
         let steps = deltas.flat_map(|delta| delta.steps.iter()).skip(step_count);
+        #[allow(clippy::mutable_key_type, reason = "a key's bytes never change")]
         let mut replaced = BTreeMap::new();
         for (key, change) in steps.flat_map(|step| range.select(step)) {
             replaced.entry(key).or_insert(&change.before);
