@@ -80,10 +80,16 @@ impl<D: DiskStateMachine> DiskBackend<D> {
         let last_index = records.last_key_value().map_or(0, |(last, _)| *last);
 
         if last_index < index {
-            let problem = format!("was rolled back or deleted: it ends at log entry {last_index}, but had synced entry {index}");
+            let problem = format!("was rolled back or deleted: it ends at log entry {last_index}, but had synced entry {index} (check its path first)");
             return Err(data_loss(group, &problem));
         }
         if index == 0 && last_index > 0 && group.storage.identity.load().server == NOBODY {
+            if group.storage.was_erased.load() {
+                return Err(Error::Invalid(format!(
+                    "the group `{}` was deleted, but its store still has data: delete the store too",
+                    group.name
+                )));
+            }
             return Err(data_loss(group, "has data, but its log is missing"));
         }
         if let Some(missing) = (index.max(1)..=last_index).find(|at| !records.contains_key(at)) {

@@ -4,6 +4,7 @@
 //! acknowledgement only from the disk that the configuration names, so the new replica never stands in for the old one.
 //! But the model also halts a server that a peer knows by another disk, which is wrong if that peer merely lags.
 
+use std::io::{self, Write};
 use std::sync::Arc;
 
 use mpcal_runtime::host;
@@ -97,10 +98,13 @@ impl Group {
         if matches!(message, Message::AppendEntries { .. }) && self.storage.is_empty() {
             self.control.deletion_warning.call_once(|| {
                 let id = self.settings.id;
-                tracing::warn!(
-                    group = self.name,
+                let warning = format!(
                     "the leader still counts on the deleted replica of node {id}: remove the node, and add it again"
                 );
+                tracing::warn!(group = self.name, "{warning}");
+                if !tracing::dispatcher::has_been_set() {
+                    let _ = writeln!(io::stderr(), "group `{}`: {warning}", self.name);
+                }
             });
         }
     }

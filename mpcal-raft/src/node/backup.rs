@@ -73,9 +73,9 @@ impl Node {
     /// founders would form a group of its own. The new group and the one that was backed up refuse each other.
     ///
     /// # Errors
-    /// Fails if the node is running or has data of the group, or if the backup is damaged or does not fit `S`. The call
-    /// can be repeated after an error or a crash. Once it has begun to copy, the node no longer founds an empty group of
-    /// that name.
+    /// Fails if the node is running or has data of the group, if `config` names several founders, or if the backup is
+    /// damaged or does not fit `S`. The call can be repeated after an error or a crash. Once it has begun to copy, the
+    /// node no longer founds an empty group of that name.
     pub async fn restore<S: StateMachine>(
         config: Config,
         name: &str,
@@ -119,6 +119,15 @@ impl RunningNode {
             return Err(Error::Invalid(format!(
                 "{} already has data of the group `{name}`: use an empty directory, or call `Node::delete_group`",
                 self.settings.directory.display()
+            )));
+        }
+
+        // Restoring on every founder would silently give each a group of its own.
+        let founders = &self.settings.founders;
+        if founders.len() > 1 {
+            return Err(Error::Invalid(format!(
+                "a backup is restored on one node, not on the founders {founders:?}: use `Config::joining`, and add \
+                 the others afterwards"
             )));
         }
 

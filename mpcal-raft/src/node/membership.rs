@@ -85,7 +85,7 @@ impl<S> Replica<S> {
     /// again if that has stopped with [`Error::Removed`].
     ///
     /// # Errors
-    /// Fails like [`remove`](Self::remove), or if a member runs release 0.1.3. Times out if the node is down.
+    /// Fails like [`remove`](Self::remove), if the node is down, or if a member runs release 0.1.3.
     pub async fn demote(&self, id: u64) -> Result<()> {
         let is_this_node = id == self.group.settings.id.cast_unsigned();
         let _token = is_this_node.then(|| self.group.control.self_demotions.clone());
@@ -168,6 +168,10 @@ impl<S> Replica<S> {
         let roll_call = RollCall::new(group);
         let mut is_submitted = false;
 
+        // A demotion that waited in an outbox would remove its node later, with no caller left to add it again.
+        let is_demotion = order.operation.as_str() == DEMOTE;
+        let is_target_silent = || is_demotion && !roll_call.is_present(id);
+
         let repeat = async {
             loop {
                 self.requests.read_barrier().await?;
@@ -199,8 +203,13 @@ impl<S> Replica<S> {
                         continue;
                     };
 
+                    if !is_submitted && is_target_silent() {
+                        host::sleep(timeout / 5).await;
+                        continue;
+                    }
+
                     // A leader hands over before it is demoted.
-                    if order.operation.as_str() == DEMOTE && leader == order.server {
+                    if is_demotion && leader == order.server {
                         attempt.operation = MOVE_LEADER;
                         attempt.server = present
                             .first()
@@ -238,6 +247,11 @@ impl<S> Replica<S> {
                 return Err(refusal);
             }
             check_releases(&membership, &order)?;
+            if is_target_silent() {
+                return Err(Error::Invalid(format!(
+                    "node {id} has not answered, so it cannot be demoted: start or remove it"
+                )));
+            }
         }
         result
     }

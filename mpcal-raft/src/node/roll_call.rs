@@ -77,6 +77,12 @@ impl<'g> RollCall<'g> {
         })
     }
 
+    /// Returns `true` if the node `id` has answered lately.
+    pub(super) fn is_present(&self, id: u64) -> bool {
+        let answers = self.group.control.answers.borrow();
+        !self.present(&answers, &BTreeSet::from([id])).is_empty()
+    }
+
     fn present(&self, answers: &AnswerTimes, voters: &BTreeSet<u64>) -> BTreeSet<u64> {
         let settings = &self.group.settings;
         let lifetime = ANSWER_LIFETIME * settings.election_timeout;

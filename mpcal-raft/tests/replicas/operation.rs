@@ -102,6 +102,20 @@ fn a_demoted_voter_keeps_serving_and_can_be_promoted_or_removed() {
 }
 
 #[test]
+fn a_voter_that_is_down_is_not_demoted_then_or_later() {
+    simulate(|| async {
+        let [_one, two, three] = found().await?;
+        stop([three]).await;
+        assert_fails(two.demote(3).await, "node 3 has not answered");
+
+        let three = start(3).await?;
+        host::sleep(3 * ELECTION_TIMEOUT).await;
+        assert_eq!(voters(&three).await, [1, 2, 3]);
+        Ok::<_, Error>(())
+    });
+}
+
+#[test]
 fn a_leader_reports_its_followers_and_hands_over_when_it_stops() {
     simulate(|| async {
         let [one, two, three] = found().await?;
@@ -222,6 +236,12 @@ fn a_backup_under_load_restores_its_commands_and_keys() {
         assert_fails(
             Node::restore::<Journal>(config(1), GROUP, "backup").await,
             "already has data",
+        );
+
+        let founder = Config::member(1, "empty", (1..=3).map(|id| (id, address(id))));
+        assert_fails(
+            Node::restore::<Journal>(founder, GROUP, "backup").await,
+            "restored on one node",
         );
 
         // The former peers still run, and address the restored node.
