@@ -105,14 +105,14 @@ fn dependencies_are_confined_to_wrapper_modules() {
         ),
         (
             "webpki::",
+            &["mpcal-runtime/src/resource/net/mailbox/tls.rs"],
+        ),
+        (
+            "rustls::",
             &[
                 "mpcal-runtime/src/resource/net/mailbox/tls.rs",
                 "mpcal-runtime/src/resource/net/mailbox/tls/",
             ],
-        ),
-        (
-            "rustls::",
-            &["mpcal-runtime/src/resource/net/mailbox/tls.rs"],
         ),
         ("tracing_subscriber::", &["mpcal-runtime/src/logging.rs"]),
         (
