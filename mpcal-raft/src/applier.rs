@@ -13,7 +13,6 @@ mod snapshotter;
 use std::io::{self, Write};
 use std::sync::atomic::Ordering;
 use std::sync::Arc;
-use std::time::Duration;
 
 use mpcal_runtime::host;
 use mpcal_runtime::resource::OutputReceiver;
@@ -29,9 +28,6 @@ use crate::error::{Error, Result, DIVERGENCE_CAUSES};
 use crate::group::{Group, Progress};
 use crate::model::{Entry, Machine};
 
-/// The duration of a batch after which the next one is worth a thread switch.
-const MAX_INLINE_TIME: Duration = Duration::from_millis(1);
-
 pub(crate) struct Applier {
     group: Arc<Group>,
     core: Arc<Mutex<Core>>,
@@ -45,7 +41,6 @@ struct Core {
     backend: Box<dyn Backend>,
     interpreter: Interpreter,
     divergence: Option<Arc<str>>,
-    last_batch_time: Duration,
     command_count: metrics::Counter,
     applied_index: metrics::Gauge,
 }
@@ -60,7 +55,6 @@ impl Applier {
             backend: Box::new(backend),
             interpreter: Interpreter::new(header.version),
             divergence: None,
-            last_batch_time: Duration::ZERO,
             command_count: metrics::counter!("mpcal_raft_commands_total", &labels),
             applied_index: metrics::gauge!("mpcal_raft_applied_index", &labels),
         };
@@ -99,7 +93,7 @@ impl Applier {
         loop {
             let machine = match updates.try_receive() {
                 Some(machine) => {
-                    // No other worker can steal the task that the last batch has woken, so let it run first.
+                    // A simulation applies each batch at once, so a backlog would starve the other tasks.
                     tokio::task::yield_now().await;
                     machine
                 }
@@ -118,22 +112,16 @@ impl Applier {
         }
     }
 
+    /// Applies a batch on a blocking thread. Any batch may be slow, and a blocked worker would hold up the tasks that
+    /// have just woken or yielded on it, such as a Raft server, because no other worker can steal those.
     async fn apply(&self, entries: Seq<Entry>) -> Result<()> {
-        let mut core = self.core.clone().lock_owned().await;
-        let is_quick = core.last_batch_time < MAX_INLINE_TIME && !core.backend.would_block();
-        let mut apply = move || {
+        self.with_core(move |core| {
             core.apply(&entries)?;
             core.check_agreement()?;
             core.publish();
             Ok(())
-        };
-
-        // Two thread switches cost more than most batches. If this one is slow after all, the permit guarantees that
-        // another worker takes over the remaining tasks.
-        if let Some(_permit) = is_quick.then(host::start_blocking).flatten() {
-            return apply();
-        }
-        self.group.pool.run_call(apply).await
+        })
+        .await
     }
 
     /// Loads the downloaded snapshot for `machine`, and waits out any shortage of resources.
@@ -180,11 +168,9 @@ impl Applier {
 
 impl Core {
     fn apply(&mut self, entries: &Seq<Entry>) -> Result<()> {
-        let started_at = host::now();
         let start = self.interpreter.end;
         self.backend
             .apply(&self.group, &mut self.interpreter, entries)?;
-        self.last_batch_time = host::now() - started_at;
 
         let tally = std::mem::take(&mut self.interpreter.tally);
         self.command_count.increment(tally.command_count as u64);

@@ -32,17 +32,12 @@ impl<S> StateLock<S> {
         })
     }
 
-    pub(crate) fn is_locked(&self) -> bool {
-        self.state.is_locked()
-    }
-
     /// Calls `query` once the state is open and has no writer.
     pub(crate) async fn read<R>(&self, query: impl FnOnce(&S) -> R) -> R {
         let mut registration = None;
         loop {
             let released = self.released.notified();
             if let Some(Some(state)) = self.state.try_read().as_deref() {
-                // Waking the writer first could leave its task queued on this thread throughout a long query.
                 return in_place::run(|| query(state));
             }
 
@@ -54,7 +49,7 @@ impl<S> StateLock<S> {
     /// Blocks until the state has no writer. Fails if it is closed.
     pub(crate) fn read_blocking(&self) -> Result<MappedRwLockReadGuard<'_, S>> {
         let state = self.state.try_read_for(MAX_WORKER_WAIT);
-        let state = state.unwrap_or_else(|| in_place::block(|| self.state.read()));
+        let state = state.unwrap_or_else(|| in_place::run(|| self.state.read()));
         RwLockReadGuard::try_map(state, Option::as_ref).map_err(|_| closed())
     }
 

@@ -19,9 +19,6 @@ pub(crate) trait Backend: Send + 'static {
 
     fn readers(&self) -> Arc<WaitingReaders>;
 
-    /// Returns `true` if `apply` would wait for a reader or for the disk.
-    fn would_block(&self) -> bool;
-
     /// Opens the state at the snapshot `index`, which is 0 for none. Returns the snapshot's ledger and size.
     fn load(&mut self, group: &Group, index: i64) -> Result<(Ledger, u64)>;
 

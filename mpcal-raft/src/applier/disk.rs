@@ -228,10 +228,6 @@ impl<D: DiskStateMachine> Backend for DiskBackend<D> {
         self.state.readers.clone()
     }
 
-    fn would_block(&self) -> bool {
-        true
-    }
-
     fn load(&mut self, group: &Group, index: i64) -> Result<(Ledger, u64)> {
         if index == 0 {
             self.open_store(group, index)?;

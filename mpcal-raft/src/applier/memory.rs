@@ -120,10 +120,6 @@ impl<S: StateMachine> Backend for MemoryBackend<S> {
         self.state.readers.clone()
     }
 
-    fn would_block(&self) -> bool {
-        self.state.is_locked()
-    }
-
     fn load(&mut self, group: &Group, index: i64) -> Result<(Ledger, u64)> {
         // A type that can never have a snapshot is better refused before it has data.
         encode_state(&S::default())

@@ -6,21 +6,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
 use std::task::{Context, Wake, Waker};
 
-use mpcal_runtime::host;
 use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::task;
 
-/// Runs `call` on this thread. On a multi-thread runtime, the other tasks keep running however long it takes.
+/// Runs `call` on this thread. On a multi-thread runtime, another thread takes over this worker's tasks meanwhile.
 pub(crate) fn run<T>(call: impl FnOnce() -> T) -> T {
-    // A permit costs no thread switch, and means that another worker stands by.
-    if let Some(_permit) = host::start_blocking() {
-        return call();
-    }
-    block(call)
-}
-
-/// Runs a `call` that is expected to block, after handing this worker's tasks to another thread if that is possible.
-pub(crate) fn block<T>(call: impl FnOnce() -> T) -> T {
     if is_on_worker() {
         task::block_in_place(call)
     } else {
