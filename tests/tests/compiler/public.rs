@@ -314,14 +314,20 @@ const NOT_RUST: [(&str, &str); 2] = [
 const SECONDS: u64 = 2;
 
 /// The source of a macro for the generated program. It runs one algorithm with the constants of its configuration.
+///
+/// Exponential steps can occupy every worker and so starve tokio's timers. Each algorithm therefore has its own runtime,
+/// and the program's runtime keeps the time.
 const RUN: &str = r#"
 macro_rules! run {
     ($model:ident, $path:literal) => {{
+        let workers = tokio::runtime::Runtime::new().unwrap();
         let model = async {
             let constants = std::sync::Arc::new($model::Constants::checked());
             let variables = $model::Variables::new(&constants).map_err(|e| e.to_string())?;
             let mut node = mpcal_runtime::Node::new();
+            let context = workers.enter();
             variables.spawn(&mut node, &constants).map_err(|e| e.to_string())?;
+            drop(context);
             match tokio::time::timeout(std::time::Duration::from_secs(SECONDS), node.join()).await {
                 Err(_) => Ok("is still running"),
                 Ok(Ok(_)) => Ok("has terminated"),
@@ -329,6 +335,7 @@ macro_rules! run {
             }
         };
         let outcome: Result<&str, String> = model.await;
+        workers.shutdown_background();
         let outcome = outcome.map_or_else(|e| format!("fails: {e}"), str::to_owned);
         println!("\n=> {}: {}", $path, outcome.replace('\n', " "));
     }};
