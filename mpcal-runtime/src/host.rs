@@ -293,9 +293,7 @@ pub fn run_apart(name: &str, work: impl Future<Output = ()> + Send + 'static) ->
 
 /// Asks for permission to block the current thread briefly, for example for an fsync. Returns a guard to hold while
 /// blocking, or `None` if permission is refused. See [`Host::start_blocking`].
-#[doc(hidden)]
-#[must_use]
-pub fn start_blocking() -> Option<Box<dyn Send>> {
+pub(crate) fn start_blocking() -> Option<Box<dyn Send>> {
     with(Host::start_blocking)
 }
 
