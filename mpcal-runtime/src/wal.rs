@@ -412,6 +412,7 @@ impl Wal {
     ///
     /// # Cancel safety
     /// This method is cancel safe.
+    #[doc(hidden)]
     pub async fn sync(&self) -> io::Result<()> {
         if self.0.wait_flushed(self.0.committed()).await {
             Ok(())

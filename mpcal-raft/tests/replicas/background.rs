@@ -168,6 +168,39 @@ async fn long_reads_block_no_other_shard() {
     serve_beside_blocked_shards(3, true).await;
 }
 
+/// Spawns a task, and blocks until it has run. On a tokio worker, the task would be queued behind this call.
+fn runs_a_new_task() -> bool {
+    let (sender, receiver) = std::sync::mpsc::channel();
+    tokio::spawn(async move { sender.send(()) });
+    receiver.recv_timeout(LIMIT).is_ok()
+}
+
+#[derive(Default, Serialize, Deserialize)]
+struct Spawner;
+
+impl StateMachine for Spawner {
+    type Command = ();
+    type Output = bool;
+
+    fn apply(&mut self, (): ()) -> bool {
+        runs_a_new_task()
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 4)]
+async fn apply_and_read_hold_up_no_task_of_their_thread() {
+    let cluster = Cluster::new(1);
+    let replica = Replica::<Spawner>::start(single(&cluster)).await.unwrap();
+
+    let calls = tokio::spawn(async move {
+        for _ in 0..10 {
+            assert_eq!(replica.propose(()).await, Ok(true));
+            assert_eq!(replica.read(|_| runs_a_new_task()).await, Ok(true));
+        }
+    });
+    calls.await.unwrap();
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn a_read_works_in_a_local_set() {
     let cluster = Cluster::new(1);

@@ -115,7 +115,7 @@ impl<'s> View<'s> {
     }
 
     /// Returns the keys in `range` as they were after `revision` and the first `step_count` steps of the next revision.
-    /// Returns `None` if `store` has discarded the changes since then.
+    /// Returns `None` if `store` has discarded the changes after `revision`.
     ///
     /// This visits each later revision, so it suits only the recent past.
     pub(crate) fn after_steps(
