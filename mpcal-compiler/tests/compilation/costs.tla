@@ -71,6 +71,8 @@ Drain(left) == IF BagCardinality(left) = 0 THEN 0 ELSE 1 + Drain(left (-) SetToB
     infinite: n := LET distance[x, y \in Int] == x - y IN distance[k, 2]; \* O(1)
     family: b := s \in UNION {SUBSET Nat, {{-1}}}; \* O(|s|)
     printed: print s; \* O(|s|)
+    any_subset: with (part \in SUBSET s) { b := k \in part; }; \* O(1)
+    guarded_subset: with (part \in SUBSET s) { await 7 \in part; }; \* O(exp(|s|)) !
     retried: b := \E x \in s : x * x = k; with (i \in DOMAIN q) { await q[i] > 5; }; \* O(|q| * |s|) !
 
     definition: b := LET few == {x \in s : x * x = k} IN \E x \in few, y \in s : x * y = 6; \* O(|few| * |s|)

@@ -5167,13 +5167,11 @@ mod model {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let variable = self.variable.view(section)?.clone();
                 let servers = section
-                    .pick(
-                        &rt::power_set(
-                            &rt::scan(
-                                    &rt::interval(1, self.constants.num_servers).enumerable()?,
-                                )
-                                .filter(|s| Ok(variable.at(s)?.contains(&process)))?,
-                        )?,
+                    .pick_subset(
+                        &rt::scan(
+                                &rt::interval(1, self.constants.num_servers).enumerable()?,
+                            )
+                            .filter(|s| Ok(variable.at(s)?.contains(&process)))?,
                     )?;
                 Ok(servers.clone())
             }

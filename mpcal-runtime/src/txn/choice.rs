@@ -50,6 +50,8 @@ pub(crate) struct Chooser {
     /// `true` if the caller dictated the current attempt's path (combination of choices), as a model checker does. Such
     /// an attempt does not advance the round-robin order, even if it commits.
     is_forced: bool,
+    /// The number of paths that have blocked since the step began.
+    blocked_count: usize,
 }
 
 impl Chooser {
@@ -59,6 +61,7 @@ impl Chooser {
     pub(crate) fn begin(&mut self, label: &'static str) {
         (self.label, self.is_selective, self.may_select) = (label, false, false);
         self.has_rejected = false;
+        self.blocked_count = 0;
         self.begin_round();
     }
 
@@ -169,6 +172,10 @@ impl Chooser {
         self.is_forced
     }
 
+    pub(crate) fn blocked_count(&self) -> usize {
+        self.blocked_count
+    }
+
     fn planned(&self) -> usize {
         self.plan.get(self.trace.len()).copied().unwrap_or(0)
     }
@@ -176,6 +183,8 @@ impl Chooser {
     /// Advances to the next combination of choices after the critical section has blocked. Returns `false` if the
     /// current step has tried every combination.
     pub(crate) fn next_path(&mut self) -> bool {
+        self.blocked_count = self.blocked_count.saturating_add(1);
+
         let selects = self.may_select && !self.is_selective && !self.is_forced;
         let is_due = selects && self.count_rejection();
         if !is_due && self.next_in_round() {

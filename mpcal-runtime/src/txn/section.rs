@@ -1,6 +1,7 @@
 //! The transaction handle through which a critical section accesses shared state and makes choices.
 
 mod pick;
+mod subsets;
 
 use std::future::poll_fn;
 use std::sync::Arc;

@@ -472,6 +472,32 @@ async fn the_only_enabled_path_is_found() {
 }
 
 #[tokio::test]
+async fn a_subset_of_a_large_set_is_chosen() {
+    let set: mpcal_runtime::value::Set<i64> = (1..=1000).collect();
+    let mut driver = Driver::new(archetype(move |section| {
+        let subset = section.pick_subset(&set)?;
+        section.wait_for(subset.iter().eq(&[1, 3]))?;
+        Ok(true)
+    }));
+    driver.run().await.unwrap();
+    assert_eq!(driver.counters().retries, 1 + 1000 + 1);
+}
+
+#[tokio::test]
+async fn a_hopeless_search_of_subsets_fails() {
+    let set: mpcal_runtime::value::Set<i64> = (1..=21).collect();
+    let mut driver = Driver::new(archetype(move |section| {
+        // The cheap alternatives use up the attempts.
+        let alternative = section.either(2 << 20);
+        section.wait_for(alternative >= 1 << 20)?;
+        section.pick_subset(&set)?;
+        Ok(true)
+    }));
+    let error = driver.run().await.unwrap_err().to_string();
+    assert!(error.contains("SUBSET is too large to search"), "{error}");
+}
+
+#[tokio::test]
 async fn the_length_of_a_mailbox_reflects_staged_changes() {
     let mailboxes: Mailboxes<i64, i64> = Mailboxes::local([0], &MailboxConfig::default());
     let mut messages = mailboxes.clone();

@@ -1,7 +1,7 @@
 //! Translation of `with (x \in S)`.
 //!
-//! A domain or a range is indexed without being built. If the code that follows has a [`Blocker`], the runtime also
-//! gets that as a closure, with which it skips the blocked elements.
+//! A domain, a range or a power set is indexed without being built. If the code that follows has a [`Blocker`], the
+//! runtime also gets that as a closure, with which it skips the blocked elements.
 
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
@@ -16,6 +16,7 @@ use crate::ir::normal::{End, Step};
 use crate::ir::resolved::{BoundId, Expr, ExprKind};
 use crate::ir::types::Type;
 use crate::middle::blockers::{Blocker, BlockerSearch};
+use crate::middle::plan::terms::builtin;
 
 /// The generated set of a `with`.
 struct Choices<'e> {
@@ -38,6 +39,11 @@ impl Emitter<'_> {
         scope: &mut Scope,
     ) -> TokenStream {
         let ty = self.types.bounds[bound.index()].clone();
+        if let Some(subset) = self.subset(set, &ty, scope) {
+            let name = self.bind(bound, ty, scope);
+            return quote!(let #name = #subset;);
+        }
+
         let choices = self.choices(set, &ty, scope);
         let name = self.bind(bound, ty.clone(), scope);
 
@@ -55,6 +61,23 @@ impl Emitter<'_> {
             .coerce(Code::owned(call.tried(), choices.element_type), &ty)
             .into_owned();
         quote!(let #name = #element;)
+    }
+
+    /// Generates a choice of type `wanted` from a power set. Returns `None` for any other set.
+    fn subset(&self, set: &Expr, wanted: &Type, scope: &Scope) -> Option<Rust> {
+        let Some((Op::PowerSet, [base])) = builtin(set).filter(|_| !self.unoptimized) else {
+            return None;
+        };
+
+        let mut code = self.unwrap_optional(self.code(base, None, scope));
+        if !matches!(code.ty, Type::Set(_)) {
+            code = self.coerce(code, &Type::Set(Box::new(Type::Value)));
+        }
+        let ty = code.ty.clone();
+        let base = code.into_ref();
+
+        let subset = Code::owned(rust!(section.pick_subset(#base)).tried(), ty);
+        Some(self.coerce(subset, wanted).into_owned())
     }
 
     /// Generates `set`. Its elements keep their type if converting them to `wanted` would copy the set.

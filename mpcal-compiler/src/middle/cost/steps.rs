@@ -65,7 +65,12 @@ impl<'p> Analysis<'p> {
             let rest = (&steps[position + 1..], end);
             let mut work = Cost::default();
             if let Step::Pick { bound, set } = step {
-                let choices = self.source(set, &mut work);
+                let choices = if let Some((Op::PowerSet, [base])) = builtin(set) {
+                    let subset = self.expr(base, &mut work);
+                    Size::collection(subset.count.exponential(), subset)
+                } else {
+                    self.source(set, &mut work)
+                };
                 self.names.insert(*bound, choices.part(ITEM));
 
                 if !choices.count.is_constant() && self.may_reject(*bound, set, rest, outer) {
@@ -161,6 +166,12 @@ impl<'p> Analysis<'p> {
         let resource_of = Some::<VariableId>;
         let search = BlockerSearch::new(&self.plan.model, element, function, &resource_of);
         if !search.is_complete(rest, end, &self.unmapped) {
+            return true;
+        }
+
+        // The runtime skips no subset.
+        let is_power_set = matches!(builtin(set), Some((Op::PowerSet, _)));
+        if is_power_set && search.find(rest, end).is_some() {
             return true;
         }
 

@@ -117,7 +117,10 @@ impl Planner<'_> {
                 // `Stepper` number its elements.
                 self.budget.set(INLINING_BUDGET);
                 let mut exposed = self.with_exposed(set.clone(), &|set| set);
-                if matches!(builtin(&exposed), Some((Op::Domain | Op::Range, _))) {
+                if matches!(
+                    builtin(&exposed),
+                    Some((Op::Domain | Op::Range | Op::PowerSet, _))
+                ) {
                     exposed = self.copy(&exposed);
                     exposed.span = set.span;
                     self.model.borrow_mut().regions.inherit(exposed.id, set.id);
