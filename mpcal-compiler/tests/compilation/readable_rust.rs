@@ -224,3 +224,13 @@ fn ordinary_expressions_keep_their_text_and_type() {
         &["rt: if !(self.state.n == 0", "4294967295i64"],
     );
 }
+
+#[test]
+fn an_annotated_operator_survives_specialization() {
+    let definitions = r"\* @edition: 2;
+\* @type: ({ up: Int }) => Int;
+Up(c) == c.up
+Id(x) == x";
+    let body = "a: await Id(TRUE); n := Id(1) + Up([up |-> n]) + Up([up |-> 1]);";
+    assert_eq!(rust_of(definitions, "", body).matches("fn up").count(), 1);
+}

@@ -139,7 +139,9 @@ impl AnnotationChecker<'_, '_> {
                 self.check_calls(e);
             }
         }
-        for o in &model.operators {
+
+        // An operator without `parts` is the stub of one that its copies have replaced.
+        for o in model.operators.iter().filter(|o| !o.parts.is_empty()) {
             match self.annotation(o.span) {
                 Some(AnnotatedType::Operator(parameters, result))
                     if parameters.len() == o.parameters.len() =>
