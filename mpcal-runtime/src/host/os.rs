@@ -1,6 +1,8 @@
 //! The default host, which uses the operating system's clock, threads, sockets and files.
 
 mod blocking;
+#[cfg(target_os = "linux")]
+mod deletion;
 mod files;
 mod open_files;
 mod resolver;

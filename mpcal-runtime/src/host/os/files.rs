@@ -7,6 +7,8 @@ use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};
 use std::io::{self, Write};
 use std::path::Path;
 
+#[cfg(target_os = "linux")]
+use super::deletion::{free_after, protect};
 use crate::host::disk::{Access, Disk, DiskFile};
 
 /// The operating system's file system.
@@ -35,7 +37,16 @@ impl Disk for FileSystem {
             Access::Write => options.write(true),
             Access::Create => options.write(true).create(true).truncate(true),
         };
-        Ok(Box::new(options.open(path)?))
+
+        let file = options.open(path)?;
+        if protect(&file)? {
+            return Ok(Box::new(file));
+        }
+
+        // The file has just been removed or replaced.
+        let file = options.open(path)?;
+        protect(&file)?;
+        Ok(Box::new(file))
     }
 
     fn exists(&self, path: &Path) -> io::Result<bool> {
@@ -43,11 +54,11 @@ impl Disk for FileSystem {
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
-        fs::rename(from, to)
+        free_after(to, || fs::rename(from, to))
     }
 
     fn remove(&self, path: &Path) -> io::Result<()> {
-        fs::remove_file(path)
+        free_after(path, || fs::remove_file(path))
     }
 
     fn names(&self, directory: &Path) -> io::Result<Vec<OsString>> {
@@ -105,6 +116,16 @@ impl Disk for FileSystem {
         file.write_all(std::process::id().to_string().as_bytes())?;
         Ok(Box::new(LockedFile(file)))
     }
+}
+
+#[cfg(not(target_os = "linux"))]
+fn protect(_: &File) -> io::Result<bool> {
+    Ok(true)
+}
+
+#[cfg(not(target_os = "linux"))]
+fn free_after(_: &Path, unlink: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
+    unlink()
 }
 
 /// A file whose lock is released on drop. Closing the file is not enough: a child process that another thread is

@@ -1,0 +1,87 @@
+//! The gradual deletion of large files on Linux.
+//!
+//! Freeing a large file at once can hold up every fsync on its file system for seconds, and with them every commit. Such
+//! a file is therefore truncated in steps after it has lost its name. A file that is still open must keep its contents,
+//! so each handle holds a shared `flock`, and truncation needs the exclusive one.
+
+use std::fs::{self, File, TryLockError};
+use std::io;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+
+const STEP_BYTES: u64 = 8 << 20;
+
+/// Keeps a newly opened `file` from being truncated. Returns `false` if truncation may already have begun.
+pub(super) fn protect(file: &File) -> io::Result<bool> {
+    // If the file system has no locks, then no file is truncated either.
+    if let Err(TryLockError::Error(_)) = file.try_lock_shared() {
+        return Ok(true);
+    }
+    Ok(file.metadata()?.nlink() > 0)
+}
+
+/// Calls `unlink`, which removes or replaces the file at `path`, and then frees that file.
+pub(super) fn free_after(path: &Path, unlink: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
+    let is_large = fs::symlink_metadata(path).is_ok_and(|file| file.len() > 2 * STEP_BYTES);
+    let file = is_large.then(|| File::options().write(true).open(path));
+    unlink()?;
+
+    // After a failure, closing the file frees the rest.
+    if let Some(Ok(file)) = file {
+        let _ = truncate(&file, path);
+    }
+    Ok(())
+}
+
+fn truncate(file: &File, former_path: &Path) -> io::Result<()> {
+    // A hard link may be someone's backup.
+    let metadata = file.metadata()?;
+    if metadata.nlink() > 0 {
+        return Ok(());
+    }
+    file.try_lock()?;
+
+    // Otherwise a power failure could bring the name back without the contents.
+    File::open(former_path.with_file_name("."))?.sync_all()?;
+
+    for step in (0..metadata.len() / STEP_BYTES).rev() {
+        file.set_len(step * STEP_BYTES)?;
+        file.sync_data()?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::host::disk::{Access, Disk};
+    use crate::host::os::files::FileSystem;
+
+    const LENGTH: u64 = 3 * STEP_BYTES + 1;
+
+    #[test]
+    fn only_a_file_without_readers_and_links_is_truncated() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("large");
+        let create = || {
+            let file = File::create(&path).unwrap();
+            file.set_len(LENGTH).unwrap();
+            file
+        };
+
+        let unprotected = create();
+        FileSystem.remove(&path).unwrap();
+        assert_eq!(unprotected.metadata().unwrap().len(), 0);
+        assert!(!protect(&unprotected).unwrap());
+
+        create();
+        let reader = FileSystem.open(&path, Access::Read).unwrap();
+        FileSystem.remove(&path).unwrap();
+        assert_eq!(reader.length().unwrap(), LENGTH);
+
+        let linked = create();
+        fs::hard_link(&path, directory.path().join("backup")).unwrap();
+        FileSystem.remove(&path).unwrap();
+        assert_eq!(linked.metadata().unwrap().len(), LENGTH);
+    }
+}
