@@ -245,7 +245,7 @@ impl Storage for LogFile {
             self.allocated_length = self.active.length;
             // Preallocation does not pay after a large write, whose fsync is slow anyway.
             if (bytes.len() as u64) < ahead / 8 {
-                match self.active.file.write_all(&vec![0; ahead as usize]) {
+                match write_zeros(&mut *self.active.file, ahead as usize) {
                     Err(error) if is_shortage(&error) => {}
                     written => written?,
                 }
@@ -261,6 +261,14 @@ impl Storage for LogFile {
     fn flush(&mut self) -> io::Result<()> {
         self.active.file.sync()
     }
+}
+
+fn write_zeros(file: &mut dyn host::DiskFile, length: usize) -> io::Result<()> {
+    // Linux caches one large write in one large folio, all of whose blocks each later append and fsync would visit.
+    let chunk_length = if host::is_os() { 32 << 10 } else { length };
+    vec![0; length]
+        .chunks(chunk_length)
+        .try_for_each(|chunk| file.write_all(chunk))
 }
 
 impl CompactingStorage for LogFile {
