@@ -9,6 +9,7 @@ mod disk;
 mod interpreter;
 mod memory;
 mod snapshotter;
+mod updates;
 
 use std::io::{self, Write};
 use std::sync::atomic::Ordering;
@@ -24,6 +25,7 @@ pub(crate) use self::disk::DiskBackend;
 use self::interpreter::Interpreter;
 pub(crate) use self::memory::MemoryBackend;
 use self::snapshotter::Snapshotter;
+use self::updates::Updates;
 use crate::error::{Error, Result, DIVERGENCE_CAUSES};
 use crate::group::{Group, Progress};
 use crate::model::{Entry, Machine};
@@ -90,16 +92,9 @@ impl Applier {
         let readers = self.core.lock().await.backend.readers();
         self.core.lock().await.check_agreement()?;
 
+        let mut updates = Updates::new(&self.group, updates);
         loop {
-            let machine = match updates.try_receive() {
-                Some(machine) => {
-                    // A simulation applies each batch at once, so a backlog would starve the other tasks.
-                    tokio::task::yield_now().await;
-                    machine
-                }
-                None => updates.receive().await,
-            };
-
+            let machine = updates.next().await;
             if machine.batch.is_empty() {
                 self.install(machine).await?;
             } else {
@@ -262,7 +257,7 @@ impl Core {
         let receipt = ledger.receipts.get(&self.group.settings.id);
 
         self.applied_index.set(*index as f64);
-        self.group.progress.send_replace(Progress {
+        self.group.publish(Progress {
             applied: *index,
             receipt: receipt.cloned().unwrap_or_default(),
             membership: ledger.membership.clone(),

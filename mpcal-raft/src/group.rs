@@ -10,6 +10,7 @@ use std::sync::Arc;
 use mpcal_runtime::host;
 use mpcal_runtime::resource::Shared;
 use mpcal_runtime::wal::Wal;
+use tokio::sync::Notify;
 
 use crate::admission::ApplyCost;
 use crate::audit::Report;
@@ -51,6 +52,9 @@ pub(crate) struct Group {
     pub apply_cost: ApplyCost,
     pub control: Control,
     pub progress: signal::Sender<Progress>,
+    /// The signal that a task has begun to wait for `progress`.
+    pub progress_awaited: Notify,
+    membership_changed: Notify,
     /// The nodes whose digests have differed from this replica's since its start.
     pub disputed: signal::Sender<BTreeSet<i64>>,
     pub pool: BlockingPool,
@@ -81,6 +85,8 @@ impl Group {
             apply_cost: ApplyCost::default(),
             control: Control::new(),
             progress: signal::Sender::default(),
+            progress_awaited: Notify::new(),
+            membership_changed: Notify::new(),
             disputed: signal::Sender::default(),
             pool: pool.scoped(),
             wal: wal.clone(),
@@ -183,11 +189,37 @@ impl Group {
 
     /// Waits until the state machine's progress satisfies `condition`.
     pub(crate) async fn progressed(&self, condition: impl FnMut(&Progress) -> bool) -> Progress {
-        self.progress
-            .subscribe()
+        let mut progress = self.progress.subscribe();
+        self.progress_awaited.notify_waiters();
+        progress
             .wait_for(condition)
             .await
             .expect("the group keeps the sender")
+    }
+
+    /// Like [`progressed`](Self::progressed), for a condition on the membership and this replica's announcement. Ordinary
+    /// entries do not wake the caller.
+    pub(crate) async fn reconfigured(&self, condition: impl Fn(&Progress) -> bool) -> Progress {
+        loop {
+            let changed = self.membership_changed.notified();
+            let progress = self.progress.borrow().clone();
+            if condition(&progress) {
+                return progress;
+            }
+            changed.await;
+        }
+    }
+
+    pub(crate) fn publish(&self, progress: Progress) {
+        let membership = progress.membership.clone();
+        let announcement = progress.report.announcement();
+        let previous = self.progress.send_replace(progress);
+
+        if !Arc::ptr_eq(&membership, &previous.membership)
+            || announcement != previous.report.announcement()
+        {
+            self.membership_changed.notify_waiters();
+        }
     }
 
     /// Waits until the known leader is not `known`.

@@ -84,12 +84,16 @@ impl BlockingPool {
         }
 
         let permit = self.quick_calls.acquire().await;
+        let is_alone = self.quick_calls.available_permits() == MAX_QUICK_CALLS - 1;
         let mut running = self.spawn(Box::new(call)).await?;
-        if let Ok(result) = host::timeout(SLOW_CALL_TIME, &mut running).await {
-            return result.map_err(Error::failed)?;
-        }
 
-        drop(permit);
+        // Setting a timer wakes another worker. One call can do without, because it leaves the other permits.
+        if !is_alone {
+            if let Ok(result) = host::timeout(SLOW_CALL_TIME, &mut running).await {
+                return result.map_err(Error::failed)?;
+            }
+            drop(permit);
+        }
         running.await.map_err(Error::failed)?
     }
 

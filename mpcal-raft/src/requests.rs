@@ -160,7 +160,7 @@ impl Requests {
         let id = self.group.settings.id;
         let is_due = |now: &Progress| now.membership.lacks_announcement(id, &now.report);
         loop {
-            self.group.progressed(is_due).await;
+            self.group.reconfigured(is_due).await;
 
             // After a restart, the announcement is usually in the rest of the log.
             self.read_barrier().await?;

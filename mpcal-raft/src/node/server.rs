@@ -290,7 +290,7 @@ async fn announce_address(
     };
 
     loop {
-        let base = group.progressed(is_outdated).await.membership.index;
+        let base = group.reconfigured(is_outdated).await.membership.index;
         let _ = orders.try_send(Order {
             operation: DESCRIBE,
             server,

@@ -49,6 +49,10 @@ impl<T> Sender<T> {
         }
     }
 
+    pub(crate) fn has_receivers(&self) -> bool {
+        self.value.receiver_count() > 0
+    }
+
     pub fn borrow(&self) -> Ref<'_, T> {
         self.value.borrow()
     }
