@@ -350,9 +350,9 @@ impl<'s> Compiler<'s> {
             | TermKind::Choose(..)
             | TermKind::Filter(..)
             | TermKind::Map(..)
-            | TermKind::Function(..) => self.with_frame_condition(t, |own| {
-                let code = own.binding_form(t);
-                own.memoized(t, code)
+            | TermKind::Function(..) => self.with_frame_condition(t, |compiler| {
+                let code = compiler.binding_form(t);
+                compiler.memoized(t, code)
             }),
         }
     }

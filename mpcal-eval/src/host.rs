@@ -49,7 +49,7 @@ pub trait Host: Send + Sync {
         Ok(self
             .environment()
             .into_iter()
-            .find(|(own, _)| own == name)
+            .find(|(variable, _)| variable == name)
             .map(|(_, value)| value))
     }
 

@@ -207,7 +207,7 @@ fn checks<'s>(
         checks
             .liveness
             .iter()
-            .all(|(_, own)| own.is_trivially(true))
+            .all(|(_, formula)| formula.is_trivially(true))
     }) {
         compiler.machine.attribute(Difference::Tautology, location);
     }
@@ -349,7 +349,7 @@ impl Program {
         let compiled = spec
             .behaviour
             .as_ref()
-            .map(|own| behaviour(&mut compiler, own));
+            .map(|source| behaviour(&mut compiler, source));
         let (behaviour, fairness) = match compiled
             .filter(|compiled| is_needed || compiled.is_ok())
             .transpose()?

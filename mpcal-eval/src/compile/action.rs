@@ -229,10 +229,10 @@ impl<'s> Compiler<'s> {
                 is_innermost: true,
             });
         }
-        let compile = |own: &mut Self| {
+        let compile = |compiler: &mut Self| {
             parts
                 .iter()
-                .map(|part| own.alternative(*part, Mode::new(goal)))
+                .map(|part| compiler.alternative(*part, Mode::new(goal)))
                 .collect()
         };
         conjunction(location, self.in_new_epoch(false, compile))
@@ -332,7 +332,8 @@ impl<'s> Compiler<'s> {
                 self.are_fixed(binders.iter().map(|binder| t.with(&binder.set)))
             }
             (_, Some((callee, arguments))) => {
-                !callee.is_recursive && self.are_fixed(arguments.iter().map(|own| t.with(own)))
+                !callee.is_recursive
+                    && self.are_fixed(arguments.iter().map(|argument| t.with(argument)))
             }
             (kind, None) => matches!(kind, TermKind::Local(..)),
         }
@@ -498,13 +499,14 @@ impl<'s> Compiler<'s> {
         let name = call
             .as_ref()
             .and_then(|(callee, _)| callee.definition)
-            .map_or(&self.action_name, |own| &own.name);
+            .map_or(&self.action_name, |definition| &definition.name);
         let name = name.clone();
         let outer_name = std::mem::replace(&mut self.action_name, name);
-        let (action, cells) = self.with_cells(|own| match own.unfold(t, mode.goal.level()) {
-            Some(body) => own.action(body, mode),
-            None => Action::Test(own.value(t)),
-        });
+        let (action, cells) =
+            self.with_cells(|compiler| match compiler.unfold(t, mode.goal.level()) {
+                Some(body) => compiler.action(body, mode),
+                None => Action::Test(compiler.value(t)),
+            });
         self.action_name = outer_name;
         let action = match action {
             Action::Test(test) => Action::Test(emptying(cells, test)),
@@ -539,7 +541,7 @@ impl<'s> Compiler<'s> {
         is_innermost: bool,
     ) -> Action {
         (self.named_count, self.labels[0].is_innermost) = (self.named_count + 1, false);
-        let own = Label {
+        let new_label = Label {
             name: definition.name.clone(),
             location: definition.body.location,
             is_innermost,
@@ -547,9 +549,9 @@ impl<'s> Compiler<'s> {
         let known = self
             .labels
             .iter()
-            .position(|label| label.location == own.location && label.name == own.name);
+            .position(|label| label.location == new_label.location && label.name == new_label.name);
         let label = known.unwrap_or(self.labels.len()) as u32;
-        self.labels.extend(known.is_none().then_some(own));
+        self.labels.extend(known.is_none().then_some(new_label));
         let argument = |argument: &'s Term| {
             let summary = self.summary(t.with(argument));
             (summary.level < Level::Action && !summary.is_impure)
@@ -581,9 +583,9 @@ impl<'s> Compiler<'s> {
         body: &'s Term,
         mode: Mode,
     ) -> Action {
-        let ((bounds, body), frame) = self.framed(|own| {
-            let (bounds, body) = own.bounds(t, binders, body);
-            (bounds, own.action(body, mode))
+        let ((bounds, body), frame) = self.framed(|compiler| {
+            let (bounds, body) = compiler.bounds(t, binders, body);
+            (bounds, compiler.action(body, mode))
         });
         let body = match body {
             Action::Test(test) => {

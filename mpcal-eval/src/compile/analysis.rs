@@ -162,7 +162,7 @@ impl Analysis {
         let count = spec.definitions.len();
         let definitions = vec![Summary::default(); count];
         let is_recursive = vec![false; count];
-        let mut own = Self {
+        let mut analysis = Self {
             definitions,
             is_recursive,
             substitutions: substitutions(spec),
@@ -183,13 +183,13 @@ impl Analysis {
                 .iter()
                 .map(|parameter| (parameter.id, (0, false)))
                 .collect();
-            own.count_uses(&definition.body, 0, &mut depths);
+            analysis.count_uses(&definition.body, 0, &mut depths);
         }
         // Callees come before their callers. The definitions that remain are recursive, or call one that is.
         let mut waiting: Vec<_> = edges.iter().map(Vec::len).collect();
         let mut ready: Vec<_> = (0..count).filter(|at| waiting[*at] == 0).collect();
         while let Some(at) = ready.pop() {
-            own.definitions[at] = own.summarize(spec, &spec.definitions[at].body);
+            analysis.definitions[at] = analysis.summarize(spec, &spec.definitions[at].body);
             for caller in &callers[at] {
                 waiting[*caller] -= 1;
                 ready.extend((waiting[*caller] == 0).then_some(*caller));
@@ -204,28 +204,28 @@ impl Analysis {
                     stack.extend(&edges[next]);
                 }
             }
-            own.is_recursive[*at] = seen.contains(at);
+            analysis.is_recursive[*at] = seen.contains(at);
         }
         while let Some(at) = changed.pop() {
             let summary = Summary {
                 has_loop: true,
                 size: MAX_SIZE,
-                ..own.summarize(spec, &spec.definitions[at].body)
+                ..analysis.summarize(spec, &spec.definitions[at].body)
             };
-            let summary = if own.is_recursive[at] {
+            let summary = if analysis.is_recursive[at] {
                 summary
             } else {
-                own.summarize(spec, &spec.definitions[at].body)
+                analysis.summarize(spec, &spec.definitions[at].body)
             };
             let summary = Summary {
                 size: summary.size,
-                ..summary.join(own.definitions[at])
+                ..summary.join(analysis.definitions[at])
             };
-            if std::mem::replace(&mut own.definitions[at], summary) != summary {
+            if std::mem::replace(&mut analysis.definitions[at], summary) != summary {
                 changed.extend(&callers[at]);
             }
         }
-        own
+        analysis
     }
 
     /// Records the names that a term outside any definition may evaluate repeatedly.
@@ -238,8 +238,8 @@ impl Analysis {
     fn count_uses(&mut self, term: &Term, depth: u32, bound: &mut HashMap<LocalId, (u32, bool)>) {
         match &term.kind {
             TermKind::Local(id, _) => {
-                let (own, was_used) = bound.entry(*id).or_default();
-                if std::mem::replace(was_used, true) || depth > *own {
+                let (binding_depth, was_used) = bound.entry(*id).or_default();
+                if std::mem::replace(was_used, true) || depth > *binding_depth {
                     self.reused.insert(*id);
                 }
             }

@@ -58,11 +58,13 @@ impl<'s> Compiler<'s> {
         if goal == Goal::Initial {
             return self.variable_of(t);
         }
-        let (head, _) = self.with_cells(|own| own.head(t));
+        let (head, _) = self.with_cells(|compiler| compiler.head(t));
         let TermKind::Builtin(Builtin::Prime, operand) = &head.term.kind else {
             return None;
         };
-        self.in_new_epoch(true, |own| own.variable_of(head.with(&operand[0])))
+        self.in_new_epoch(true, |compiler| {
+            compiler.variable_of(head.with(&operand[0]))
+        })
     }
 
     /// Compiles the formula `t`, which equates `variable` with `value`.
@@ -102,37 +104,41 @@ impl<'s> Compiler<'s> {
         value: Scoped<'s>,
         budget: &mut u32,
     ) -> Option<Code> {
-        let (code, cells) = self.with_cells(|own| {
-            let t = own.head_within(value, budget);
-            own.count_term(t).ok()?;
-            let branch = &mut |own: &mut Self, t: Scoped<'s>| {
-                own.update_in_place(variable, t, budget).unwrap_or_else(|| {
-                    let value = own.value(t);
-                    Code::new(move |m| {
-                        value
-                            .run(m)
-                            .and_then(|value| m.write_node(variable, value))
-                            .map(|()| ValueId::TRUE)
+        let (code, cells) = self.with_cells(|compiler| {
+            let t = compiler.head_within(value, budget);
+            compiler.count_term(t).ok()?;
+            let branch = &mut |compiler: &mut Self, t: Scoped<'s>| {
+                compiler
+                    .update_in_place(variable, t, budget)
+                    .unwrap_or_else(|| {
+                        let value = compiler.value(t);
+                        Code::new(move |m| {
+                            value
+                                .run(m)
+                                .and_then(|value| m.write_node(variable, value))
+                                .map(|()| ValueId::TRUE)
+                        })
                     })
-                })
             };
             match &t.term.kind {
                 TermKind::Variable(own_variable) if *own_variable == variable => {
                     Some(Code::Constant(ValueId::TRUE))
                 }
                 TermKind::Builtin(Builtin::If, operands) => {
-                    Some(own.conditional(t, operands, branch))
+                    Some(compiler.conditional(t, operands, branch))
                 }
-                TermKind::Case(arms, other) => Some(own.case(t, arms, other.as_deref(), branch)),
+                TermKind::Case(arms, other) => {
+                    Some(compiler.case(t, arms, other.as_deref(), branch))
+                }
                 TermKind::Except(base, updates) => {
-                    let base = own.update_in_place(variable, t.with(base), budget)?;
-                    let updates = own.updates(updates, t.scope);
+                    let base = compiler.update_in_place(variable, t.with(base), budget)?;
+                    let updates = compiler.updates(updates, t.scope);
                     let depth = updates
                         .iter()
                         .map(|update| update.keys.len())
                         .max()
                         .unwrap_or(0);
-                    own.update_depths[variable] = own.update_depths[variable].max(depth);
+                    compiler.update_depths[variable] = compiler.update_depths[variable].max(depth);
                     Some(Code::at(t.term.location, move |m| {
                         base.run(m)?;
                         for update in &updates {

@@ -141,10 +141,10 @@ impl<'s> Compiler<'s> {
         body: &'s Term,
         is_eager: bool,
     ) -> (Arc<Closure>, usize) {
-        let ((pattern, code, mut facts), frame) = self.framed(|own| {
-            let (pattern, scope) = own.argument_pattern(binders, t.scope);
+        let ((pattern, code, mut facts), frame) = self.framed(|compiler| {
+            let (pattern, scope) = compiler.argument_pattern(binders, t.scope);
             let body = Scoped { term: body, scope };
-            (pattern, own.loop_body(body), own.facts(body))
+            (pattern, compiler.loop_body(body), compiler.facts(body))
         });
         facts
             .locals
@@ -359,15 +359,15 @@ impl<'s> Compiler<'s> {
             return table;
         }
 
-        self.scoped(|own| {
+        self.scoped(|compiler| {
             // A name that is used only once has no cell, so no other use shares its effects.
-            let mut head = own.head_within(function, &mut 0);
-            while let Some(body) = own.uncached_body(head) {
-                head = own.head_within(body, &mut 0);
+            let mut head = compiler.head_within(function, &mut 0);
+            while let Some(body) = compiler.uncached_body(head) {
+                head = compiler.head_within(body, &mut 0);
             }
             match &head.term.kind {
-                TermKind::Function(binders, body) => own.function(head, binders, body, true),
-                _ => own.value(function),
+                TermKind::Function(binders, body) => compiler.function(head, binders, body, true),
+                _ => compiler.value(function),
             }
         })
     }
@@ -441,20 +441,20 @@ impl<'s> Compiler<'s> {
         key: Scoped<'s>,
         mode: Mode,
     ) -> Action {
-        let (parts, cells) = self.with_cells(|own| {
-            while own.level(function) >= mode.goal.level() {
+        let (parts, cells) = self.with_cells(|compiler| {
+            while compiler.level(function) >= mode.goal.level() {
                 if let TermKind::Function(binders, body) = &function.term.kind {
-                    let key = own.value(key);
-                    let domain = own.domain(function, binders);
-                    let (pattern, scope) = own.argument_pattern(binders, function.scope);
+                    let key = compiler.value(key);
+                    let domain = compiler.domain(function, binders);
+                    let (pattern, scope) = compiler.argument_pattern(binders, function.scope);
                     return Some((
                         key,
                         domain,
                         pattern,
-                        own.action(Scoped { term: body, scope }, mode.inner()),
+                        compiler.action(Scoped { term: body, scope }, mode.inner()),
                     ));
                 }
-                function = own.unfold(function, mode.goal.level())?;
+                function = compiler.unfold(function, mode.goal.level())?;
             }
             None
         });

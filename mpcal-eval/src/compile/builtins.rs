@@ -142,7 +142,8 @@ impl<'s> Compiler<'s> {
     ) -> Code {
         let location = t.term.location;
         let operand = |at: usize| t.with(&operands[at]);
-        let constant = |own: &mut Self, form| Code::Constant(own.machine.store.symbolic(form, &[]));
+        let constant =
+            |compiler: &mut Self, form| Code::Constant(compiler.machine.store.symbolic(form, &[]));
         match builtin {
             Builtin::And | Builtin::Or => junction(
                 location,

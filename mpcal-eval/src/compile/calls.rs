@@ -112,11 +112,11 @@ impl<'s> Compiler<'s> {
                 Binding::Operator(_) => {}
             }
         }
-        self.scoped(|own| {
-            let body = own
+        self.scoped(|compiler| {
+            let body = compiler
                 .unfold(t, Level::Temporal)
                 .expect("every other reference can be unfolded");
-            own.value(body)
+            compiler.value(body)
         })
     }
 
@@ -220,7 +220,7 @@ impl<'s> Compiler<'s> {
 
     /// Returns the variable that `t` stands for, if it is one.
     pub(super) fn variable_of(&mut self, t: Scoped<'s>) -> Option<usize> {
-        let (head, _) = self.with_cells(|own| own.head(t));
+        let (head, _) = self.with_cells(|compiler| compiler.head(t));
         let TermKind::Variable(variable) = head.term.kind else {
             return self.auxiliary_variable(head);
         };
@@ -250,20 +250,21 @@ impl<'s> Compiler<'s> {
             return None;
         }
         self.instances.open.push(key[0]);
-        let ((subroutine, body), frame) = self.framed(|own| {
+        let ((subroutine, body), frame) = self.framed(|compiler| {
             let mut scope = callee.body.scope;
             let mut parameters = Vec::new();
             for (id, (argument, is_by_name)) in callee.parameters.iter().zip(arguments) {
                 if *is_by_name {
-                    scope = own.bind_by_name(*id, *argument, scope, Level::Constant);
+                    scope = compiler.bind_by_name(*id, *argument, scope, Level::Constant);
                 } else {
-                    let is_derived = callee.is_recursive && own.level(*argument) > Level::Constant;
+                    let is_derived =
+                        callee.is_recursive && compiler.level(*argument) > Level::Constant;
                     let binding = Binding::Local(
-                        own.new_local(),
-                        is_derived.then_some(own.scopes.prime_depth),
+                        compiler.new_local(),
+                        is_derived.then_some(compiler.scopes.prime_depth),
                     );
-                    parameters.push(own.machine.locals.len() as u32 - 1);
-                    scope = own.scopes.bind(*id, binding, scope);
+                    parameters.push(compiler.machine.locals.len() as u32 - 1);
+                    scope = compiler.scopes.bind(*id, binding, scope);
                 }
             }
             let subroutine = Arc::new(Subroutine {
@@ -271,11 +272,11 @@ impl<'s> Compiler<'s> {
                 is_recursive: callee.is_recursive,
                 body: OnceLock::new(),
             });
-            register(&mut own.instances, subroutine.clone());
+            register(&mut compiler.instances, subroutine.clone());
             (
                 subroutine,
                 compile(
-                    own,
+                    compiler,
                     Scoped {
                         term: callee.body.term,
                         scope,
@@ -342,12 +343,12 @@ impl<'s> Compiler<'s> {
     ) -> Code {
         let plan = self.plan(t, callee, arguments, Level::Temporal);
         let is_function = plan.callee.is_recursive && arguments.is_empty();
-        let compile = |own: &mut Self, body: Scoped<'s>| match &body.term.kind {
+        let compile = |compiler: &mut Self, body: Scoped<'s>| match &body.term.kind {
             // The body may use the function as a whole, so its value must not need the body.
             TermKind::Function(binders, value) if is_function => {
-                own.function(body, binders, value, true)
+                compiler.function(body, binders, value, true)
             }
-            _ => own.memoized_body(body),
+            _ => compiler.memoized_body(body),
         };
         let register =
             |all: &mut Instances, subroutine| _ = all.values.insert(plan.key.clone(), subroutine);
@@ -410,17 +411,21 @@ impl<'s> Compiler<'s> {
             }
             None => {
                 self.instances.open.push(plan.key[0]);
-                let ((subroutine, code), frame) = self.framed(|own| {
-                    let parameter = own.new_local();
+                let ((subroutine, code), frame) = self.framed(|compiler| {
+                    let parameter = compiler.new_local();
                     let subroutine = Arc::new(Subroutine {
                         parameters: vec![parameter],
                         is_recursive,
                         body: OnceLock::new(),
                     });
-                    own.instances
+                    compiler
+                        .instances
                         .values
                         .insert(plan.key.clone(), subroutine.clone());
-                    (subroutine, own.function_at(body, binders, value, parameter))
+                    (
+                        subroutine,
+                        compiler.function_at(body, binders, value, parameter),
+                    )
                 });
                 self.instances.open.pop();
                 let _ = subroutine.body.set((code, frame));
@@ -446,9 +451,11 @@ impl<'s> Compiler<'s> {
         let key = (plan.key.clone(), mode);
         let known = self.instances.actions.get(&key).cloned();
         let register = |all: &mut Instances, subroutine| _ = all.actions.insert(key, subroutine);
-        let Some(subroutine) =
-            known.or_else(|| self.instantiate(&plan, register, |own, body| own.action(body, mode)))
-        else {
+        let Some(subroutine) = known.or_else(|| {
+            self.instantiate(&plan, register, |compiler, body| {
+                compiler.action(body, mode)
+            })
+        }) else {
             return Action::Test(too_deep(t));
         };
         let arguments = self.evaluated_arguments(&plan, false);

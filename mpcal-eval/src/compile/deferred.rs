@@ -47,7 +47,9 @@ impl<'s> Compiler<'s> {
 
     /// Returns `true` if `set` is written with a filter that TLC leaves unbuilt when it evaluates `set`.
     fn has_symbolic_filter(&mut self, set: Scoped<'s>) -> bool {
-        self.in_new_epoch(false, |own| own.find_filter(set, &mut { MAX_INSPECTED }))
+        self.in_new_epoch(false, |compiler| {
+            compiler.find_filter(set, &mut { MAX_INSPECTED })
+        })
     }
 
     fn find_filter(&mut self, set: Scoped<'s>, budget: &mut u32) -> bool {
@@ -56,7 +58,7 @@ impl<'s> Compiler<'s> {
         };
         *budget = left;
 
-        let (set, _) = self.with_cells(|own| own.head(set));
+        let (set, _) = self.with_cells(|compiler| compiler.head(set));
         let mut has_filter = |part| self.find_filter(set.with(part), budget);
         if let Some((_, _, range)) = constructor(set.term) {
             return has_filter(range);
@@ -107,9 +109,9 @@ impl<'s> Compiler<'s> {
                 })]
             }
             TermKind::Local(..) | TermKind::Call(..) | TermKind::Let(..) => {
-                vec![self.scoped(|own| {
-                    let head = own.head(set);
-                    own.with_placeholders(head)
+                vec![self.scoped(|compiler| {
+                    let head = compiler.head(set);
+                    compiler.with_placeholders(head)
                 })]
             }
             _ => self.each_with_placeholders(set, operands(set.term)),

@@ -37,7 +37,7 @@ impl<'s> Compiler<'s> {
     ) -> usize {
         self.analysis.count_root(t.term);
         let is_step = self.level(t) >= Level::Action;
-        let code = self.in_new_epoch(false, |own| compile(own, t));
+        let code = self.in_new_epoch(false, |compiler| compile(compiler, t));
         self.predicates.push(Predicate { code, is_step });
         self.predicates.len() - 1
     }

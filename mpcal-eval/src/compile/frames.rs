@@ -27,8 +27,9 @@ impl<'s> Compiler<'s> {
         {
             return compile(self);
         }
-        let mut kept =
-            self.in_new_epoch(false, |own| own.kept_variables(t, &mut { MAX_INSPECTED }));
+        let mut kept = self.in_new_epoch(false, |compiler| {
+            compiler.kept_variables(t, &mut { MAX_INSPECTED })
+        });
         kept.retain(|variable| !self.unchanged.contains(variable));
         let known = self.unchanged.len();
         self.unchanged.extend(&kept);
@@ -58,7 +59,7 @@ impl<'s> Compiler<'s> {
             return Vec::new();
         }
         *budget -= 1;
-        let (t, _) = self.with_cells(|own| own.head(t));
+        let (t, _) = self.with_cells(|compiler| compiler.head(t));
         let alternatives = match &t.term.kind {
             TermKind::Builtin(Builtin::And, parts) => {
                 return parts
@@ -90,7 +91,9 @@ impl<'s> Compiler<'s> {
     /// Returns the variables that the subscript `t` lists.
     fn listed_variables(&mut self, t: Scoped<'s>, budget: &mut u32) -> Vec<usize> {
         *budget = budget.saturating_sub(1);
-        let (t, _) = self.in_new_epoch(true, |own| own.with_cells(|own| own.head(t)));
+        let (t, _) = self.in_new_epoch(true, |compiler| {
+            compiler.with_cells(|compiler| compiler.head(t))
+        });
         match &t.term.kind {
             TermKind::Variable(variable) => vec![*variable],
             TermKind::Builtin(Builtin::Tuple, parts) if *budget > 0 => parts

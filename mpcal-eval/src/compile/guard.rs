@@ -93,14 +93,14 @@ impl<'s> Compiler<'s> {
             return false;
         };
         *budget = left;
-        let is_constant_name = |own: &mut Self| {
+        let is_constant_name = |compiler: &mut Self| {
             matches!(&t.term.kind, TermKind::Call(_, none) if none.is_empty())
-                && own.level(t) == Level::Constant
+                && compiler.level(t) == Level::Constant
         };
         if is_constant_name(self) {
             return false;
         }
-        let (t, _) = self.with_cells(|own| own.head(t));
+        let (t, _) = self.with_cells(|compiler| compiler.head(t));
         match &t.term.kind {
             TermKind::Builtin(Builtin::Or, _) | TermKind::Exists(..) => true,
             TermKind::Builtin(Builtin::And, parts) => parts
@@ -134,9 +134,9 @@ impl<'s> Compiler<'s> {
             let truth = self.value(t);
             return Code::at(t.term.location, move |m| number(truth.truth(m)?.into()));
         }
-        self.scoped(|own| {
-            let t = own.head(t);
-            own.counter_of_form(t)
+        self.scoped(|compiler| {
+            let t = compiler.head(t);
+            compiler.counter_of_form(t)
         })
     }
 

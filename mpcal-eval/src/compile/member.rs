@@ -75,10 +75,10 @@ impl<'s> Compiler<'s> {
 
         let mut is_cheap = !self.summary(set).has_loop;
 
-        let code = self.scoped(|own| {
+        let code = self.scoped(|compiler| {
             let budget = &mut { MAX_UNFOLDED_CELLS };
-            let head = own.head_of_set(set, budget);
-            if let Some(operands) = head.and_then(|head| own.union_operands(head, budget)) {
+            let head = compiler.head_of_set(set, budget);
+            if let Some(operands) = head.and_then(|head| compiler.union_operands(head, budget)) {
                 return Code::at(location, move |m| {
                     let element = element.run(m)?;
                     let is_member = operands.with(m, |m, sets| m.union_contains(sets, element))?;
@@ -88,7 +88,7 @@ impl<'s> Compiler<'s> {
 
             match head.map(|head| (&head.term.kind, head)) {
                 Some((TermKind::Builtin(Builtin::Interval, bounds), head)) => {
-                    let bounds = [0, 1].map(|at| own.value(head.with(&bounds[at])));
+                    let bounds = [0, 1].map(|at| compiler.value(head.with(&bounds[at])));
                     Code::at(location, move |m| {
                         Ok(ValueId::boolean(
                             is_between(m, &element, &bounds)? == expected,
@@ -97,9 +97,9 @@ impl<'s> Compiler<'s> {
                 }
                 Some((TermKind::Builtin(Builtin::Set, members), head))
                     if members.len() <= MAX_SCANNED_ELEMENTS
-                        && own.machine.store.dialect == Dialect::Tlc =>
+                        && compiler.machine.store.dialect == Dialect::Tlc =>
                 {
-                    let members = own.values(members, head.scope);
+                    let members = compiler.values(members, head.scope);
                     Code::at(location, move |m| {
                         Ok(ValueId::boolean(
                             is_among(m, &element, &members)? == expected,
@@ -108,11 +108,11 @@ impl<'s> Compiler<'s> {
                 }
                 _ => {
                     let set = head
-                        .and_then(|head| own.unbuilt_set(head, budget))
+                        .and_then(|head| compiler.unbuilt_set(head, budget))
                         .unwrap_or_else(|| {
-                            let set = own.value(set);
+                            let set = compiler.value(set);
                             is_cheap =
-                                !matches!(set, Code::Constant(set) if !own.is_simple_set(set));
+                                !matches!(set, Code::Constant(set) if !compiler.is_simple_set(set));
                             set
                         });
                     Code::at(location, move |m| {
@@ -136,12 +136,12 @@ impl<'s> Compiler<'s> {
         let location = t.term.location;
         let subset = self.value(subset);
 
-        let (operands, cells) = self.with_cells(|own| {
+        let (operands, cells) = self.with_cells(|compiler| {
             let budget = &mut { MAX_UNFOLDED_CELLS };
-            let head = own.head_of_set(set, budget)?;
-            own.union_operands(head, budget).or_else(|| {
+            let head = compiler.head_of_set(set, budget)?;
+            compiler.union_operands(head, budget).or_else(|| {
                 Some(Operands::List(vec![(
-                    own.unbuilt_set(head, budget)?,
+                    compiler.unbuilt_set(head, budget)?,
                     false,
                 )]))
             })
@@ -208,11 +208,11 @@ impl<'s> Compiler<'s> {
 
     /// Compiles the value of a set that is only tested for membership.
     fn tested_set(&mut self, set: Scoped<'s>, budget: &mut u32) -> Code {
-        self.scoped(|own| {
-            let unbuilt = own
+        self.scoped(|compiler| {
+            let unbuilt = compiler
                 .head_of_set(set, budget)
-                .and_then(|head| own.unbuilt_set(head, budget));
-            unbuilt.unwrap_or_else(|| own.value(set))
+                .and_then(|head| compiler.unbuilt_set(head, budget));
+            unbuilt.unwrap_or_else(|| compiler.value(set))
         })
     }
 
@@ -255,7 +255,9 @@ impl<'s> Compiler<'s> {
 
     /// Returns `true` if the syntax of `set` shows that TLC lists its elements.
     fn has_listed_form(&mut self, set: Scoped<'s>) -> bool {
-        let (head, _) = self.in_new_epoch(false, |own| own.with_cells(|own| own.head(set)));
+        let (head, _) = self.in_new_epoch(false, |compiler| {
+            compiler.with_cells(|compiler| compiler.head(set))
+        });
         matches!(
             head.term.kind,
             TermKind::Builtin(Builtin::Set, _) | TermKind::Map(..)
@@ -265,8 +267,8 @@ impl<'s> Compiler<'s> {
     /// Returns `true` if the syntax of `set` shows that TLC keeps it symbolic, however small it is. TLC evaluates a filter
     /// of such a set, or a function over it, only where it is used.
     pub(super) fn is_symbolic_in_tlc(&mut self, set: Scoped<'s>) -> bool {
-        self.in_new_epoch(false, |own| {
-            own.has_symbolic_form(set, &mut { MAX_INSPECTED })
+        self.in_new_epoch(false, |compiler| {
+            compiler.has_symbolic_form(set, &mut { MAX_INSPECTED })
         })
     }
 
@@ -276,7 +278,7 @@ impl<'s> Compiler<'s> {
         };
         *budget = left;
 
-        let (set, _) = self.with_cells(|own| own.head(set));
+        let (set, _) = self.with_cells(|compiler| compiler.head(set));
         let mut is_symbolic = |operand| self.has_symbolic_form(set.with(operand), budget);
         match &set.term.kind {
             TermKind::RecordSet(_) => true,

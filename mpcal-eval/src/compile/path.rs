@@ -85,15 +85,18 @@ impl PathFinder {
             Behaviour::InitAndNext(_, next) => Scoped::closed(&next.term),
             Behaviour::Specification(whole) => {
                 let obligations = compiler.obligations(Scoped::closed(&whole.term)).ok()?;
-                obligations.into_iter().find_map(|own| match own {
-                    Obligation::Steps { action, .. } => Some(action),
-                    Obligation::Initially(_)
-                    | Obligation::Invariant(_)
-                    | Obligation::Temporal(_) => None,
-                })?
+                obligations
+                    .into_iter()
+                    .find_map(|obligation| match obligation {
+                        Obligation::Steps { action, .. } => Some(action),
+                        Obligation::Initially(_)
+                        | Obligation::Invariant(_)
+                        | Obligation::Temporal(_) => None,
+                    })?
             }
         };
-        let relation = compiler.in_new_epoch(false, |own| own.test(next, Place::Outermost));
+        let relation =
+            compiler.in_new_epoch(false, |compiler| compiler.test(next, Place::Outermost));
         Some(Self {
             machine: compiler.machine,
             variables: spec.variables.clone(),
@@ -141,7 +144,7 @@ impl PathFinder {
                         .machine
                         .enter_bounded(STEP_BUDGET, force)
                         .ok()
-                        .filter(|own| !own.is_lazy());
+                        .filter(|value| !value.is_lazy());
                     let Some(value) =
                         forced.map(|element| self.machine.store.to_displayed(element))
                     else {
@@ -223,7 +226,7 @@ impl<'s> Compiler<'s> {
                     trail.marks.extend(
                         m.catch(|m| element.run(m))?
                             .ok()
-                            .map(|own| Mark::Witness(own, None)),
+                            .map(|witness| Mark::Witness(witness, None)),
                     );
                     whole.truth(m)
                 })
@@ -248,9 +251,9 @@ impl<'s> Compiler<'s> {
             place
         };
         let named_count = self.named_count;
-        let (body, cells) = self.with_cells(|own| match own.unfold(t, Level::Temporal) {
-            Some(body) => own.test(body, place),
-            None => own.atom(t),
+        let (body, cells) = self.with_cells(|compiler| match compiler.unfold(t, Level::Temporal) {
+            Some(body) => compiler.test(body, place),
+            None => compiler.atom(t),
         });
         let name = name.filter(|_| place == Place::Outermost);
         let is_innermost = self.named_count == named_count;
@@ -307,7 +310,7 @@ impl<'s> Compiler<'s> {
         let (arms, other): (Vec<_>, _) = match &t.term.kind {
             TermKind::Builtin(Builtin::If, parts) => (vec![(&parts[0], &parts[1])], parts.get(2)),
             TermKind::Case(arms, other) => (
-                arms.iter().map(|(guard, own)| (guard, own)).collect(),
+                arms.iter().map(|(guard, body)| (guard, body)).collect(),
                 other.as_deref(),
             ),
             _ => return self.atom(t),

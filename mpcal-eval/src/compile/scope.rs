@@ -157,8 +157,8 @@ impl<'s> Compiler<'s> {
     }
 
     pub(super) fn summary(&mut self, t: Scoped<'s>) -> Summary {
-        let own = self.analysis.term(self.spec, t.term);
-        own.free.iter().fold(own.summary, |all, id| {
+        let term_facts = self.analysis.term(self.spec, t.term);
+        term_facts.free.iter().fold(term_facts.summary, |all, id| {
             all.join(self.binding_facts(self.scopes.find(*id, t.scope)).summary)
         })
     }
@@ -169,12 +169,12 @@ impl<'s> Compiler<'s> {
 
     /// Returns the facts about a term, ignoring the free names in `parameters`.
     fn facts_without(&mut self, t: Scoped<'s>, parameters: &[LocalId]) -> Facts {
-        let own = self.analysis.term(self.spec, t.term);
+        let term_facts = self.analysis.term(self.spec, t.term);
         let mut facts = Facts {
-            summary: own.summary,
+            summary: term_facts.summary,
             ..Facts::default()
         };
-        for id in own.free.iter().filter(|id| !parameters.contains(id)) {
+        for id in term_facts.free.iter().filter(|id| !parameters.contains(id)) {
             facts.add(&self.binding_facts(self.scopes.find(*id, t.scope)));
         }
         facts
@@ -631,13 +631,13 @@ fn callee_of(definition: &Definition, scope: Scope, is_recursive: bool) -> Calle
 impl Facts {
     fn add(&mut self, other: &Self) {
         self.summary = self.summary.join(other.summary);
-        for (own, others) in [
+        for (indices, others) in [
             (&mut self.locals, &other.locals),
             (&mut self.cells, &other.cells),
         ] {
-            own.extend(others);
-            own.sort_unstable();
-            own.dedup();
+            indices.extend(others);
+            indices.sort_unstable();
+            indices.dedup();
         }
     }
 }

@@ -28,14 +28,20 @@ impl<'s> Compiler<'s> {
             return None;
         }
 
-        let (mut shared, _) = self.with_cells(|own| own.leading_comparisons(body, element));
+        let (mut shared, _) =
+            self.with_cells(|compiler| compiler.leading_comparisons(body, element));
         let reads_element = |side: &Column| !matches!(side, Column::Constant(_) | Column::Local(_));
-        if !shared.iter().flat_map(|own| &own.sides).any(reads_element) {
+        if !shared
+            .iter()
+            .flat_map(|comparison| &comparison.sides)
+            .any(reads_element)
+        {
             return None;
         }
 
-        let is_shared = |own: &&Comparison| {
-            !own.sides
+        let is_shared = |comparison: &&Comparison| {
+            !comparison
+                .sides
                 .iter()
                 .any(|side| matches!(side, Column::Local(_)))
         };

@@ -55,7 +55,9 @@ impl<'s> Compiler<'s> {
 
         Some(Observer {
             variables: variables.into_iter().collect(),
-            signature: self.in_new_epoch(false, |own| own.signature(t, &mut { MAX_SUBFORMULAS })),
+            signature: self.in_new_epoch(false, |compiler| {
+                compiler.signature(t, &mut { MAX_SUBFORMULAS })
+            }),
         })
     }
 
@@ -65,9 +67,9 @@ impl<'s> Compiler<'s> {
         }
         *budget -= 1;
 
-        let code = self.scoped(|own| {
-            let t = own.head(t);
-            own.signature_of_form(t, budget)
+        let code = self.scoped(|compiler| {
+            let t = compiler.head(t);
+            compiler.signature_of_form(t, budget)
         });
 
         // A call often depends on fewer names than the quantifier around it.

@@ -85,7 +85,7 @@ impl<'s> Compiler<'s> {
         let ids = self.machine.store.sequence(&ids);
 
         self.machine.is_strict = true;
-        let mut own = StatementCompiler {
+        let mut emitter = StatementCompiler {
             compiler: self,
             locals: Vec::new(),
             table_count: 1,
@@ -98,20 +98,20 @@ impl<'s> Compiler<'s> {
         let mut bodies = Vec::new();
         for (at, sections) in processes.bodies.iter().enumerate() {
             let instances = processes.instances.iter().filter(|(_, body)| *body == at);
-            own.table_count = instances.count().clamp(1, MAX_TABLES);
+            emitter.table_count = instances.count().clamp(1, MAX_TABLES);
 
             let mut body = HashMap::default();
             for (index, (label, statements)) in sections.iter().enumerate() {
-                let code = own.list(statements, end.clone());
-                let label = own.compiler.machine.store.intern_value(label);
-                body.insert(label, (index, own.memoized(code).start));
+                let code = emitter.list(statements, end.clone());
+                let label = emitter.compiler.machine.store.intern_value(label);
+                body.insert(label, (index, emitter.memoized(code).start));
             }
             bodies.push(body);
         }
 
-        let counter = own.load(&processes.counter, NOW, &mut end.clone());
-        let self_local = own.local(processes.self_name);
-        let instructions = own.instructions;
+        let counter = emitter.load(&processes.counter, NOW, &mut end.clone());
+        let self_local = emitter.local(processes.self_name);
+        let instructions = emitter.instructions;
         self.machine.is_strict = false;
         ProcessCode {
             instructions,
@@ -279,7 +279,7 @@ impl<'s> StatementCompiler<'_, 's> {
                 self.compiler.analysis.count_root(condition);
                 let guard = self
                     .compiler
-                    .in_new_epoch(false, |own| own.watched_guard(scoped));
+                    .in_new_epoch(false, |compiler| compiler.watched_guard(scoped));
                 Instruction::Test(guard, on_block.clone())
             }
             Statement::Fail(message, location) => {

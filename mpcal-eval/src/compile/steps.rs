@@ -53,7 +53,7 @@ fn unchanged_variables(location: Location, variables: Vec<usize>) -> Code {
 
 impl<'s> Compiler<'s> {
     pub(super) fn primed(&mut self, t: Scoped<'s>) -> Code {
-        let code = self.in_new_epoch(true, |own| own.value(t));
+        let code = self.in_new_epoch(true, |compiler| compiler.value(t));
         Code::at(t.term.location, move |m| in_next_state(m, &code))
     }
 
@@ -67,9 +67,9 @@ impl<'s> Compiler<'s> {
         tests: &mut Vec<Code>,
     ) {
         // The cells of the unfolded calls belong to an epoch in which nothing is compiled, so they stay unused.
-        let (head, auxiliary) = self.in_new_epoch(true, |own| {
-            let (head, _) = own.with_cells(|own| own.head(t));
-            (head, own.auxiliary_variable(head))
+        let (head, auxiliary) = self.in_new_epoch(true, |compiler| {
+            let (head, _) = compiler.with_cells(|compiler| compiler.head(t));
+            (head, compiler.auxiliary_variable(head))
         });
         match &head.term.kind {
             TermKind::Variable(variable) => variables.push(*variable),
@@ -208,10 +208,10 @@ impl<'s> Compiler<'s> {
     ) -> Code {
         let quantified = (substitutions_of(t.term).collect(), self.scopes.prime_depth);
         let outer = std::mem::replace(&mut self.scopes.quantified, quantified);
-        let (code, changed) = self.in_new_epoch(false, |own| {
+        let (code, changed) = self.in_new_epoch(false, |compiler| {
             (
-                own.action(action, Mode::new(Goal::Enabled)),
-                subscript.map(|subscript| own.changed(subscript)),
+                compiler.action(action, Mode::new(Goal::Enabled)),
+                subscript.map(|subscript| compiler.changed(subscript)),
             )
         });
         self.scopes.quantified = outer;
@@ -243,8 +243,8 @@ impl<'s> Compiler<'s> {
     /// Returns `true` if `subscript` is a variable or a tuple of variables, and so always has a value.
     pub(super) fn lists_variables(&mut self, subscript: Scoped<'s>) -> bool {
         let mut tests = Vec::new();
-        self.in_new_epoch(false, |own| {
-            own.split_subscript(subscript, false, &mut Vec::new(), &mut tests)
+        self.in_new_epoch(false, |compiler| {
+            compiler.split_subscript(subscript, false, &mut Vec::new(), &mut tests)
         });
         tests.is_empty()
     }
@@ -265,7 +265,7 @@ impl<'s> Compiler<'s> {
     ) -> Action {
         let mode = Mode::new(Goal::Enabled);
         let [first, second] =
-            [first, second].map(|t| self.in_new_epoch(false, |own| own.action(t, mode)));
+            [first, second].map(|t| self.in_new_epoch(false, |compiler| compiler.action(t, mode)));
         Action::branch(location, move |m, next| {
             check_unprimed(m)?;
             m.state.reads = ReadSet::FULL;

@@ -249,7 +249,7 @@ impl<'s> Splitter<'_, 's> {
         match self.compiler.scopes.binding(index).clone() {
             Binding::Value(value) => self.tokens.push(Token::Value(value)),
             Binding::Local(..) => self.tokens.push(Token::Bound(
-                self.bound.iter().position(|own| *own == index)?,
+                self.bound.iter().position(|binding| *binding == index)?,
             )),
             Binding::Thunk(thunk) => self.add(thunk.body)?,
             Binding::Operator(callee) if callee.is_recursive => return None,

@@ -128,12 +128,12 @@ impl<'s> Compiler<'s> {
     /// Compiles a term outside any other, for its value.
     pub(crate) fn expression(&mut self, t: Scoped<'s>) -> Code {
         self.analysis.count_root(t.term);
-        self.in_new_epoch(false, |own| own.value(t))
+        self.in_new_epoch(false, |compiler| compiler.value(t))
     }
 
     /// Compiles each component of a tuple separately, or else the whole term.
     pub(crate) fn components(&mut self, t: Scoped<'s>) -> Vec<Code> {
-        let (head, _) = self.with_cells(|own| own.head(t));
+        let (head, _) = self.with_cells(|compiler| compiler.head(t));
         match &head.term.kind {
             TermKind::Builtin(Builtin::Tuple, parts) => parts
                 .iter()
@@ -347,8 +347,8 @@ impl<'s> Compiler<'s> {
         if let TermKind::Builtin(Builtin::ActionAndChange, parts) = &t.term.kind {
             self.analysis.count_root(t.term);
             let is_explored = self.is_explored(t.with(&parts[0]));
-            let taken = self.in_new_epoch(false, |own| {
-                own.fair_step(t.with(&parts[0]), t.with(&parts[1]), is_explored)
+            let taken = self.in_new_epoch(false, |compiler| {
+                compiler.fair_step(t.with(&parts[0]), t.with(&parts[1]), is_explored)
             });
             return Ok(Temporal::Predicate(self.add_predicate(t, taken, true)));
         }
@@ -359,10 +359,10 @@ impl<'s> Compiler<'s> {
             ));
         }
         let t = self.temporal_head(t, &mut depth)?;
-        let all = |own: &mut Self, parts: Vec<Scoped<'s>>| {
+        let all = |compiler: &mut Self, parts: Vec<Scoped<'s>>| {
             parts
                 .into_iter()
-                .map(|part| own.temporal(part, depth))
+                .map(|part| compiler.temporal(part, depth))
                 .collect::<Result<Vec<_>, _>>()
         };
         let (builtin, operands) = match &t.term.kind {
@@ -485,11 +485,13 @@ impl<'s> Compiler<'s> {
 
     /// Makes the search meet the errors of `<<action>>_subscript` on every step, for the fairness condition `t`.
     fn require_steps(&mut self, t: Scoped<'s>, action: Scoped<'s>, subscript: Scoped<'s>) {
-        let is_total = self.in_new_epoch(false, |own| own.is_total(action, subscript));
+        let is_total = self.in_new_epoch(false, |compiler| compiler.is_total(action, subscript));
         let is_total = self.memoized(t, is_total);
         let is_total = self.add_predicate(t, is_total, false);
 
-        let taken = self.in_new_epoch(false, |own| own.fair_step(action, subscript, false));
+        let taken = self.in_new_epoch(false, |compiler| {
+            compiler.fair_step(action, subscript, false)
+        });
         let taken = self.add_predicate(t, taken, true);
         self.require_value(Some(is_total), taken);
     }
@@ -521,8 +523,8 @@ impl<'s> Compiler<'s> {
             self.require_value(None, guard);
         }
 
-        let taken = self.in_new_epoch(false, |own| {
-            own.fair_step(action, subscript, is_covered || needs_checks)
+        let taken = self.in_new_epoch(false, |compiler| {
+            compiler.fair_step(action, subscript, is_covered || needs_checks)
         });
         let taken = Temporal::Predicate(self.add_predicate(t, taken, true));
         let disabled = Temporal::Predicate(enabled).negated();

@@ -73,13 +73,13 @@ impl<'e> Session<'e> {
     }
 
     #[inline(always)]
-    fn own(&mut self) -> &mut ThreadState {
+    fn thread_state(&mut self) -> &mut ThreadState {
         self.state.as_mut().expect("a live session has its state")
     }
 
     #[inline(always)]
     fn enter<T>(&mut self, work: impl FnOnce(&mut Machine) -> Eval<T>) -> Result<T, Error> {
-        self.own().machine.enter(work)
+        self.thread_state().machine.enter(work)
     }
 
     /// Returns the handle of a dynamic value. A collection that the thread has seen before is not visited again.
@@ -87,7 +87,7 @@ impl<'e> Session<'e> {
     pub fn import(&mut self, value: &Value) -> Handle {
         let ThreadState {
             machine, exchange, ..
-        } = self.own();
+        } = self.thread_state();
         Handle(exchange.import(&mut machine.store, value))
     }
 
@@ -99,7 +99,7 @@ impl<'e> Session<'e> {
     pub fn export(&mut self, value: Handle) -> Result<Value, Error> {
         let ThreadState {
             machine, exchange, ..
-        } = self.own();
+        } = self.thread_state();
         machine.enter(|m| {
             let value = m.force(value.0)?;
             exchange.export(&mut m.store, value).map_err(|part| {
@@ -115,7 +115,7 @@ impl<'e> Session<'e> {
     #[inline]
     pub fn bind(&mut self, parameter: LocalId, value: Result<Handle, Error>) {
         if let Some(Some(local)) = self.expressions.parameters.get(parameter.0 as usize) {
-            self.own()
+            self.thread_state()
                 .machine
                 .bind_or_defer(*local, value.map(|value| value.0));
         }
@@ -189,13 +189,13 @@ impl<'e> Session<'e> {
 
     /// Returns the reason why TLC may refuse to compare two imported values.
     pub fn comparison_difference(&mut self, one: Handle, other: Handle) -> Option<Difference> {
-        self.own().machine.store.refusal(one.0, other.0)
+        self.thread_state().machine.store.refusal(one.0, other.0)
     }
 
     /// Returns the function over the imported set `domain` with these imported values, in the order of their keys.
     #[inline]
     pub fn function(&mut self, domain: Handle, values: &[Handle]) -> Handle {
-        let m = &mut self.own().machine;
+        let m = &mut self.thread_state().machine;
         let start = m.stack.len();
         m.stack.extend(values.iter().map(|value| value.0));
         Handle(m.finish_function(m.store.shape_of(domain.0), start))
@@ -208,7 +208,7 @@ impl<'e> Session<'e> {
     pub fn load(&mut self, variable: usize, value: Option<Handle>) {
         let ThreadState {
             machine, loaded, ..
-        } = self.own();
+        } = self.thread_state();
         let value = value.map_or(ValueId::NONE, |value| value.0);
         if std::mem::replace(&mut loaded[variable], value) != value {
             write(machine, variable, value);
@@ -221,7 +221,7 @@ impl<'e> Session<'e> {
     pub fn load_next(&mut self, variable: usize, value: Option<Handle>) {
         let ThreadState {
             machine, loaded, ..
-        } = self.own();
+        } = self.thread_state();
         let value = value.map_or(ValueId::NONE, |value| value.0);
         if loaded[variable] != value {
             write(machine, variable, value);
@@ -251,7 +251,7 @@ impl<'e> Session<'e> {
         variables: &[usize],
         visit: &mut dyn FnMut(usize, Option<usize>, bool),
     ) {
-        let state = &self.own().machine.state;
+        let state = &self.thread_state().machine.state;
         for (variable, node) in variables.iter().map(|at| (*at, &state.layout.nodes[*at])) {
             for (entry, slot) in node.slots.clone().enumerate() {
                 for side in [NOW, NEXT]
@@ -271,7 +271,7 @@ impl<'e> Session<'e> {
     /// Returns the number of evaluations of each [counted](crate::spec::Builtin::WithCounter) term on this thread, by the
     /// index of its counter, and resets the counters.
     pub fn take_counts(&mut self) -> Vec<u64> {
-        std::mem::take(&mut self.own().machine.counts)
+        std::mem::take(&mut self.thread_state().machine.counts)
     }
 }
 

@@ -124,15 +124,15 @@ impl Layout {
                 (first_child as usize..)
                     .zip(children)
                     .for_each(|(child, shape)| self.place(child, shape));
-                let own = &mut self.nodes[node];
-                (own.shape, own.first_child, own.child_count) =
+                let placed = &mut self.nodes[node];
+                (placed.shape, placed.first_child, placed.child_count) =
                     (*domain, first_child, children.len() as u32);
-                own.is_flat = children.iter().all(|child| *child == Shape::Slot);
+                placed.is_flat = children.iter().all(|child| *child == Shape::Slot);
             }
         }
-        let own = &mut self.nodes[node];
-        own.slots = start..self.slot_count as u32;
-        own.reads = ReadSet::of_slots(own.slots.clone());
+        let placed = &mut self.nodes[node];
+        placed.slots = start..self.slot_count as u32;
+        placed.reads = ReadSet::of_slots(placed.slots.clone());
     }
 }
 

@@ -426,8 +426,8 @@ impl Machine {
         result: Option<u32>,
         is_action: bool,
     ) {
-        let own = self.state.reads;
-        self.state.reads = lookup.reads.union(own);
+        let reads = self.state.reads;
+        self.state.reads = lookup.reads.union(reads);
         // A hit would skip the differences from TLC that the callers have yet to record.
         let Some(result) = result.filter(|_| self.withheld == 0) else {
             return;
@@ -436,7 +436,7 @@ impl Machine {
         let set = self.predict(
             site,
             lookup.hash,
-            if is_action { own.on_side(NOW) } else { own },
+            if is_action { reads.on_side(NOW) } else { reads },
         );
         let key = self.key_hash(lookup.hash, &self.memo.key_sets[set]);
         let key_len = self.memo.key_sets[set].registers.len();

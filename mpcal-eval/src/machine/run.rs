@@ -128,7 +128,7 @@ impl Run {
             memory,
             ..
         } = self.options;
-        let own = store.bytes();
+        let evaluation = store.bytes();
         let states = shared.bytes();
         if interrupt.is_some_and(|flag| flag.load(Ordering::Relaxed)) {
             Some("the check was interrupted".to_owned())
@@ -136,10 +136,10 @@ impl Run {
             Some("the time limit was reached".to_owned())
         } else if store.is_full()
             || states > SharedStore::MAX_BYTES
-            || memory.is_some_and(|max| own + states > max)
+            || memory.is_some_and(|max| evaluation + states > max)
         {
-            let (what, bytes) = if own > states {
-                ("one evaluation", own)
+            let (what, bytes) = if evaluation > states {
+                ("one evaluation", evaluation)
             } else {
                 ("the states", states)
             };

@@ -493,14 +493,14 @@ impl Machine {
             return Err(self.unstorable(value));
         }
         self.work += 1;
-        let own = &self.state.layout.nodes[node];
-        let slots = own.slots.clone();
-        let first_child = own.first_child as usize;
-        let count = own.child_count as usize;
+        let target = &self.state.layout.nodes[node];
+        let slots = target.slots.clone();
+        let first_child = target.first_child as usize;
+        let count = target.child_count as usize;
         if count == 0 {
             self.state.write(slots.start as usize, value);
         } else if value.is_function()
-            && self.store.shape(value) == own.shape
+            && self.store.shape(value) == target.shape
             && self.store.len(value) == count
         {
             for at in 0..count {
@@ -535,15 +535,15 @@ impl Machine {
         let mut node = variable;
         let mut from = from;
         while from < to {
-            let own = &self.state.layout.nodes[node];
+            let parent = &self.state.layout.nodes[node];
             let position = || {
                 self.store
-                    .key_position(own.shape, own.child_count as usize, self.stack[from])
+                    .key_position(parent.shape, parent.child_count as usize, self.stack[from])
             };
-            let Some(at) = (own.child_count > 0).then(position).flatten() else {
+            let Some(at) = (parent.child_count > 0).then(position).flatten() else {
                 break;
             };
-            (node, from) = (own.first_child as usize + at, from + 1);
+            (node, from) = (parent.first_child as usize + at, from + 1);
         }
         if let Some((_, owner)) = self.covering(node, NEXT) {
             while let Some((parent, _)) = self.state.layout.nodes[node]
@@ -553,9 +553,9 @@ impl Machine {
                 (node, from) = (parent as usize, from - 1);
             }
         }
-        let own = &self.state.layout.nodes[node];
-        let old = match self.state.values[2 * own.slots.start as usize + NEXT] {
-            old if own.child_count == 0 && !old.is_lazy() => old,
+        let target = &self.state.layout.nodes[node];
+        let old = match self.state.values[2 * target.slots.start as usize + NEXT] {
+            old if target.child_count == 0 && !old.is_lazy() => old,
             _ => self.build_place(2 * node + NEXT)?,
         };
         let value = self.except(old, [from, to], new)?;

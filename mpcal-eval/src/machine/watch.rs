@@ -43,11 +43,11 @@ impl Machine {
     ) -> Eval {
         let outer = std::mem::take(&mut self.withheld);
         let result = work(self);
-        let own = std::mem::replace(&mut self.withheld, outer);
-        if own != 0 && result.is_ok() {
+        let withheld = std::mem::replace(&mut self.withheld, outer);
+        if withheld != 0 && result.is_ok() {
             let found = Difference::NAMES
                 .iter()
-                .filter(|(difference, _)| own >> *difference as u32 & 1 != 0);
+                .filter(|(difference, _)| withheld >> *difference as u32 & 1 != 0);
             found.for_each(|(difference, _)| self.attribute(*difference, location));
         }
         result

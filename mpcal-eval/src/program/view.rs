@@ -61,8 +61,9 @@ impl View {
                 // `CHOOSE` and library operators such as `SetToSeq` depend on the order of model values.
                 TermKind::Choose(..) => commutes = false,
                 TermKind::Builtin(native @ Builtin::Native(_), _) => {
-                    commutes &= library::operators()
-                        .any(|own| own.builtin == *native && own.module == "Sequences");
+                    commutes &= library::operators().any(|operator| {
+                        operator.builtin == *native && operator.module == "Sequences"
+                    });
                 }
                 _ => {}
             }

@@ -48,7 +48,8 @@ impl Evaluator {
 
         // A constant that was too expensive to fold would be evaluated again.
         let mut constants = machine.constants.iter().zip(&prototype.constants);
-        let loses_constant = constants.any(|(own, kept)| *own != ValueId::NONE && own != kept);
+        let loses_constant =
+            constants.any(|(current, kept)| *current != ValueId::NONE && current != kept);
 
         // A restart copies the prototype, and fills a table with an entry for each shared value.
         let rebuilt_bytes = prototype.store.bytes() + machine.shared.store.bytes() / 4;
