@@ -61,9 +61,11 @@ struct Evaluation {
 impl Evaluation {
     /// Returns `true` if the result is the same under the assignments `next`.
     fn applies_to(&self, next: &[Option<Symbolic>]) -> bool {
-        self.assignments
-            .iter()
-            .all(|(index, read)| next[*index].as_ref().is_some_and(|own| own.is_same(read)))
+        self.assignments.iter().all(|(index, read)| {
+            next[*index]
+                .as_ref()
+                .is_some_and(|value| value.is_same(read))
+        })
     }
 }
 
@@ -104,8 +106,8 @@ struct Encoder<'p> {
 
 impl<'p> Encoder<'p> {
     fn new(problem: &'p Problem, cx: Rc<Context>) -> Self {
-        let natives =
-            mpcal_eval::library::operators().map(|own| (own.builtin, (own.module, own.name)));
+        let natives = mpcal_eval::library::operators()
+            .map(|operator| (operator.builtin, (operator.module, operator.name)));
         Self {
             problem,
             cx,

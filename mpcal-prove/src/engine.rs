@@ -163,7 +163,7 @@ impl<'p> Engine<'p> {
         self.list_caveats(&mut summary);
 
         summary.total = pending.len();
-        pending.retain(|own| !self.is_cached(own));
+        pending.retain(|obligation| !self.is_cached(obligation));
         summary.cached = summary.total - pending.len();
 
         let mut done = summary.cached;
@@ -179,8 +179,9 @@ impl<'p> Engine<'p> {
         for batch in pending.chunks(batch_size) {
             progress(done, summary.total);
             let resisting = self.discharge(batch.to_vec(), first);
-            let (doubtful, resisting): (Vec<_>, Vec<_>) =
-                resisting.into_iter().partition(|own| own.is_doubtful);
+            let (doubtful, resisting): (Vec<_>, Vec<_>) = resisting
+                .into_iter()
+                .partition(|obligation| obligation.is_doubtful);
 
             // A solver's model is a good sign of a counterexample, so these come before further attempts.
             let mut refuted = self.refute(&doubtful, &mut searches, refute);
@@ -270,9 +271,11 @@ impl<'p> Engine<'p> {
     }
 
     fn is_cached(&self, obligation: &Obligation) -> bool {
-        let is_known = |own: &Obligation| {
-            self.cache.contains(own.key(), || {
-                self.exact.hypotheses(own).map(|own| own.clause)
+        let is_known = |part: &Obligation| {
+            self.cache.contains(part.key(), || {
+                self.exact
+                    .hypotheses(part)
+                    .map(|hypothesis| hypothesis.clause)
             })
         };
         self.cache.is_enabled()
@@ -281,7 +284,7 @@ impl<'p> Engine<'p> {
 
     /// Makes `attempts` on each obligation, and returns those that remain open.
     fn discharge(&self, mut obligations: Vec<Obligation>, attempts: &[Attempt]) -> Vec<Obligation> {
-        obligations.retain(|own| !self.is_settled(own));
+        obligations.retain(|obligation| !self.is_settled(obligation));
         self.portfolio.discharge(
             &self.exact,
             obligations,
@@ -291,7 +294,7 @@ impl<'p> Engine<'p> {
                 self.exact
                     .used
                     .borrow_mut()
-                    .extend(core.iter().map(|own| (obligation.lemma, *own)));
+                    .extend(core.iter().map(|clause| (obligation.lemma, *clause)));
             },
         )
     }
@@ -305,7 +308,7 @@ impl<'p> Engine<'p> {
 
     /// Splits obligations into their conjuncts, after testing whether their lemmas are corollaries.
     fn split(&mut self, obligations: Vec<Obligation>) -> Vec<Obligation> {
-        for lemma in obligations.iter().filter_map(|own| own.lemma) {
+        for lemma in obligations.iter().filter_map(|obligation| obligation.lemma) {
             if self.corollaries.contains_key(&lemma) {
                 continue;
             }

@@ -37,8 +37,8 @@ pub fn prove(path: impl AsRef<Path>, options: &Options) -> Result<Report, Error>
             .transpose()
     };
     let compile = |source, options: &Options| {
-        let own = options.for_compiler(configuration.clone());
-        SpecCompilation::new(source, &read_module, own)
+        let compiler_options = options.for_compiler(configuration.clone());
+        SpecCompilation::new(source, &read_module, compiler_options)
     };
 
     let configuration = Some(&configuration);

@@ -108,12 +108,12 @@ impl Options {
 
     /// Returns the names that these options or the annotation `@pin` pin.
     pub(crate) fn pinned_names(&self, configuration: Option<&Source>) -> Vec<String> {
-        let own = self
+        let pins = self
             .pins
             .iter()
             .filter_map(|pin| pin.split(['=', '<']).next());
         let mut names = annotated_names(configuration, "@pin");
-        names.extend(own.map(|name| name.trim().to_owned()));
+        names.extend(pins.map(|name| name.trim().to_owned()));
         names
     }
 }

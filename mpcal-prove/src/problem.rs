@@ -92,7 +92,11 @@ impl Problem {
         problem.remove_bounds();
         properties::classify(&mut problem);
         for lemma in &options.only_lemmas {
-            let names = problem.spec.definitions.iter().map(|own| &*own.name);
+            let names = problem
+                .spec
+                .definitions
+                .iter()
+                .map(|definition| &*definition.name);
             require_known("`--lemma`", "invariant", lemma, names.collect())?;
         }
 
@@ -136,14 +140,19 @@ impl Problem {
             .drain(..)
             .chain(spec.possibilities.drain(..));
         self.skipped_properties
-            .extend(others.map(|own| own.name.to_string()));
+            .extend(others.map(|property| property.name.to_string()));
         spec.symmetry = None;
         spec.view = None;
         spec.alias = None;
     }
 
     fn has_arithmetic(&self) -> bool {
-        let mut pending: Vec<_> = self.spec.definitions.iter().map(|own| &own.body).collect();
+        let mut pending: Vec<_> = self
+            .spec
+            .definitions
+            .iter()
+            .map(|definition| &definition.body)
+            .collect();
         while let Some(next) = pending.pop() {
             if let TermKind::Builtin(
                 Builtin::Add | Builtin::Subtract | Builtin::Multiply | Builtin::Power,
@@ -168,7 +177,7 @@ impl Problem {
             .bindings()
             .entries
             .iter()
-            .filter(|own| !own.is_constant)
+            .filter(|entry| !entry.is_constant)
         {
             if entry.is_applied {
                 self.assumptions

@@ -154,7 +154,7 @@ impl<'p> Prover<'p> {
                 .spec
                 .invariants
                 .iter()
-                .map(|own| own.name.to_string())
+                .map(|invariant| invariant.name.to_string())
                 .collect(),
             assumptions: problem.assumptions.clone(),
             skipped_properties: problem.skipped_properties.clone(),
@@ -229,7 +229,7 @@ impl<'p> Prover<'p> {
         let larger = (1..=2).flat_map(|amount| {
             instances
                 .iter()
-                .flat_map(move |own| own.enlarged(problem, amount))
+                .flat_map(move |instance| instance.enlarged(problem, amount))
         });
 
         let start = Instant::now();
@@ -269,13 +269,21 @@ impl<'p> Prover<'p> {
 
     /// Returns the failing term, the false part of the invariant, or the line that the failure names.
     fn culprit(&self, found: &Counterexample, failing: Option<Span>) -> Span {
-        let innermost = found.explanation.as_ref().and_then(|own| own.steps.last());
+        let innermost = found
+            .explanation
+            .as_ref()
+            .and_then(|explanation| explanation.steps.last());
         let mut invariants = self.problem.spec.invariants.iter();
-        let invariant = invariants.find(|own| matches!(&found.failure, Failure::Invariant(name) | Failure::Evaluation(name, _) if *name == own.name));
+        let invariant = invariants.find(|invariant| {
+            matches!(
+                &found.failure,
+                Failure::Invariant(name) | Failure::Evaluation(name, _) if *name == invariant.name
+            )
+        });
 
         failing
             .or(innermost.map(|step| step.excerpt.span))
-            .or(invariant.map(|own| span(own.term.location)))
+            .or(invariant.map(|invariant| span(invariant.term.location)))
             .or_else(|| self.position_in(&found.failure.to_string()))
             .unwrap_or_default()
     }
@@ -286,7 +294,7 @@ impl<'p> Prover<'p> {
             let (_, rest) = message.split_once(&format!("{}:", file.path))?;
             let mut numbers = rest
                 .split(|c: char| !c.is_ascii_digit())
-                .map_while(|own| own.parse::<usize>().ok()?.checked_sub(1));
+                .map_while(|digits| digits.parse::<usize>().ok()?.checked_sub(1));
             let line = numbers.next()?;
             let start = file.from_utf16(line, numbers.next().unwrap_or(0));
             Some(Span {
@@ -353,32 +361,34 @@ impl<'p> Prover<'p> {
             return;
         }
 
-        for own in unsupported {
+        for construct in unsupported {
             let error = Diagnostic::error(
                 "not-proved",
-                self.first_line(span(own.location)),
-                &own.message,
+                self.first_line(span(construct.location)),
+                &construct.message,
             )
-            .help(own.help);
+            .help(construct.help);
             self.report.diagnostics.push(error);
         }
-        for own in open {
-            let message = match &own.goal {
-                Goal::Lemma(name) if own.step == "Init" => {
+        for obligation in open {
+            let message = match &obligation.goal {
+                Goal::Lemma(name) if obligation.step == "Init" => {
                     format!("cannot show that {name} holds initially")
                 }
-                Goal::Lemma(name) => format!("cannot show that {} preserves {name}", own.step),
+                Goal::Lemma(name) => {
+                    format!("cannot show that {} preserves {name}", obligation.step)
+                }
                 Goal::NoFailure(condition) => {
-                    format!("cannot show that {condition}, in {}", own.step)
+                    format!("cannot show that {condition}, in {}", obligation.step)
                 }
             };
             let error = Diagnostic::error(
                 "not-proved",
-                self.first_line(span(own.location)),
+                self.first_line(span(obligation.location)),
                 message,
             )
-            .because(&own.reason)
-            .and(self.first_line(span(own.step_location)), "the step")
+            .because(&obligation.reason)
+            .and(self.first_line(span(obligation.step_location)), "the step")
             .help("add a lemma, pin a constant, or try a longer `--timeout` or another `--seed`");
             self.report.diagnostics.push(error);
         }
@@ -400,7 +410,7 @@ impl<'p> Prover<'p> {
         let assumption = self.problem.spec.assumptions.first();
         let at = self.first_line(
             assumption
-                .map(|own| span(own.term.location))
+                .map(|assumption| span(assumption.term.location))
                 .unwrap_or_default(),
         );
         let help = "check the `ASSUME` statements, the pins and the initial predicate";
@@ -414,7 +424,7 @@ impl<'p> Prover<'p> {
         let suggested = vacuity
             .instance
             .as_ref()
-            .and_then(|own| Instance::of_witness(self.problem, own));
+            .and_then(|witness| Instance::of_witness(self.problem, witness));
         if self.search(
             suggested.as_ref(),
             CROSS_CHECK_TIME.min(self.options.search_time),
@@ -431,7 +441,7 @@ impl<'p> Prover<'p> {
         let mut instances = suggested
             .into_iter()
             .chain(Instance::of_samples(self.problem));
-        if !instances.any(|own| initial_state(&own.spec).is_some()) {
+        if !instances.any(|instance| initial_state(&instance.spec).is_some()) {
             let help =
                 "give the constants values in the configuration that satisfy the assumptions";
             self.warn(

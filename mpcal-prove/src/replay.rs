@@ -133,7 +133,7 @@ impl Refutation {
             state[variable] = variant;
             self.stepper
                 .violation_after(&state)
-                .filter(|own| own.resembles(&self.violation))
+                .filter(|violation| violation.resembles(&self.violation))
         })?;
         self.before = Some(state);
         Some(())
@@ -168,16 +168,16 @@ impl Refutation {
         let violated = spec
             .invariants
             .iter()
-            .find(|own| *failure == Failure::Invariant(own.name.clone()));
+            .find(|invariant| *failure == Failure::Invariant(invariant.name.clone()));
         let last: Vec<_> = after.iter().flatten().cloned().map(Some).collect();
-        let explanation =
-            violated.and_then(|own| mpcal_eval::explain(spec, &[&own.term], &[], &last));
+        let explanation = violated
+            .and_then(|invariant| mpcal_eval::explain(spec, &[&invariant.term], &[], &last));
 
         Counterexample {
             constants: self.instance.constants.clone(),
             states,
             failure: failure.clone(),
-            explanation: explanation.map(|own| Explanation::new(own, sources)),
+            explanation: explanation.map(|reason| Explanation::new(reason, sources)),
             spec: spec.clone(),
         }
     }
@@ -186,8 +186,8 @@ impl Refutation {
 impl Violation {
     /// Returns `true` for the same invariant, or for the same error apart from the values in its message.
     fn resembles(&self, other: &Self) -> bool {
-        let words = |own: &Self| {
-            let text = own.failure.to_string();
+        let words = |violation: &Self| {
+            let text = violation.failure.to_string();
             let words = text
                 .split(' ')
                 .filter(|word| word.chars().all(char::is_alphabetic));
@@ -210,7 +210,7 @@ impl Stepper {
             &mut only,
             &mut Vec::new(),
             &mut |step, path| {
-                if path.iter().any(|own| **own == *name) {
+                if path.iter().any(|action| **action == *name) {
                     is_found = true;
                 } else {
                     *step = literal(Value::Bool(false));
@@ -238,8 +238,9 @@ impl Stepper {
     fn initial_violation(&self) -> Option<Violation> {
         let found = find_initial(&self.instance.spec, &mut |program, evaluator, _| {
             let mut invariants = self.invariants(program).into_iter();
-            let violation =
-                invariants.find_map(|own| self.judge(own, evaluator.holds(own.predicate)))?;
+            let violation = invariants.find_map(|invariant| {
+                self.judge(invariant, evaluator.holds(invariant.predicate))
+            })?;
             Some(Violation {
                 after: Some(values(evaluator)),
                 ..violation
@@ -265,7 +266,7 @@ impl Stepper {
         let invariants = self.invariants(program);
         if invariants
             .iter()
-            .any(|own| evaluator.holds(own.predicate) != Ok(true))
+            .any(|invariant| evaluator.holds(invariant.predicate) != Ok(true))
         {
             return None;
         }
@@ -305,7 +306,7 @@ impl Stepper {
 
     fn invariants<'p>(&self, program: &'p Program) -> Vec<&'p Check> {
         let mut invariants: Vec<_> = program.checks().invariants.iter().collect();
-        invariants.sort_by_key(|own| self.lemma.as_deref() != Some(&*own.name));
+        invariants.sort_by_key(|invariant| self.lemma.as_deref() != Some(&*invariant.name));
         invariants
     }
 

@@ -76,7 +76,7 @@ fn locate(name: &str, variable: &str) -> Result<Option<Program>, String> {
         .stdin(Stdio::null())
         .output();
     let text = output
-        .map(|own| String::from_utf8_lossy(&own.stdout).into_owned())
+        .map(|output| String::from_utf8_lossy(&output.stdout).into_owned())
         .unwrap_or_default();
 
     match text
@@ -120,7 +120,7 @@ impl Solvers {
         self.z3
             .iter()
             .chain(&self.cvc5)
-            .map(|own| own.version.clone())
+            .map(|solver| solver.version.clone())
             .collect()
     }
 

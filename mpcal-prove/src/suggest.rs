@@ -115,10 +115,9 @@ impl Suggestion {
                 .is_none()
                 .then(TempDir::new)
                 .and_then(Result::ok);
-            let cache = settings
-                .cache
-                .clone()
-                .or(directory.as_ref().map(|own| own.path().to_owned()));
+            let cache = settings.cache.clone().or(directory
+                .as_ref()
+                .map(|temporary| temporary.path().to_owned()));
             let settings = &Settings {
                 cache,
                 ..settings.clone()
@@ -134,20 +133,22 @@ impl Suggestion {
             let invariants = compilation
                 .spec()
                 .into_iter()
-                .flat_map(|own| &own.invariants);
+                .flat_map(|spec| &spec.invariants);
             let properties = compilation
                 .spec()
                 .into_iter()
                 .flat_map(|spec| &spec.properties);
             Ok(Some(Self {
-                invariants: invariants.map(|own| own.name.to_string()).collect(),
+                invariants: invariants
+                    .map(|invariant| invariant.name.to_string())
+                    .collect(),
                 properties: properties
                     .map(|property| property.name.to_string())
                     .collect(),
                 lemmas: result
                     .iter()
                     .flatten()
-                    .map(|own| printer.define(own))
+                    .map(|lemma| printer.define(lemma))
                     .collect(),
                 obstacle: result.err(),
                 directory,
@@ -178,7 +179,7 @@ impl Suggestion {
     /// Adds the result of the search to the report of the proof that followed it.
     pub fn annotate(self, report: &mut Report) {
         if report.verdict == Verdict::Proved {
-            let is_given = |name: &&str| self.lemmas.iter().all(|(own, _)| own != name);
+            let is_given = |name: &&str| self.lemmas.iter().all(|(suggested, _)| suggested != name);
             let given: Vec<_> = report
                 .invariants
                 .iter()

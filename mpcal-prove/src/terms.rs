@@ -233,7 +233,9 @@ pub(crate) fn children_mut(parent: &mut Term) -> Vec<&mut Term> {
         }
         TermKind::Lambda(_, body) => vec![body],
         TermKind::Let(definitions, body) => {
-            let bodies = definitions.iter_mut().map(|(_, own)| &mut own.body);
+            let bodies = definitions
+                .iter_mut()
+                .map(|(_, definition)| &mut definition.body);
             bodies.chain([&mut **body]).collect()
         }
         TermKind::Case(arms, other) => {
@@ -246,7 +248,7 @@ pub(crate) fn children_mut(parent: &mut Term) -> Vec<&mut Term> {
         TermKind::Except(base, updates) => {
             let parts = updates
                 .iter_mut()
-                .flat_map(|own| own.path.iter_mut().chain([&mut own.value]));
+                .flat_map(|update| update.path.iter_mut().chain([&mut update.value]));
             parts.chain([&mut **base]).collect()
         }
         TermKind::ForAll(binders, body)

@@ -153,7 +153,7 @@ impl<'p> Executor<'_, 'p> {
             encoder.cx.any_element(elements)
         });
         match chosen {
-            Ok(own) => Some((own.element, path.with(own.condition)?)),
+            Ok(generator) => Some((generator.element, path.with(generator.condition)?)),
             Err(reason) => Some((Part::Opaque(reason).into(), path)),
         }
     }
@@ -209,13 +209,13 @@ impl<'p> Executor<'_, 'p> {
         let paths = self.dispatch(term, scope, path);
         self.encoder.depth -= 1;
 
-        let is_guard = !start.is_naming && paths.iter().all(|own| own.assigns_like(&start));
+        let is_guard = !start.is_naming && paths.iter().all(|path| path.assigns_like(&start));
         if !is_guard || paths.len() < 2 {
             return paths;
         }
         let added = paths
             .iter()
-            .map(|own| Formula::all(own.guards[start.guards.len()..].iter().copied()));
+            .map(|path| Formula::all(path.guards[start.guards.len()..].iter().copied()));
         let guard = Formula::any(added);
         start.with(guard).into_iter().collect()
     }
@@ -237,7 +237,7 @@ impl<'p> Executor<'_, 'p> {
         if let TermKind::Builtin(Builtin::Or, operands) = &term.kind {
             return operands
                 .iter()
-                .flat_map(|own| self.branch(own, scope, Some(path.clone())))
+                .flat_map(|operand| self.branch(operand, scope, Some(path.clone())))
                 .collect();
         }
         if let TermKind::Exists(binders, body) = &term.kind {
@@ -251,7 +251,10 @@ impl<'p> Executor<'_, 'p> {
             if operands.len() > 1 {
                 self.name_step(&mut path);
             }
-            return self.conjunction(operands.iter().map(|own| (own, scope.clone())), path);
+            return self.conjunction(
+                operands.iter().map(|operand| (operand, scope.clone())),
+                path,
+            );
         }
 
         self.name_step(&mut path);
@@ -416,12 +419,12 @@ impl<'p> Executor<'_, 'p> {
             let mut results = Vec::new();
             let mut pending = paths.into_iter();
             while let Some(path) = pending.next() {
-                let own = self.execute(term, &scope, path.clone());
-                let own = self.merge(&path, own.into_iter(), &self.observed);
-                if own.len() > 1 && pending.len() >= MAX_SEPARATE {
+                let continuations = self.execute(term, &scope, path.clone());
+                let continuations = self.merge(&path, continuations.into_iter(), &self.observed);
+                if continuations.len() > 1 && pending.len() >= MAX_SEPARATE {
                     pending = self.merge(&start, pending, &[]).into_iter();
                 }
-                results.extend(own);
+                results.extend(continuations);
             }
             paths = results;
         }
@@ -452,7 +455,7 @@ impl<'p> Executor<'_, 'p> {
 
             let selector = Formula::fresh(Sort::Bool);
             let [one, other] = [&mut path, &mut *known]
-                .map(|own| Formula::all(own.guards.split_off(start.guards.len())));
+                .map(|branch| Formula::all(branch.guards.split_off(start.guards.len())));
             known.guards.push(selector.select(one, other));
             let mut added = path.passed.clone();
             added.retain(|check| !known.passed.contains(check));

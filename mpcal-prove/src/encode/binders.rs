@@ -76,9 +76,9 @@ impl<'p> Encoder<'p> {
 
         // The evaluator may take the elements in another order, so each needs its checks.
         let mut results = Vec::new();
-        for own in set.open() {
-            results.push(own.all(self.for_element(&own, |this| {
-                let inner = this.bind(binder, &own.element, scope);
+        for generator in set.open() {
+            results.push(generator.all(self.for_element(&generator, |this| {
+                let inner = this.bind(binder, &generator.element, scope);
                 this.quantify_over(rest, body, expected, &inner)
             })));
         }
@@ -93,7 +93,9 @@ impl<'p> Encoder<'p> {
 
         match (!self.is_exhausted()).then_some(&resolved.kind) {
             Some(TermKind::Builtin(Builtin::And, operands)) => {
-                operands.iter().for_each(|own| self.demand(own, &inner));
+                operands
+                    .iter()
+                    .for_each(|operand| self.demand(operand, &inner));
             }
             Some(TermKind::Builtin(Builtin::Implies, operands)) => {
                 let premise = self.truth(&operands[0], &inner);
@@ -118,9 +120,9 @@ impl<'p> Encoder<'p> {
             return self.demand(body, scope);
         };
 
-        for own in set.open() {
-            self.for_element(&own, |this| {
-                let inner = this.bind(binder, &own.element, scope);
+        for generator in set.open() {
+            self.for_element(&generator, |this| {
+                let inner = this.bind(binder, &generator.element, scope);
                 this.demand_over(rest, body, &inner);
             });
         }
@@ -135,9 +137,9 @@ impl<'p> Encoder<'p> {
     ) -> (Set, Set) {
         let cx = Rc::clone(&self.cx);
         let set = cx.compact(self.set(&binder.set, scope));
-        let subset = cx.filter(&set, |own| {
-            self.for_element(own, |this| {
-                let inner = this.bind(binder, &own.element, scope);
+        let subset = cx.filter(&set, |generator| {
+            self.for_element(generator, |this| {
+                let inner = this.bind(binder, &generator.element, scope);
                 this.truth(body, &inner)
             })
         });
@@ -175,9 +177,9 @@ impl<'p> Encoder<'p> {
             return cx.enumeration([self.value(body, scope)]);
         };
 
-        cx.flat_map(set, |own| {
-            self.for_element(own, |this| {
-                let inner = this.bind(binder, &own.element, scope);
+        cx.flat_map(set, |generator| {
+            self.for_element(generator, |this| {
+                let inner = this.bind(binder, &generator.element, scope);
                 this.image_over(rest, body, &inner)
             })
         })

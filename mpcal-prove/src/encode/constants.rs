@@ -28,7 +28,7 @@ fn shape(declared: &Type) -> Shape {
         Type::Record(fields) => Kind::Record(
             fields
                 .iter()
-                .map(|(name, own)| ((**name).into(), (true, shape(own))))
+                .map(|(name, field)| ((**name).into(), (true, shape(field))))
                 .collect(),
         )
         .into(),
@@ -48,7 +48,7 @@ impl<'p> Encoder<'p> {
         self.problem
             .constants
             .iter()
-            .find(|own| own.definition == id)
+            .find(|constant| constant.definition == id)
     }
 
     /// Returns the value of a constant. That of an operator is a function of argument tuples.
@@ -69,7 +69,7 @@ impl<'p> Encoder<'p> {
             .problem
             .constants
             .iter()
-            .take_while(|own| own.definition != constant.definition)
+            .take_while(|earlier| earlier.definition != constant.definition)
             .count();
         let name = &self.problem.spec.definitions[constant.definition.0 as usize].name;
         self.cx.unknown(
@@ -111,10 +111,10 @@ impl<'p> Encoder<'p> {
             Value::Model(name) => Formula::text(name, Sort::Model).into(),
             Value::Set(elements) => self
                 .cx
-                .enumeration(elements.iter().map(|own| self.literal(own)))
+                .enumeration(elements.iter().map(|element| self.literal(element)))
                 .into(),
             Value::Seq(items) => {
-                Symbolic::tuple(items.iter().map(|own| self.literal(own)).collect())
+                Symbolic::tuple(items.iter().map(|item| self.literal(item)).collect())
             }
             Value::Function(entries) => {
                 let entries = entries.keys().zip(entries.values()).map(|(key, result)| {

@@ -24,10 +24,13 @@ impl<'p> Encoder<'p> {
             TermKind::Record(fields) => Symbolic::record(
                 fields
                     .iter()
-                    .map(|(name, own)| (&**name, self.value(own, scope))),
+                    .map(|(name, field)| (&**name, self.value(field, scope))),
             ),
             TermKind::RecordSet(fields) => {
-                let factors = fields.iter().map(|(_, own)| self.set(own, scope)).collect();
+                let factors = fields
+                    .iter()
+                    .map(|(_, field)| self.set(field, scope))
+                    .collect();
                 let names = || fields.iter().map(|(name, _)| &**name);
                 self.cx
                     .product(factors, |values| Symbolic::record(names().zip(values)))
@@ -136,7 +139,7 @@ impl<'p> Encoder<'p> {
         let arguments: Vec<_> = self
             .enclosing
             .iter()
-            .map(|own| Symbolic::from(*own))
+            .map(|variable| Symbolic::from(*variable))
             .collect();
         self.expect_truth(&self.unrelated(&Sort::Bool.into(), &arguments))
     }

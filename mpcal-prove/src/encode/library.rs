@@ -105,7 +105,7 @@ impl<'p> Encoder<'p> {
             }
             ("FiniteSetsExt", name @ ("Min" | "Max")) => {
                 let set = self.set(&operands[0], scope);
-                let are_integers = set.all(|own| cx.scalar(own, Sort::Int).0);
+                let are_integers = set.all(|element| cx.scalar(element, Sort::Int).0);
                 self.check(
                     set.is_inhabited() & are_integers,
                     "the operand is a non-empty set of integers",
@@ -114,8 +114,8 @@ impl<'p> Encoder<'p> {
             }
             ("FiniteSetsExt", "Quantify") => {
                 let set = self.set(&operands[0], scope);
-                let subset = cx.filter(&set, |own| {
-                    self.for_element(own, |this| this.test(&operands[1], &own.element, scope))
+                let subset = cx.filter(&set, |generator| {
+                    self.for_element(generator, |this| this.test(&operands[1], &generator.element, scope))
                 });
                 cx.cardinality(&subset).into()
             }

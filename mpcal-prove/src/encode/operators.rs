@@ -53,18 +53,22 @@ impl<'p> Encoder<'p> {
             Builtin::Difference => {
                 let set = self.set(&operands[0], scope);
                 let is_removed = self.membership(&operands[1], scope);
-                cx.filter(&set, |own| !is_removed(&own.element)).into()
+                cx.filter(&set, |generator| !is_removed(&generator.element))
+                    .into()
             }
             Builtin::BigUnion => {
                 let sets = self.set(&operands[0], scope);
-                cx.flat_map(&sets, |own| {
-                    self.for_element(own, |this| this.expect_set(&own.element))
+                cx.flat_map(&sets, |generator| {
+                    self.for_element(generator, |this| this.expect_set(&generator.element))
                 })
                 .into()
             }
             Builtin::PowerSet => cx.power_set(&self.set(&operands[0], scope)).into(),
             Builtin::Product => {
-                let factors = operands.iter().map(|own| self.set(own, scope)).collect();
+                let factors = operands
+                    .iter()
+                    .map(|operand| self.set(operand, scope))
+                    .collect();
                 cx.product(factors, Symbolic::tuple).into()
             }
             Builtin::FunctionSet => cx
@@ -75,11 +79,11 @@ impl<'p> Encoder<'p> {
                 .into(),
             Builtin::Sequences => cx.sequence_set(&self.set(&operands[0], scope)).into(),
             Builtin::Booleans => cx
-                .enumeration([false, true].map(|own| Formula::from(own).into()))
+                .enumeration([false, true].map(|truth| Formula::from(truth).into()))
                 .into(),
             Builtin::Strings => cx.scalars(Sort::Str, |_| true.into()).into(),
             Builtin::Naturals => cx
-                .scalars(Sort::Int, |own| Formula::int(0).at_most(own))
+                .scalars(Sort::Int, |number| Formula::int(0).at_most(number))
                 .into(),
             Builtin::Integers => cx.scalars(Sort::Int, |_| true.into()).into(),
             Builtin::Interval => {
@@ -200,8 +204,9 @@ impl<'p> Encoder<'p> {
     fn intersection(&mut self, operands: &'p [Term], scope: &Scope<'p>) -> Set {
         let mut sets = [0, 1].map(|index| self.set(&operands[index], scope));
         sets.sort_by_key(|set| (!set.is_finite, !set.is_explicit()));
-        self.cx
-            .filter(&sets[0], |own| self.cx.contains(&sets[1], &own.element))
+        self.cx.filter(&sets[0], |generator| {
+            self.cx.contains(&sets[1], &generator.element)
+        })
     }
 
     pub(super) fn integers(&mut self, operands: &'p [Term], scope: &Scope<'p>) -> [Formula; 2] {

@@ -25,7 +25,7 @@ pub(super) struct Summary {
 
 impl Encoder<'_> {
     pub(super) fn is_summarizing(&self, id: DefinitionId) -> bool {
-        self.summaries.iter().any(|own| own.id == id)
+        self.summaries.iter().any(|summary| summary.id == id)
     }
 
     pub(super) fn reject_recursion(&self, subject: &str) -> Symbolic {
@@ -40,7 +40,7 @@ impl Encoder<'_> {
     pub(super) fn unrelated(&self, shape: &Shape, arguments: &[Symbolic]) -> Symbolic {
         let mut arguments: Vec<_> = arguments
             .iter()
-            .flat_map(|own| own.dependencies().0)
+            .flat_map(|argument| argument.dependencies().0)
             .collect();
         arguments.dedup();
 
@@ -61,28 +61,32 @@ impl Encoder<'_> {
         );
         let shapes: Vec<_> = arguments
             .iter()
-            .map(|own| self.cx.shape(own).plain())
+            .map(|argument| self.cx.shape(argument).plain())
             .collect();
 
         let mut definition = self.problem.spec.definitions[id.0 as usize]
             .parameters
             .iter();
-        if self.cx.bound.is_some() || arguments.is_empty() || definition.any(|own| own.arity > 0) {
+        if self.cx.bound.is_some()
+            || arguments.is_empty()
+            || definition.any(|parameter| parameter.arity > 0)
+        {
             return self.reject_recursion(&subject);
         }
 
-        let result = if let Some(summary) = self.summaries.iter_mut().find(|own| own.id == id) {
-            for (known, shape) in summary.arguments.iter_mut().zip(&shapes) {
-                *known = known.join(shape);
-            }
-            Some(summary.result.clone())
-        } else {
-            self.cached_result_shape(Summary {
-                id,
-                arguments: shapes,
-                result: Shape::default(),
-            })
-        };
+        let result =
+            if let Some(summary) = self.summaries.iter_mut().find(|summary| summary.id == id) {
+                for (known, shape) in summary.arguments.iter_mut().zip(&shapes) {
+                    *known = known.join(shape);
+                }
+                Some(summary.result.clone())
+            } else {
+                self.cached_result_shape(Summary {
+                    id,
+                    arguments: shapes,
+                    result: Shape::default(),
+                })
+            };
         let Some(result) = result else {
             return self.reject_recursion(&subject);
         };
@@ -119,9 +123,9 @@ impl Encoder<'_> {
         let definition = &self.problem.spec.definitions[summary.id.0 as usize];
         for _ in 0..MAX_ROUNDS {
             let parameters = definition.parameters.iter().zip(&summary.arguments);
-            let scope = Scope::default().with(
-                parameters.map(|(own, shape)| (own.id, Binding::Value(self.unrelated(shape, &[])))),
-            );
+            let scope = Scope::default().with(parameters.map(|(parameter, shape)| {
+                (parameter.id, Binding::Value(self.unrelated(shape, &[])))
+            }));
 
             let start = self.checks.len();
             self.summaries.push(summary.clone());

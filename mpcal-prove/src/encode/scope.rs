@@ -59,7 +59,8 @@ impl<'p> Scope<'p> {
     fn find(&self, id: LocalId) -> (&Rc<Frame<'p>>, &Binding<'p>, &RefCell<Option<Evaluation>>) {
         successors(self.frames.as_ref(), |frame| frame.outer.as_ref())
             .find_map(|frame| {
-                let (_, binding, cache) = frame.bindings.iter().rfind(|(own, ..)| *own == id)?;
+                let (_, binding, cache) =
+                    frame.bindings.iter().rfind(|(bound, ..)| *bound == id)?;
                 Some((frame, binding, cache))
             })
             .expect("the resolver has bound every local name")
@@ -84,7 +85,7 @@ impl<'p> Encoder<'p> {
         if let TermKind::Let(definitions, body) = &term.kind {
             let bindings = definitions
                 .iter()
-                .map(|(id, own)| (*id, Binding::Definition(own)));
+                .map(|(id, definition)| (*id, Binding::Definition(definition)));
             return Some((body, scope.with(bindings)));
         }
 
@@ -105,8 +106,8 @@ impl<'p> Encoder<'p> {
         };
         match scope.find(*id) {
             (_, Binding::Value(_), _) => None,
-            (frame, Binding::Definition(own), _) => {
-                self.enter(own, Some(Rc::clone(frame)), arguments, scope)
+            (frame, Binding::Definition(definition), _) => {
+                self.enter(definition, Some(Rc::clone(frame)), arguments, scope)
             }
             (_, Binding::Argument(argument, outer), _) if arguments.is_empty() => {
                 Some((argument, outer.clone()))
@@ -193,7 +194,9 @@ impl<'p> Encoder<'p> {
             Some(cache) => cache.borrow().clone(),
             None => global.and_then(|id| self.definitions.get(&id).cloned()),
         };
-        if let Some(known) = known.filter(|own| !self.is_primed && own.applies_to(&self.next)) {
+        if let Some(known) =
+            known.filter(|evaluation| !self.is_primed && evaluation.applies_to(&self.next))
+        {
             self.checks.extend(known.checks);
             self.entry_checks = known.entry_checks;
             self.next_reads.extend(known.assignments.keys());

@@ -165,7 +165,7 @@ impl<'p> System<'p> {
             .problem
             .constants
             .iter()
-            .map(|own| self.encoder.constant_value(own))
+            .map(|constant| self.encoder.constant_value(constant))
             .collect()
     }
 
@@ -174,7 +174,7 @@ impl<'p> System<'p> {
         self.encoder
             .gaps
             .iter()
-            .map(|own| (**own).clone())
+            .map(|gap| (**gap).clone())
             .collect()
     }
 
@@ -195,8 +195,8 @@ impl<'p> System<'p> {
 
             for check in encoder.take_checks(0) {
                 let known = self.clauses.entry(check.condition);
-                let own = known.or_insert_with(|| clauses::split(check.condition));
-                result.extend(own.iter().map(|clause| (*clause, check.location)));
+                let parts = known.or_insert_with(|| clauses::split(check.condition));
+                result.extend(parts.iter().map(|clause| (*clause, check.location)));
             }
         }
         Ok(Claim {
@@ -219,7 +219,7 @@ impl<'p> Encoder<'p> {
         };
         operands
             .iter()
-            .flat_map(|own| self.conjuncts(own, &inner))
+            .flat_map(|operand| self.conjuncts(operand, &inner))
             .collect()
     }
 
@@ -254,7 +254,7 @@ impl<'p> Encoder<'p> {
                 ))
             }
             Some(Behaviour::InitAndNext(init, next)) => {
-                return Ok([init, next].map(|own| vec![(&own.term, Scope::default())]))
+                return Ok([init, next].map(|formula| vec![(&formula.term, Scope::default())]))
             }
             Some(Behaviour::Specification(whole)) => &whole.term,
         };

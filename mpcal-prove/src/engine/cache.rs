@@ -50,7 +50,7 @@ impl Cache {
         let text = self
             .directory
             .as_ref()
-            .and_then(|own| fs::read_to_string(own.join(&key)).ok())
+            .and_then(|directory| fs::read_to_string(directory.join(&key)).ok())
             .unwrap_or_default();
         let Some((checksum, core)) = text.split_once('\n') else {
             return false;
@@ -69,7 +69,7 @@ impl Cache {
         };
 
         let key = name(key);
-        let core: String = core.iter().map(|own| name(*own) + "\n").collect();
+        let core: String = core.iter().map(|clause| name(*clause) + "\n").collect();
         let checksum = fingerprint(&format!("{key}{core}"));
         fs::write(directory.join(key), format!("{checksum}\n{core}")).ok();
     }

@@ -62,7 +62,7 @@ impl<'p> Explorer<'p> {
                 .spec
                 .invariants
                 .iter()
-                .map(|own| &own.term)
+                .map(|invariant| &invariant.term)
                 .collect(),
             systems: BTreeMap::new(),
             clauses: HashMap::default(),
@@ -74,7 +74,7 @@ impl<'p> Explorer<'p> {
         let encode = || {
             System::new(self.problem, Some(bound))
                 .ok()
-                .filter(|own| !own.state.is_empty())
+                .filter(|system| !system.state.is_empty())
         };
         self.systems.entry(bound).or_insert_with(encode).as_mut()
     }
@@ -86,7 +86,7 @@ impl<'p> Explorer<'p> {
             let claim = system.claim(term, &system.state.clone()).ok()?;
             self.clauses.insert(
                 (bound, lemma),
-                claim.clauses.iter().map(|own| own.0).collect(),
+                claim.clauses.iter().map(|clause| clause.0).collect(),
             );
         }
         self.clauses.get(&(bound, lemma)).cloned()
@@ -114,7 +114,7 @@ impl<'p> Explorer<'p> {
                 relation
                     .failures
                     .iter()
-                    .map(|own| own.guard & !own.check.condition)
+                    .map(|failure| failure.guard & !failure.check.condition)
                     .collect(),
             );
         };
@@ -126,8 +126,8 @@ impl<'p> Explorer<'p> {
                 .ok()?
                 .clauses
                 .into_iter()
-                .map(|own| own.0);
-            let conclusion = Formula::all(clauses.filter(|own| !assumed.contains(own)));
+                .map(|clause| clause.0);
+            let conclusion = Formula::all(clauses.filter(|clause| !assumed.contains(clause)));
             let passed = Formula::all(path.passed.iter().copied().filter(|_| assumes_checks));
             violations.push(path.guard() & passed & !conclusion);
         }
@@ -160,13 +160,15 @@ impl<'p> Explorer<'p> {
         let constants: Vec<_> = system
             .constants()
             .iter()
-            .map(|own| observer.layout(cx, own))
+            .map(|constant| observer.layout(cx, constant))
             .collect();
         let variables = system.state.iter().filter(|_| !query.is_initial);
-        let state: Vec<_> = variables.map(|own| observer.layout(cx, own)).collect();
+        let state: Vec<_> = variables
+            .map(|variable| observer.layout(cx, variable))
+            .collect();
         let selectors: Vec<_> = violations
             .iter()
-            .map(|own| observer.observe(*own))
+            .map(|violation| observer.observe(*violation))
             .collect();
 
         let mut assertions = [
@@ -201,11 +203,13 @@ impl<'p> Explorer<'p> {
         };
 
         let mut assignment = Assignment::parse(&observer, output.split("(error").next()?)?;
-        let violated = selectors.iter().position(|own| assignment.holds(*own))?;
+        let violated = selectors
+            .iter()
+            .position(|selector| assignment.holds(*selector))?;
         let mut values = |layouts: &[_]| {
             layouts
                 .iter()
-                .map(|own| assignment.value(own, "element"))
+                .map(|layout| assignment.value(layout, "element"))
                 .collect::<Option<Vec<_>>>()
         };
         let witness = Witness {
@@ -262,7 +266,8 @@ impl Engine<'_> {
             }
 
             let resists = |part| !self.discharge(vec![part], schedule::SECOND).is_empty();
-            let is_open = |own: &Obligation| own.is_doubtful || own.split().any(resists);
+            let is_open =
+                |obligation: &Obligation| obligation.is_doubtful || obligation.split().any(resists);
             if self
                 .discharge(vec![obligation], schedule::FIRST)
                 .iter()

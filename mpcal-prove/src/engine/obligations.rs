@@ -84,7 +84,7 @@ impl Obligation {
     }
 
     pub(super) fn conclusion(&self) -> Formula {
-        Formula::all(self.conjuncts.iter().map(|own| own.formula))
+        Formula::all(self.conjuncts.iter().map(|conjunct| conjunct.formula))
     }
 
     /// Returns the conclusion with shared free variables for the leading quantifiers of its conjuncts.
@@ -93,7 +93,7 @@ impl Obligation {
         Formula::all(
             self.conjuncts
                 .iter()
-                .map(|own| clauses::open_with(own.formula, &mut pool)),
+                .map(|conjunct| clauses::open_with(conjunct.formula, &mut pool)),
         )
     }
 
@@ -206,7 +206,7 @@ impl<'p> Encoding<'p> {
         let is_usable = |lemma| !obligation.is_initial && !obligation.excluded.contains(&lemma);
         self.hypotheses
             .iter()
-            .filter(move |own| own.lemma.is_none_or(is_usable))
+            .filter(move |hypothesis| hypothesis.lemma.is_none_or(is_usable))
     }
 
     /// Returns the obligations that `settings` select, except for those that hold by their form.
@@ -215,8 +215,9 @@ impl<'p> Encoding<'p> {
         settings: &Settings,
         is_corollary: &dyn Fn(usize) -> bool,
     ) -> Result<Vec<Obligation>, Unsupported> {
-        let selects =
-            |names: &[String], name: &str| names.is_empty() || names.iter().any(|own| own == name);
+        let selects = |names: &[String], name: &str| {
+            names.is_empty() || names.iter().any(|selected| selected == name)
+        };
 
         let mut goals: Vec<_> = (0..self.lemmas.len())
             .filter(|index| selects(&settings.only_lemmas, &self.lemmas[*index].0.name))
@@ -237,7 +238,9 @@ impl<'p> Encoding<'p> {
         }
 
         if !settings.assumes_no_failures {
-            obligations.iter_mut().for_each(|own| own.passed.clear());
+            obligations
+                .iter_mut()
+                .for_each(|obligation| obligation.passed.clear());
         }
         Ok(obligations)
     }
@@ -258,7 +261,7 @@ impl<'p> Encoding<'p> {
             let failures = relation
                 .failures
                 .iter()
-                .filter(|own| selects(&own.step, own.location));
+                .filter(|failure| selects(&failure.step, failure.location));
             return Ok(for_failures(failures, is_initial));
         };
 

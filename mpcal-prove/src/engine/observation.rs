@@ -43,7 +43,7 @@ impl Observer {
                 if term.as_text().is_some() {
                     self.observe(term);
                 } else if let Some(crate::smt::Range::Strings(strings)) =
-                    term.symbol().as_ref().map(|own| &own.range)
+                    term.symbol().as_ref().map(|symbol| &symbol.range)
                 {
                     for text in strings {
                         self.observe(Formula::text(text, Sort::Str));
@@ -71,7 +71,12 @@ impl Observer {
             Part::Unset | Part::Opaque(_) => Layout::Unset,
             Part::Set(set) => Layout::Set(
                 set.open()
-                    .map(|own| (self.observe(own.condition), self.layout(cx, &own.element)))
+                    .map(|generator| {
+                        (
+                            self.observe(generator.condition),
+                            self.layout(cx, &generator.element),
+                        )
+                    })
                     .collect(),
             ),
             Part::Tuple(_) | Part::Record(_) | Part::Sequence(_) | Part::Function(_) => {
@@ -81,11 +86,11 @@ impl Observer {
                         .push((high - low).less_than(Formula::count(domain.generators.len())));
                 }
 
-                let entries = domain.open().map(|own| {
-                    let result = cx.apply(part, &own.element);
+                let entries = domain.open().map(|generator| {
+                    let result = cx.apply(part, &generator.element);
                     (
-                        self.observe(own.condition),
-                        self.layout(cx, &own.element),
+                        self.observe(generator.condition),
+                        self.layout(cx, &generator.element),
                         self.layout(cx, &result),
                     )
                 });
@@ -109,7 +114,7 @@ impl<'o> Assignment<'o> {
         let mut texts: Vec<String> = Vec::new();
         for token in output
             .split(|c: char| c.is_whitespace() || c == '(' || c == ')')
-            .filter(|own| !own.is_empty())
+            .filter(|token| !token.is_empty())
         {
             if token == format!("o{}", texts.len()) {
                 texts.push(String::new());
@@ -176,7 +181,8 @@ impl<'o> Assignment<'o> {
         let text = &self.texts[index];
         if !self.names.contains_key(text) {
             let mut candidates = (1..).map(|number| format!("{stem}{number}"));
-            let unused = candidates.find(|own| self.names.values().all(|known| known != own));
+            let unused =
+                candidates.find(|candidate| self.names.values().all(|known| known != candidate));
             self.names.insert(
                 text.clone(),
                 unused.expect("there are infinitely many names"),

@@ -26,10 +26,10 @@ impl Engine<'_> {
         let mut claims: Vec<_> = paths
             .map(|(path, _)| Obligation::denial(path.guard(), false))
             .collect();
-        claims.retain(|own| !self.is_cached(own));
+        claims.retain(|claim| !self.is_cached(claim));
 
         let open = self.discharge(claims, schedule::DEAD_PATH);
-        let live: HashSet<_> = open.iter().map(|own| !own.conclusion()).collect();
+        let live: HashSet<_> = open.iter().map(|claim| !claim.conclusion()).collect();
         self.exact
             .system
             .next

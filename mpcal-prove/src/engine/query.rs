@@ -139,14 +139,15 @@ impl Form {
             let sets = theory.counted_sets(&[obligation.conclusion()]);
             sets.iter()
                 .flat_map(|set| &set.indices)
-                .any(|own| matches!(own.sort(), Sort::Handle(_)))
+                .any(|index| matches!(index.sort(), Sort::Handle(_)))
         };
 
         match self.argument {
             None => true,
             Some(Argument::Subsets) => counts_subsets(),
             Some(Argument::Growth | Argument::Overlap) => {
-                hypotheses.any(|own| theory.has_count(own.clause)) && !counts_subsets()
+                hypotheses.any(|hypothesis| theory.has_count(hypothesis.clause))
+                    && !counts_subsets()
             }
         }
     }
@@ -164,20 +165,20 @@ pub(super) fn query(
     let denial = goal & guard;
     let support = theory.support(denial);
 
-    let is_relevant = |own: &&Hypothesis| {
-        let is_later = obligation.lemma.is_some() && own.lemma > obligation.lemma;
-        let is_omitted =
-            (form.is_ordered && is_later) || (form.is_focused && !own.support.is_subset(&support));
+    let is_relevant = |hypothesis: &&Hypothesis| {
+        let is_later = obligation.lemma.is_some() && hypothesis.lemma > obligation.lemma;
+        let is_omitted = (form.is_ordered && is_later)
+            || (form.is_focused && !hypothesis.support.is_subset(&support));
         !is_omitted
             || encoding
                 .used
                 .borrow()
-                .contains(&(obligation.lemma, own.clause))
+                .contains(&(obligation.lemma, hypothesis.clause))
     };
     let hypotheses: Vec<_> = encoding
         .hypotheses(obligation)
         .filter(is_relevant)
-        .map(|own| own.clause)
+        .map(|hypothesis| hypothesis.clause)
         .collect();
     let passed = obligation
         .passed
@@ -207,12 +208,16 @@ pub(super) fn query(
 
     if let Some(argument) = form.argument {
         // A set grows from its own earlier value, whereas any two sets may overlap.
-        let sources = encoding.hypotheses(obligation).filter(|own| {
-            argument == Argument::Overlap || own.lemma.is_none() || own.lemma == obligation.lemma
+        let sources = encoding.hypotheses(obligation).filter(|hypothesis| {
+            argument == Argument::Overlap
+                || hypothesis.lemma.is_none()
+                || hypothesis.lemma == obligation.lemma
         });
         let sources: Vec<_> = match argument {
             Argument::Subsets => tracked.clone(),
-            Argument::Growth | Argument::Overlap => sources.map(|own| own.clause).collect(),
+            Argument::Growth | Argument::Overlap => {
+                sources.map(|hypothesis| hypothesis.clause).collect()
+            }
         };
 
         let sets = Occurrences {

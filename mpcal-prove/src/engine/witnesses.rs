@@ -56,10 +56,10 @@ impl<'p> Engine<'p> {
         searches: &mut Searches,
         confirm: &mut dyn FnMut(&Open, &Witness) -> bool,
     ) -> Option<Open> {
-        obligations.iter().find_map(|own| {
-            let branch = own.lemma.map(|_| own.open().step_location);
-            let key = (Arc::clone(&own.step), branch, own.lemma);
-            let (count, limit) = if own.is_doubtful {
+        obligations.iter().find_map(|obligation| {
+            let branch = obligation.lemma.map(|_| obligation.open().step_location);
+            let key = (Arc::clone(&obligation.step), branch, obligation.lemma);
+            let (count, limit) = if obligation.is_doubtful {
                 (&mut searches.doubtful_count, MAX_DOUBTFUL)
             } else {
                 (&mut searches.other_count, MAX_OTHER)
@@ -70,7 +70,7 @@ impl<'p> Engine<'p> {
 
             *count += 1;
             searches.known.push(key);
-            self.search(own, branch, confirm)
+            self.search(obligation, branch, confirm)
         })
     }
 
@@ -91,7 +91,7 @@ impl<'p> Engine<'p> {
                 !target.is_initial && paths.any(|(path, _)| path.location == *location)
             });
             let selects = |step: &str, location| {
-                *step == *target.step && branch.is_none_or(|own| own == location)
+                *step == *target.step && branch.is_none_or(|wanted| wanted == location)
             };
             let whole = encoding
                 .for_goal(target.is_initial, target.lemma, &selects)
@@ -138,15 +138,18 @@ impl<'p> Engine<'p> {
         let constants: Vec<_> = system
             .constants()
             .iter()
-            .map(|own| observer.layout(&system.cx, own))
+            .map(|constant| observer.layout(&system.cx, constant))
             .collect();
         let constant_term_count = observer.terms.len();
         let variables = system.state.iter().filter(|_| !first.is_initial);
         let state: Vec<_> = variables
-            .map(|own| observer.layout(&system.cx, own))
+            .map(|variable| observer.layout(&system.cx, variable))
             .collect();
 
-        let mut assertions: Vec<_> = encoding.hypotheses(first).map(|own| own.clause).collect();
+        let mut assertions: Vec<_> = encoding
+            .hypotheses(first)
+            .map(|hypothesis| hypothesis.clause)
+            .collect();
         assertions.extend(
             observer.fits.iter().chain(
                 system
@@ -180,11 +183,11 @@ impl<'p> Engine<'p> {
             selectors
                 .iter()
                 .zip(obligations)
-                .map(|(selector, own)| selector.implies(!own.key())),
+                .map(|(selector, obligation)| selector.implies(!obligation.key())),
         );
         let selectors: Vec<_> = selectors
             .into_iter()
-            .map(|own| observer.observe(own))
+            .map(|selector| observer.observe(selector))
             .collect();
 
         assertions.extend(system.cx.theory.axioms(
@@ -210,22 +213,24 @@ impl<'p> Engine<'p> {
 
         let decode = || {
             let mut assignment = Assignment::parse(&observer, &output)?;
-            let index = selectors.iter().position(|own| assignment.holds(*own))?;
+            let index = selectors
+                .iter()
+                .position(|selector| assignment.holds(*selector))?;
 
             let definitions = &self.problem.spec.definitions;
-            let stems = self
-                .problem
-                .constants
-                .iter()
-                .map(|own| definitions[own.definition.0 as usize].name.to_lowercase());
+            let stems = self.problem.constants.iter().map(|constant| {
+                definitions[constant.definition.0 as usize]
+                    .name
+                    .to_lowercase()
+            });
             let constants = constants
                 .iter()
                 .zip(stems)
-                .map(|(own, stem)| assignment.value(own, &stem))
+                .map(|(layout, stem)| assignment.value(layout, &stem))
                 .collect::<Option<_>>()?;
             let state = state
                 .iter()
-                .map(|own| assignment.value(own, "other"))
+                .map(|layout| assignment.value(layout, "other"))
                 .collect::<Option<_>>()?;
             Some(Finding::Candidate(
                 index,

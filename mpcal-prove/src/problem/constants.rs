@@ -34,14 +34,14 @@ pub(super) fn declare(
     let mut has_unset = false;
 
     for &(definition, declaration) in &bindings.constants {
-        let own = &spec.definitions[definition.0 as usize];
-        let name = own.name.to_string();
+        let configured = &spec.definitions[definition.0 as usize];
+        let name = configured.name.to_string();
         let entry = bindings
             .entries
             .iter()
             .find(|entry| entry.is_constant && entry.name == name);
 
-        let is_special = !can_generalize(spec, &own.body);
+        let is_special = !can_generalize(spec, &configured.body);
         match entry {
             Some(entry) if entry.is_model_value && name == UNSET => has_unset = true,
             Some(entry) if entry.is_model_value => {
@@ -64,11 +64,11 @@ pub(super) fn declare(
             }
             Some(_) | None => problem.constants.push(Constant {
                 definition,
-                parameters: vec![Type::Model; own.parameters.len()],
+                parameters: vec![Type::Model; configured.parameters.len()],
                 result: Type::Model,
                 declaration,
                 sample: entry
-                    .filter(|_| own.parameters.is_empty())
+                    .filter(|_| configured.parameters.is_empty())
                     .and_then(|_| evaluate(spec, definition)),
             }),
         }
@@ -79,12 +79,12 @@ pub(super) fn declare(
     problem.assumptions = problem
         .constants
         .iter()
-        .map(|own| describe(problem.name_of(own), own))
+        .map(|constant| describe(problem.name_of(constant), constant))
         .collect();
     problem.assumptions.extend(fixed);
 
     let may_have_model_value =
-        |own: &Constant| !matches!(own.result, Type::Bool | Type::Int | Type::Str);
+        |constant: &Constant| !matches!(constant.result, Type::Bool | Type::Int | Type::Str);
     if has_unset && problem.constants.iter().any(may_have_model_value) {
         problem
             .assumptions
@@ -189,15 +189,14 @@ fn annotations(
         let used = inference
             .types
             .resolve(inference.constants[&constant.definition].1);
-        let annotation =
-            compilation
-                .annotated_type(constant.declaration)
-                .and_then(|own| match own {
-                    Some(own) if is_too_shallow(&own, &used) => {
-                        Err(format!("it is used as {used}"))
-                    }
-                    own => Ok(own),
-                });
+        let annotation = compilation
+            .annotated_type(constant.declaration)
+            .and_then(|annotation| match annotation {
+                Some(annotation) if is_too_shallow(&annotation, &used) => {
+                    Err(format!("it is used as {used}"))
+                }
+                annotation => Ok(annotation),
+            });
 
         match annotation {
             Ok(annotation) => found.push(annotation),
@@ -253,7 +252,10 @@ fn assign_types(
     }
     visit_formulas(spec, &mut inference);
 
-    for constant in constants.iter().filter(|own| own.sample.is_none()) {
+    for constant in constants
+        .iter()
+        .filter(|constant| constant.sample.is_none())
+    {
         let (parameters, result) = inference.constants[&constant.definition].clone();
         let sample = inference.expand(
             &spec.definitions[constant.definition.0 as usize],
@@ -290,7 +292,7 @@ fn seed(
     let parameters: Vec<_> = match annotation {
         Some(AnnotatedType::Operator(parameters, _)) => parameters
             .iter()
-            .map(|own| types.of_annotation(own))
+            .map(|parameter| types.of_annotation(parameter))
             .collect(),
         Some(_) => Vec::new(),
         None => constant
@@ -311,8 +313,8 @@ fn seed(
     }
 
     if let Some(sample) = &constant.sample {
-        let own = types.of_value(sample);
-        types.unify(result, own);
+        let sample_type = types.of_value(sample);
+        types.unify(result, sample_type);
 
         // Apalache's specifications use strings where their configurations for TLC use model values, and conversely.
         let annotated = types.resolve(result);
@@ -341,9 +343,9 @@ fn conflicts(left: &Type, right: &Type) -> bool {
             Type::Seq(_) | Type::Tuple(_) | Type::Record(_) | Type::Function(..),
         ) => false,
         (Type::Set(left), Type::Set(right)) => conflicts(left, right),
-        (Type::Union(alternatives), other) | (other, Type::Union(alternatives)) => {
-            alternatives.iter().all(|own| conflicts(own, other))
-        }
+        (Type::Union(alternatives), other) | (other, Type::Union(alternatives)) => alternatives
+            .iter()
+            .all(|alternative| conflicts(alternative, other)),
         _ => std::mem::discriminant(left) != std::mem::discriminant(right),
     }
 }
@@ -356,7 +358,9 @@ fn cover_assumptions<'s>(
     is_declared: bool,
 ) -> Checked<()> {
     let assumptions = spec.assumptions.iter();
-    for part in assumptions.flat_map(|own| conjuncts(&spec.definitions, &own.term, &|_| true)) {
+    for part in
+        assumptions.flat_map(|assumption| conjuncts(&spec.definitions, &assumption.term, &|_| true))
+    {
         let TermKind::Builtin(relation @ (Builtin::In | Builtin::SubsetOrEqual), operands) =
             &part.kind
         else {
@@ -415,8 +419,8 @@ fn element_type<'s>(
         TermKind::Builtin(Builtin::Sequences, parts) => Type::Seq(of(&parts[0]).into()),
         TermKind::Builtin(Builtin::Set, items) => {
             let types = items.iter().map(|item| {
-                let own = inference.infer(item);
-                inference.types.resolve(own)
+                let item_type = inference.infer(item);
+                inference.types.resolve(item_type)
             });
             types.reduce(Type::join).unwrap_or(Type::Model)
         }
@@ -437,28 +441,29 @@ pub(super) fn separate_model_values(problem: &mut Problem, compilation: &SpecCom
     let spec = &problem.spec;
     let assumptions = spec.assumptions.iter();
     let parts: Vec<_> = assumptions
-        .flat_map(|own| conjuncts(&spec.definitions, &own.term, &|_| true))
+        .flat_map(|assumption| conjuncts(&spec.definitions, &assumption.term, &|_| true))
         .collect();
     let mut added = Vec::new();
 
     for constant in problem
         .constants
         .iter()
-        .filter(|own| own.parameters.is_empty())
+        .filter(|constant| constant.parameters.is_empty())
     {
         let mut names = Vec::new();
         for entry in compilation
             .bindings()
             .entries
             .iter()
-            .filter(|own| own.is_model_value && own.name != UNSET)
+            .filter(|entry| entry.is_model_value && entry.name != UNSET)
         {
             let value = Value::Model(entry.name.clone().into());
             let is_related = |part: &&Term| {
                 let mentioned = || reachable(&spec.definitions, part);
-                mentioned().any(|own| is_call(own, constant.definition))
-                    && mentioned()
-                        .any(|own| matches!(&own.kind, TermKind::Literal(other) if *other == value))
+                mentioned().any(|term| is_call(term, constant.definition))
+                    && mentioned().any(
+                        |term| matches!(&term.kind, TermKind::Literal(other) if *other == value),
+                    )
             };
 
             let may_have = matches!(&constant.result, Type::Set(element) if element.admits(&value));

@@ -42,7 +42,11 @@ pub(super) fn apply_to(problem: &mut Problem, names: &[String]) -> Checked<()> {
     // The body of a symbolic constant is only a sample.
     let constants = problem.constants.iter();
     let mut opaque = constants
-        .map(|own| spec.definitions[own.definition.0 as usize].name.clone())
+        .map(|constant| {
+            spec.definitions[constant.definition.0 as usize]
+                .name
+                .clone()
+        })
         .collect();
 
     let extend = |base: &Term, updates: &[Term]| {
@@ -79,7 +83,7 @@ impl Extension {
         let mut unassigned = ghosts.to_vec();
         for update in &updates {
             let Some((ghost, value)) =
-                assignment(update, is_step).filter(|(own, _)| unassigned.contains(own))
+                assignment(update, is_step).filter(|(variable, _)| unassigned.contains(variable))
             else {
                 return Err(error(
                     update,
@@ -193,16 +197,21 @@ fn aliases(definitions: &[Definition], root: &Term, variables: &[usize]) -> Hash
         match &part.kind {
             TermKind::Call(id, arguments) => {
                 let parameters = definitions[id.0 as usize].parameters.iter();
-                bindings.extend(parameters.map(|own| own.id).zip(arguments));
+                bindings.extend(parameters.map(|parameter| parameter.id).zip(arguments));
             }
             TermKind::Let(locals, _) => {
                 for (id, local) in locals {
                     bindings.push((*id, &local.body));
-                    bindings.extend(local.parameters.iter().map(|own| (own.id, part)));
+                    bindings.extend(
+                        local
+                            .parameters
+                            .iter()
+                            .map(|parameter| (parameter.id, part)),
+                    );
                 }
             }
             TermKind::Except(base, updates) => {
-                bindings.extend(updates.iter().map(|own| (own.old, &**base)))
+                bindings.extend(updates.iter().map(|update| (update.old, &**base)))
             }
             TermKind::Lambda(names, _) => aliases.extend(names),
             _ => {}

@@ -42,13 +42,13 @@ impl<'s> Inference<'s> {
 
     /// Visits a formula, and returns the type `Bool`.
     pub(super) fn formula(&mut self, formula: &'s Term) -> NodeId {
-        let own = self.infer(formula);
-        self.operation(&[own], Type::Bool, Type::Bool)
+        let node = self.infer(formula);
+        self.operation(&[node], Type::Bool, Type::Bool)
     }
 
     /// Returns the type of a call of `definition`.
     pub(super) fn expand(&mut self, definition: &'s Definition, arguments: &[NodeId]) -> NodeId {
-        let is_recursive = self.open.iter().any(|own| std::ptr::eq(*own, definition));
+        let is_recursive = self.open.iter().any(|open| std::ptr::eq(*open, definition));
         if is_recursive || self.types.len() > MAX_NODES {
             return self.types.unknown();
         }
@@ -236,8 +236,8 @@ impl<'s> Inference<'s> {
     }
 
     fn operation(&mut self, operands: &[NodeId], operand: Type, result: Type) -> NodeId {
-        for own in operands {
-            self.types.require(*own, Node::Scalar(operand.clone()));
+        for node in operands {
+            self.types.require(*node, Node::Scalar(operand.clone()));
         }
         self.types.scalar(result)
     }
@@ -339,8 +339,9 @@ impl<'s> Inference<'s> {
     }
 
     fn native(&mut self, builtin: Builtin, operands: &[NodeId]) -> NodeId {
-        let operator = mpcal_eval::library::operators().find(|own| own.builtin == builtin);
-        match (operator.map_or("", |own| own.name), operands) {
+        let operator =
+            mpcal_eval::library::operators().find(|operator| operator.builtin == builtin);
+        match (operator.map_or("", |operator| operator.name), operands) {
             ("Head" | "Last", [sequence]) => self.item(*sequence),
             ("Append", [sequence, item]) => {
                 self.types.require(*sequence, Node::Seq(*item));

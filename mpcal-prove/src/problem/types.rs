@@ -25,7 +25,9 @@ impl Type {
     /// Returns `true` if `value` has this type.
     pub(crate) fn admits(&self, value: &Value) -> bool {
         match (self, value) {
-            (Self::Union(alternatives), _) => alternatives.iter().any(|own| own.admits(value)),
+            (Self::Union(alternatives), _) => alternatives
+                .iter()
+                .any(|alternative| alternative.admits(value)),
             (Self::Bool, Value::Bool(_))
             | (Self::Int, Value::Int(_))
             | (Self::Str, Value::Str(_))
@@ -41,7 +43,7 @@ impl Type {
                     && types
                         .iter()
                         .zip(items.iter())
-                        .all(|(own, item)| own.admits(item))
+                        .all(|(item_type, item)| item_type.admits(item))
             }
             (Self::Function(key, entry), Value::Seq(items)) => items
                 .iter()
@@ -50,9 +52,11 @@ impl Type {
                 .iter()
                 .all(|(from, to)| key.admits(&from) && entry.admits(to)),
             (Self::Record(fields), Value::Function(pairs)) => {
-                let has_field = |(name, own): &(Arc<str>, Self)| {
+                let has_field = |(name, field_type): &(Arc<str>, Self)| {
                     let key = Value::Str(name.to_string().into());
-                    pairs.get(&key).is_some_and(|field| own.admits(field))
+                    pairs
+                        .get(&key)
+                        .is_some_and(|field| field_type.admits(field))
                 };
                 fields.len() == pairs.len() && fields.iter().all(has_field)
             }
@@ -87,7 +91,7 @@ impl Type {
     /// Returns a type that has the values of this type, and `value`.
     pub(super) fn widen(self, value: &Value) -> Self {
         match (self, value) {
-            (own, _) if own.admits(value) => own,
+            (current, _) if current.admits(value) => current,
             (Self::Set(element), Value::Set(items)) => {
                 Self::Set(items.iter().fold(*element, Self::widen).into())
             }
@@ -107,7 +111,7 @@ impl Type {
                 let entry = pairs.values().fold(*entry, Self::widen);
                 Self::Function(key.into(), entry.into())
             }
-            (own, _) => own.join(Self::of(value)),
+            (current, _) => current.join(Self::of(value)),
         }
     }
 
@@ -168,7 +172,7 @@ impl fmt::Display for Type {
             Self::Record(fields) => {
                 let texts: Vec<_> = fields
                     .iter()
-                    .map(|(name, own)| format!("{name}: {own}"))
+                    .map(|(name, field_type)| format!("{name}: {field_type}"))
                     .collect();
                 write!(f, "{{ {} }}", texts.join(", "))
             }

@@ -55,8 +55,8 @@ impl<'s> Truncation<'s> {
     pub(super) fn visit(&mut self, term: &mut Term, slack: Slack) -> bool {
         let slacks = self.child_slacks(term, slack);
         let mut has_changed = false;
-        for (child, own) in children_mut(term).into_iter().zip(slacks) {
-            has_changed |= self.visit(child, own);
+        for (child, child_slack) in children_mut(term).into_iter().zip(slacks) {
+            has_changed |= self.visit(child, child_slack);
         }
 
         let finite = match &mut term.kind {

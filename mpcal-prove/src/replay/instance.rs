@@ -48,7 +48,7 @@ impl Instance {
 
             let parameters = definition.parameters.iter();
             let arguments: Vec<_> = parameters
-                .map(|own| term(TermKind::Local(own.id, Vec::new())))
+                .map(|parameter| term(TermKind::Local(parameter.id, Vec::new())))
                 .collect();
             definition.body.kind = if arguments.is_empty() {
                 TermKind::Literal(value.clone())
@@ -63,7 +63,7 @@ impl Instance {
         for part in spec
             .invariants
             .iter()
-            .flat_map(|own| reachable(&spec.definitions, &own.term))
+            .flat_map(|invariant| reachable(&spec.definitions, &invariant.term))
         {
             if let TermKind::Literal(value) = &part.kind {
                 values.push(value.clone());

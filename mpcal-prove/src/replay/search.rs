@@ -45,12 +45,12 @@ pub(crate) fn search(
     };
 
     for way in [Strategy::BreadthFirst, Strategy::Walks(walks)] {
-        let mut own = SpecificationOptions::default();
-        own.limits = limits;
-        own.memory = Some(MEMORY_BYTES);
-        own.is_simulation = matches!(way, Strategy::Walks(_));
+        let mut checker_options = SpecificationOptions::default();
+        checker_options.limits = limits;
+        checker_options.memory = Some(MEMORY_BYTES);
+        checker_options.is_simulation = matches!(way, Strategy::Walks(_));
 
-        let Ok(system) = Specification::new(&compilation, own) else {
+        let Ok(system) = Specification::new(&compilation, checker_options) else {
             break;
         };
         let strategy = SearchOptions {

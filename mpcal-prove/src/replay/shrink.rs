@@ -17,7 +17,9 @@ pub(super) fn variants(value: &Value, initial: Option<&Value>) -> Vec<Value> {
             let smaller = [1, number / 2, number - number.signum()].into_iter();
             found.extend(
                 smaller
-                    .filter(|own| *own != 0 && own.unsigned_abs() < number.unsigned_abs())
+                    .filter(|candidate| {
+                        *candidate != 0 && candidate.unsigned_abs() < number.unsigned_abs()
+                    })
                     .map(Value::Int),
             );
         }
@@ -65,7 +67,7 @@ fn function_variants(function: &Value, initial: Option<&Value>) -> Vec<Value> {
 
     for (position, (key, entry)) in pairs.iter().enumerate() {
         let counterpart = initial_pairs.iter().find(|(other, _)| other == key);
-        for variant in variants(entry, counterpart.map(|(_, own)| own)) {
+        for variant in variants(entry, counterpart.map(|(_, initial)| initial)) {
             let mut edited = pairs.clone();
             edited[position].1 = variant;
             found.push(Value::function(edited.into_iter().collect()));

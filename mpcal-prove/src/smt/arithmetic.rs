@@ -37,17 +37,17 @@ fn normalize(factors: &[i128], terms: &[Formula], mut constant: i128) -> Option<
     let mut summands: Vec<(i128, Formula)> = Vec::new();
     for (factor, term) in factors.iter().zip(terms) {
         let node = term.node();
-        let mut own = vec![(1, *term)];
+        let mut expansion = vec![(1, *term)];
         if let Op::Sum(coefficients, offset) = &node.op {
             constant = constant.checked_add(factor.checked_mul(*offset)?)?;
-            own = coefficients
+            expansion = coefficients
                 .iter()
                 .copied()
                 .zip(node.operands.iter().copied())
                 .collect();
         }
 
-        for (coefficient, atom) in own {
+        for (coefficient, atom) in expansion {
             let coefficient = factor.checked_mul(coefficient)?;
             match summands.iter_mut().find(|(_, known)| *known == atom) {
                 Some((total, _)) => *total = total.checked_add(coefficient)?,

@@ -42,7 +42,10 @@ pub(crate) struct CountedSet {
 
 impl CountedSet {
     fn sorts(&self) -> Vec<Sort> {
-        self.element.iter().map(|own| own.sort()).collect()
+        self.element
+            .iter()
+            .map(|variable| variable.sort())
+            .collect()
     }
 
     fn contains(&self, tuple: &[Formula]) -> Formula {
@@ -67,12 +70,14 @@ impl CountedSet {
     fn instances(&self, witnesses: &[Formula]) -> Vec<Self> {
         let mut tuples = vec![Vec::new()];
         for index in &self.indices {
-            let candidates = witnesses.iter().filter(|own| own.sort() == index.sort());
+            let candidates = witnesses
+                .iter()
+                .filter(|witness| witness.sort() == index.sort());
             tuples = candidates
-                .flat_map(|own| {
+                .flat_map(|witness| {
                     tuples
                         .iter()
-                        .map(move |tuple| [&tuple[..], &[*own]].concat())
+                        .map(move |tuple| [&tuple[..], &[*witness]].concat())
                 })
                 .take(MAX_SETS)
                 .collect();
@@ -134,12 +139,12 @@ pub(super) fn facts(
         let universes = universes.iter().filter(|set| set.sorts() == signature);
         let mut sets: Vec<_> = universes.take(MAX_UNIVERSES).cloned().collect();
 
-        let mut own: Vec<_> = families
+        let mut matching: Vec<_> = families
             .iter()
             .filter(|set| set.sorts() == signature)
             .collect();
-        own.sort_by_key(|family| family.indices.len());
-        for family in own {
+        matching.sort_by_key(|family| family.indices.len());
+        for family in matching {
             let instances = match strength {
                 Strength::Quantified => vec![family.clone()],
                 Strength::Nothing
@@ -189,7 +194,8 @@ fn compare_pairs(sets: &[CountedSet], strength: Strength, facts: &mut Vec<Formul
             );
 
             if let Some(elements) = &other.elements {
-                let exact = Formula::count_true(elements.iter().map(|own| one.contains(&[*own])));
+                let exact =
+                    Formula::count_true(elements.iter().map(|element| one.contains(&[*element])));
                 facts.push(is_subset.implies(one.size.equals(exact)).for_all(&indices));
             }
             if is_exact {

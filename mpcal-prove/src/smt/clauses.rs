@@ -77,7 +77,7 @@ pub(crate) fn open_with(clause: Formula, pool: &mut Vec<Formula>) -> Formula {
         let variable = body.node().operands[0];
         let unused = pool
             .iter()
-            .find(|own| own.sort() == variable.sort() && !values.contains(*own));
+            .find(|candidate| candidate.sort() == variable.sort() && !values.contains(*candidate));
         let value = unused
             .copied()
             .unwrap_or_else(|| Formula::fresh(variable.sort()));

@@ -18,7 +18,7 @@ fn decide(formula: Formula, test: Formula, value: bool) -> Formula {
         let result = if term == test {
             value.into()
         } else {
-            term.map_operands(|own| results[&own])
+            term.map_operands(|operand| results[&operand])
         };
         results.insert(term, result);
     });
@@ -56,13 +56,13 @@ impl Theory {
                 point = point.or(node
                     .operands
                     .iter()
-                    .find(|own| is_outer(**own))
-                    .map(|own| (term, *own)));
+                    .find(|operand| is_outer(**operand))
+                    .map(|operand| (term, *operand)));
             } else if matches!(node.op, Op::If | Op::And) && term.mentions(element) {
                 let test = node
                     .operands
                     .iter()
-                    .find(|own| own.sort() == Sort::Bool && is_outer(**own));
+                    .find(|operand| operand.sort() == Sort::Bool && is_outer(**operand));
                 condition = test.copied().or(condition);
             }
         });
@@ -70,8 +70,8 @@ impl Theory {
         let size = |rest| self.size_of(element, rest, split_count - 1);
         if let Some((test, value)) = point {
             let rest = decide(member, test, false);
-            let [with, without] =
-                [member, rest].map(|own| Formula::count_true([own.replace(&[element], &[value])]));
+            let [with, without] = [member, rest]
+                .map(|predicate| Formula::count_true([predicate.replace(&[element], &[value])]));
             size(rest) + with - without
         } else if let Some(test) = condition {
             test.select(
@@ -96,7 +96,7 @@ pub(super) fn quantities(term: Formula) -> Vec<Rc<Symbol>> {
                 next.node()
                     .operands
                     .iter()
-                    .filter(|own| own.sort() == Sort::Int && seen.insert(**own)),
+                    .filter(|operand| operand.sort() == Sort::Int && seen.insert(**operand)),
             ),
         }
     }
@@ -117,7 +117,9 @@ pub(super) fn linked_quantities(
     let is_range = |term: &Formula| {
         term.node().is_rigid
             && !term.is_constant()
-            && quantities(*term).iter().all(|own| own.definition.is_none())
+            && quantities(*term)
+                .iter()
+                .all(|symbol| symbol.definition.is_none())
     };
     let mut groups: Vec<_> = comparisons
         .filter(|term| !is_range(term))
@@ -125,7 +127,7 @@ pub(super) fn linked_quantities(
         .collect();
     while let Some(index) = groups
         .iter()
-        .position(|group| group.iter().any(|own| linked.contains(own)))
+        .position(|group| group.iter().any(|symbol| linked.contains(symbol)))
     {
         linked.extend(groups.swap_remove(index));
     }

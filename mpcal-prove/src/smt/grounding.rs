@@ -40,7 +40,7 @@ pub(super) fn witnesses(formula: Formula) -> Vec<Formula> {
     });
 
     let mut variables = formula.node().variables.clone();
-    variables.retain(|own| own.sort() != Sort::Bool && !indices.contains(own));
+    variables.retain(|variable| variable.sort() != Sort::Bool && !indices.contains(variable));
     variables
 }
 
@@ -80,7 +80,7 @@ impl Grounder {
         let result = if let Some(inner) = formula.negated() {
             !self.rewrite(inner, !is_positive, copy_count)
         } else if node.op == Op::And {
-            formula.map_operands(|own| self.rewrite(own, is_positive, copy_count))
+            formula.map_operands(|operand| self.rewrite(operand, is_positive, copy_count))
         } else if node.op == Op::ForAll && is_positive {
             self.instantiate(formula, copy_count)
         } else {
@@ -97,22 +97,21 @@ impl Grounder {
         }
 
         let mut instances = vec![body];
-        for &variable in variables
-            .iter()
-            .filter(|own| !matches!(own.sort(), Sort::Handle(_)) && has_constant_range(body, **own))
-        {
+        for &variable in variables.iter().filter(|variable| {
+            !matches!(variable.sort(), Sort::Handle(_)) && has_constant_range(body, **variable)
+        }) {
             let values: Vec<_> = self
                 .witnesses
                 .iter()
-                .filter(|own| own.sort() == variable.sort())
+                .filter(|witness| witness.sort() == variable.sort())
                 .collect();
             if (1..=MAX_INSTANCES).contains(&(copy_count * instances.len() * values.len())) {
                 instances = instances
                     .iter()
-                    .flat_map(|own| {
+                    .flat_map(|instance| {
                         values
                             .iter()
-                            .map(move |value| own.replace(&[variable], &[**value]))
+                            .map(move |value| instance.replace(&[variable], &[**value]))
                     })
                     .collect();
             }
@@ -122,7 +121,7 @@ impl Grounder {
         let original = (self.mode == Grounding::Added).then_some(formula);
         let instances = instances
             .into_iter()
-            .map(|own| self.rewrite(own, true, copy_count).for_all(&variables));
+            .map(|instance| self.rewrite(instance, true, copy_count).for_all(&variables));
         Formula::all(instances.chain(original))
     }
 }

@@ -100,7 +100,7 @@ impl Formula {
 
         let equations: Vec<_> = operands
             .iter()
-            .filter_map(|own| own.equated_with_text())
+            .filter_map(|operand| operand.equated_with_text())
             .collect();
         if (1..equations.len()).any(|index| equations[..index].contains(&equations[index])) {
             // The operands are distinct, so the texts are too.
@@ -243,7 +243,9 @@ impl Formula {
         flags.retain(|variable| variable.sort() == Sort::Bool && body.mentions(*variable));
 
         // Beside other variables, the flags are a record's optional fields, most of whose combinations never occur.
-        let is_pure = variables.iter().all(|own| own.sort() == Sort::Bool);
+        let is_pure = variables
+            .iter()
+            .all(|variable| variable.sort() == Sort::Bool);
         if flags.len() <= if is_pure { MAX_EXPANDED } else { 1 } {
             for flag in flags {
                 body = Self::all([true, false].map(|value| body.replace(&[flag], &[value.into()])));

@@ -101,7 +101,7 @@ fn quantified_conditions(terms: &[Formula]) -> HashSet<Formula> {
     let conditionals = terms.iter().filter(|term| term.node().op == Op::If);
     conditionals
         .map(|term| term.node().operands[0])
-        .filter(|own| own.node().height > 0 && own.bound_variables().is_empty())
+        .filter(|condition| condition.node().height > 0 && condition.bound_variables().is_empty())
         .collect()
 }
 
@@ -142,7 +142,7 @@ fn signature(term: Formula) -> Vec<Sort> {
         .operands
         .iter()
         .chain([&term])
-        .map(|own| own.sort())
+        .map(|part| part.sort())
         .collect()
 }
 

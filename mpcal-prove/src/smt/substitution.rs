@@ -28,7 +28,7 @@ impl Substitution {
         if !node
             .variables
             .iter()
-            .any(|own| self.variables.contains(own))
+            .any(|variable| self.variables.contains(variable))
         {
             return term;
         }
@@ -38,7 +38,11 @@ impl Substitution {
 
         let result = if node.op == Op::ForAll && self.variables.contains(&node.operands[0]) {
             // The quantifier shadows one of the variables.
-            let values: Vec<_> = node.variables.iter().map(|own| self.apply(*own)).collect();
+            let values: Vec<_> = node
+                .variables
+                .iter()
+                .map(|variable| self.apply(*variable))
+                .collect();
             term.replace(&node.variables, &values)
         } else {
             term.map_operands(|operand| self.apply(operand))

@@ -303,10 +303,10 @@ impl Formula {
                 );
             } else if let Some(text) = term.as_text() {
                 strings.insert(text);
-            } else if let Some(Range::Strings(own)) =
+            } else if let Some(Range::Strings(possible)) =
                 term.symbol().as_ref().map(|symbol| &symbol.range)
             {
-                strings.extend(own.iter().cloned());
+                strings.extend(possible.iter().cloned());
             } else {
                 return Range::Any;
             }

@@ -69,7 +69,7 @@ impl Description {
     pub(crate) fn result(&self) -> Vec<Formula> {
         let described = self.described().iter().enumerate();
         described
-            .map(|(index, own)| self.function(index, &[], own.sort()))
+            .map(|(index, variable)| self.function(index, &[], variable.sort()))
             .collect()
     }
 
@@ -171,7 +171,7 @@ impl Generalizer {
         let node = term.node();
         let is_inner = self.values[..self.described_count]
             .iter()
-            .any(|own| term.mentions(*own))
+            .any(|variable| term.mentions(*variable))
             || !term.bound_variables().is_empty();
         let is_compound_test = node.sort == Sort::Bool && !matches!(node.op, Op::Free(_));
 
@@ -211,7 +211,10 @@ impl Theory {
         let template = generalizer.template(formula);
         let parameters = Formula::parameters_like(&generalizer.values);
 
-        let sorts: Vec<_> = parameters.iter().map(|own| own.sort()).collect();
+        let sorts: Vec<_> = parameters
+            .iter()
+            .map(|parameter| parameter.sort())
+            .collect();
         let key = digest(format!(
             "{meaning:?} {described_count} {sorts:?} {}",
             template.digest()
@@ -265,7 +268,7 @@ impl Theory {
         formula.walk(&mut HashSet::default(), &mut |term| {
             is_found |= self
                 .description(term)
-                .is_some_and(|own| own.definition.meaning == Meaning::Count);
+                .is_some_and(|description| description.definition.meaning == Meaning::Count);
         });
         is_found
     }
@@ -310,8 +313,8 @@ impl Theory {
 
                 let call = description.size();
                 let mut bound = call.node().variables.clone();
-                bound.retain(|own| {
-                    matches!(own.node().op, Op::Bound(_)) || quantified.contains(own)
+                bound.retain(|variable| {
+                    matches!(variable.node().op, Op::Bound(_)) || quantified.contains(variable)
                 });
                 if !known.insert(call.replace(&bound, &Formula::parameters_like(&bound))) {
                     continue;
@@ -319,14 +322,14 @@ impl Theory {
 
                 let indices = Formula::fresh_like(&bound);
                 description.arguments = call.replace(&bound, &indices).node().operands.clone();
-                let mut own = description.axioms();
+                let mut facts = description.axioms();
                 if strength == Strength::Nothing && meaning == Meaning::Enumeration {
                     // The other axioms, on order and completeness, trigger each other.
-                    own.truncate(2);
+                    facts.truncate(2);
                 }
-                let own = Formula::all(own).for_all(&indices);
-                axioms.extend(super::clauses::split(own));
-                pending.push(own);
+                let axiom = Formula::all(facts).for_all(&indices);
+                axioms.extend(super::clauses::split(axiom));
+                pending.push(axiom);
 
                 if meaning == Meaning::Count {
                     let set = description.counted(indices);
@@ -352,8 +355,8 @@ impl Theory {
 
         let linked = counting::linked_quantities(&sets, &seen);
         let mut universes = self.universes.borrow().clone();
-        universes.retain(|own| {
-            counting::quantities(own.size)
+        universes.retain(|universe| {
+            counting::quantities(universe.size)
                 .iter()
                 .all(|symbol| linked.contains(symbol))
         });
@@ -373,7 +376,7 @@ impl Theory {
         for formula in formulas {
             formula.walk(&mut seen, &mut |term| found.extend(self.description(term)));
         }
-        found.retain(|own| own.definition.meaning == Meaning::Count);
+        found.retain(|description| description.definition.meaning == Meaning::Count);
 
         let family = |mut description: Description| {
             let call = description.size();
@@ -394,8 +397,8 @@ impl Theory {
         let linked = counting::linked_quantities(&self.counted_sets(formulas), &terms);
 
         let mut universes = self.universes.borrow().clone();
-        universes.retain(|own| {
-            let symbols = counting::quantities(own.size);
+        universes.retain(|universe| {
+            let symbols = counting::quantities(universe.size);
             let is_linked = symbols.iter().all(|symbol| linked.contains(symbol));
             is_linked && !symbols.is_empty()
         });

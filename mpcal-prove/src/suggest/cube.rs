@@ -15,7 +15,7 @@ pub(super) type Assignment = Vec<(Local, usize)>;
 pub(super) fn look_up(assignment: &Assignment, local: Local) -> Option<usize> {
     assignment
         .iter()
-        .find(|(own, _)| *own == local)
+        .find(|(assigned, _)| *assigned == local)
         .map(|(_, element)| *element)
 }
 
@@ -40,7 +40,7 @@ impl Cube {
         for (index, first) in locals.iter().enumerate() {
             let alike = locals[index + 1..]
                 .iter()
-                .filter(|own| own.sort == first.sort);
+                .filter(|other| other.sort == first.sort);
             cube.distinct.extend(alike.map(|second| [*first, *second]));
         }
         cube
@@ -50,7 +50,7 @@ impl Cube {
         let mut locals: Vec<_> = self
             .literals
             .iter()
-            .flat_map(|own| &own.arguments)
+            .flat_map(|literal| &literal.arguments)
             .copied()
             .collect();
         locals.sort();
@@ -84,10 +84,10 @@ impl Cube {
         let Some(&open) = first
             .arguments
             .iter()
-            .find(|own| look_up(assignment, **own).is_none())
+            .find(|local| look_up(assignment, **local).is_none())
         else {
             let mut remaining = table
-                .states(first, |own| look_up(assignment, own).unwrap_or(0))?
+                .states(first, |local| look_up(assignment, local).unwrap_or(0))?
                 .clone();
             if let Some(states) = states {
                 remaining.intersect(states);
@@ -100,7 +100,7 @@ impl Cube {
             assignment.push((open, element));
             let has_clash = self.distinct.iter().any(|pair| {
                 pair.iter()
-                    .all(|own| look_up(assignment, *own) == Some(element))
+                    .all(|local| look_up(assignment, *local) == Some(element))
             });
             if !has_clash {
                 if let Some(found) = self.satisfy(table, literals, states, assignment) {
@@ -125,9 +125,11 @@ impl Cube {
         let has_indices = self
             .distinct
             .iter()
-            .any(|[own, _]| table.vocabulary.is_dependent(own.sort));
+            .any(|[first, _]| table.vocabulary.is_dependent(first.sort));
         for local in self.locals().into_iter().filter(|_| !has_indices) {
-            let wider = self.splits(local).find(|own| own.witness(table).is_none());
+            let wider = self
+                .splits(local)
+                .find(|cube| cube.witness(table).is_none());
             self = wider.unwrap_or(self);
         }
         self.canonical()
@@ -135,14 +137,18 @@ impl Cube {
 
     /// Returns the cubes in which a new local replaces some occurrences of `local`.
     fn splits(&self, local: Local) -> impl Iterator<Item = Self> + '_ {
-        let arguments = self.literals.iter().flat_map(|own| &own.arguments);
-        let count = arguments.filter(|own| **own == local).count();
+        let arguments = self.literals.iter().flat_map(|literal| &literal.arguments);
+        let count = arguments.filter(|argument| **argument == local).count();
         let masks = (1..(1_usize << count) - 1).filter(|_| self.locals().len() < MAX_LOCALS);
 
         masks.map(move |mask| {
             let mut wider = self.clone();
-            let arguments = wider.literals.iter_mut().flat_map(|own| &mut own.arguments);
-            for (index, occurrence) in arguments.filter(|own| **own == local).enumerate() {
+            let arguments = wider
+                .literals
+                .iter_mut()
+                .flat_map(|literal| &mut literal.arguments);
+            for (index, occurrence) in arguments.filter(|argument| **argument == local).enumerate()
+            {
                 if mask >> index & 1 == 1 {
                     occurrence.number += MAX_ELEMENTS as u32;
                 }
@@ -154,7 +160,10 @@ impl Cube {
     /// Numbers the locals in the order of their occurrence.
     pub(super) fn canonical(mut self) -> Self {
         let mut rename = numbering(0);
-        let arguments = self.literals.iter_mut().flat_map(|own| &mut own.arguments);
+        let arguments = self
+            .literals
+            .iter_mut()
+            .flat_map(|literal| &mut literal.arguments);
         for local in arguments.chain(self.distinct.iter_mut().flatten()) {
             *local = rename(*local);
         }
@@ -168,7 +177,7 @@ impl Cube {
     pub(super) fn lemma(&self, vocabulary: &Vocabulary) -> Expression {
         // The last conjunct becomes the conclusion, which reads best without a negation.
         let mut literals: Vec<_> = self.literals.iter().collect();
-        literals.sort_by_key(|own| !own.truth);
+        literals.sort_by_key(|literal| !literal.truth);
 
         let mut conjuncts = Vec::new();
         for literal in literals {
@@ -179,7 +188,7 @@ impl Cube {
                 atom.formula.negated()
             };
             let mut fill = |local| {
-                let position = atom.holes.iter().position(|own| *own == local);
+                let position = atom.holes.iter().position(|hole| *hole == local);
                 position.map_or(local, |index| literal.arguments[index])
             };
 

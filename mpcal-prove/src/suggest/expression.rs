@@ -169,7 +169,10 @@ impl Expression {
                 }
                 Self::Operation(
                     operator,
-                    operands.iter().map(|own| own.renamed(rename)).collect(),
+                    operands
+                        .iter()
+                        .map(|operand| operand.renamed(rename))
+                        .collect(),
                 )
             }
         }
@@ -267,7 +270,7 @@ impl<'s> Scope<'s> {
                 return self.state.variables.get(*index).map(Cow::Borrowed)
             }
             Expression::Local(local) => {
-                let (_, value) = self.locals.iter().rfind(|(own, _)| own == local)?;
+                let (_, value) = self.locals.iter().rfind(|(bound, _)| bound == local)?;
                 return Some(Cow::Owned(value.clone()));
             }
             Expression::Operation(operator, operands) => (operator, operands),
@@ -294,7 +297,7 @@ impl<'s> Scope<'s> {
     fn values<C: FromIterator<Value>>(&mut self, operands: &'s [Expression]) -> Option<C> {
         operands
             .iter()
-            .map(|own| self.value(own).map(Cow::into_owned))
+            .map(|operand| self.value(operand).map(Cow::into_owned))
             .collect()
     }
 
@@ -329,7 +332,7 @@ impl<'s> Scope<'s> {
         Some(match (builtin, operands) {
             (B::And | B::Or, _) => {
                 let neutral = Some(builtin == B::And);
-                let mut truths = operands.iter().map(|own| self.truth(own));
+                let mut truths = operands.iter().map(|operand| self.truth(operand));
                 Value::Bool(truths.find(|truth| *truth != neutral).unwrap_or(neutral)?)
             }
             (B::Not, [inner]) => Value::Bool(!self.truth(inner)?),
@@ -357,7 +360,7 @@ fn binary(builtin: Builtin, left: &Value, right: &Value) -> Option<Value> {
         (B::Equal, ..) => Bool(left == right),
         (B::NotEqual, ..) => Bool(left != right),
         (B::SubsetOrEqual, Set(left), Set(right)) => {
-            Bool(left.iter().all(|own| right.contains(own)))
+            Bool(left.iter().all(|element| right.contains(element)))
         }
         (B::Union, Set(left), Set(right)) => Set(left.union(right)),
         (B::Intersection, Set(left), Set(right)) => Set(left.intersection(right)),

@@ -34,7 +34,7 @@ pub(super) fn conditions(spec: &Spec, vocabulary: &mut Vocabulary) -> Vec<Expres
         reader
             .vocabulary
             .unions
-            .extend(parts.filter(|own| own.len() > 1));
+            .extend(parts.filter(|union| union.len() > 1));
     }
 
     // The initial predicate has assignments instead of conditions.
@@ -50,7 +50,7 @@ pub(super) fn add_atoms(conditions: Vec<Expression>, vocabulary: &mut Vocabulary
     for condition in conditions {
         let is_negative = [Builtin::NotEqual, Builtin::NotIn]
             .iter()
-            .any(|own| condition.operands_of(*own).is_some());
+            .any(|operator| condition.operands_of(*operator).is_some());
         let formula = if is_negative {
             condition.negated()
         } else {
@@ -93,8 +93,12 @@ impl Reader<'_> {
 
         let set = self.convert(set, &Bindings::new())?;
         if let Some(listed) = set.operands_of(Builtin::Set) {
-            let part =
-                |own: &Expression| Some(Part::Element(own.clone(), self.vocabulary.evaluate(own)?));
+            let part = |element: &Expression| {
+                Some(Part::Element(
+                    element.clone(),
+                    self.vocabulary.evaluate(element)?,
+                ))
+            };
             return listed.iter().map(part).collect();
         }
         Some(vec![Part::Sort(self.vocabulary.sort_for(set)?)])
@@ -129,7 +133,7 @@ impl Reader<'_> {
         let mut inner = outer.clone();
         for (id, definition) in definitions {
             let meaning = self.convert(&definition.body, &inner);
-            inner.extend(meaning.map(|own| (*id, own)));
+            inner.extend(meaning.map(|expression| (*id, expression)));
         }
         inner
     }
@@ -137,7 +141,7 @@ impl Reader<'_> {
     fn record(&mut self, term: &Term, bindings: &Bindings) {
         let condition = self.convert(term, bindings);
         self.conditions
-            .extend(condition.filter(|own| own.reads().next().is_some()));
+            .extend(condition.filter(|condition| condition.reads().next().is_some()));
     }
 
     fn visit(&mut self, term: &Term, bindings: &Bindings) {
@@ -222,12 +226,16 @@ impl Reader<'_> {
                 self.convert(operands.first()?, bindings)?
             }
             TermKind::Builtin(builtin, operands) if is_printable(*builtin) => {
-                let operands = operands.iter().map(|own| self.convert(own, bindings));
+                let operands = operands
+                    .iter()
+                    .map(|operand| self.convert(operand, bindings));
                 Expression::builtin(*builtin, operands.collect::<Option<Vec<_>>>()?)
             }
             TermKind::Record(fields) => {
                 let names = fields.iter().map(|(name, _)| name.clone()).collect();
-                let values = fields.iter().map(|(_, own)| self.convert(own, bindings));
+                let values = fields
+                    .iter()
+                    .map(|(_, field)| self.convert(field, bindings));
                 Expression::Operation(Operator::Record(names), values.collect::<Option<_>>()?)
             }
             TermKind::Exists(binders, body) => self.quantifier(false, binders, body, bindings)?,

@@ -85,9 +85,9 @@ pub(super) fn strengthen(task: Task<'_>, samples: Table<'_>) -> Result<Vec<Expre
     let cubes = search
         .needed()
         .into_iter()
-        .filter_map(|own| search.candidates.get(&own));
+        .filter_map(|lemma| search.candidates.get(&lemma));
     Ok(cubes
-        .map(|own| own.lemma(search.samples.vocabulary))
+        .map(|cube| cube.lemma(search.samples.vocabulary))
         .collect())
 }
 
@@ -151,7 +151,7 @@ impl Search<'_> {
     fn next_target(&self) -> Option<Target> {
         self.targets()
             .into_iter()
-            .find(|own| !self.supports.contains_key(own))
+            .find(|target| !self.supports.contains_key(target))
     }
 
     fn query(&self, target: Target) -> Query {
@@ -284,9 +284,9 @@ impl Search<'_> {
             others.remove(&lemma);
 
             while self.task.check_limits().is_ok() {
-                let is_user = |own: &Target| self.supports[own].contains(&lemma);
+                let is_user = |target: &Target| self.supports[target].contains(&lemma);
                 let user = self.targets().into_iter().find(is_user);
-                let Some(user) = user.filter(|own| !self.undecided.contains(own)) else {
+                let Some(user) = user.filter(|target| !self.undecided.contains(target)) else {
                     break;
                 };
                 let Reply::Holds(core) = self.explorer.ask(self.query(user), &others) else {
@@ -303,7 +303,7 @@ impl Search<'_> {
         for _ in 0..MAX_REPLACEMENTS {
             let count = self.targets().len();
             let untried = (&self.needed() - &tried).into_iter();
-            let remainders = untried.map(|own| (own, self.targets_without(Some(own))));
+            let remainders = untried.map(|lemma| (lemma, self.targets_without(Some(lemma))));
             let worthwhile = remainders.filter(|(_, rest)| rest.len() + MIN_SAVING <= count);
             let Some((lemma, rest)) = worthwhile.min_by_key(|(_, rest)| rest.len()) else {
                 return;
@@ -313,10 +313,10 @@ impl Search<'_> {
             let candidates = self.candidates.clone();
             let supports = self.supports.clone();
             let needed = self.needed();
-            let is_kept = |own: &usize| {
-                rest.contains(&Some(*own)) || !(needed.contains(own) || tried.contains(own))
+            let is_kept = |lemma: &usize| {
+                rest.contains(&Some(*lemma)) || !(needed.contains(lemma) || tried.contains(lemma))
             };
-            self.candidates.retain(|own, _| is_kept(own));
+            self.candidates.retain(|lemma, _| is_kept(lemma));
             self.reopen();
 
             if !self.finishes_below(count) {
@@ -348,18 +348,19 @@ impl Search<'_> {
         let mut problem = self.task.problem.clone();
         problem.spec.invariants = needed
             .iter()
-            .map(|own| named("", self.explorer.lemmas[*own].clone()))
+            .map(|lemma| named("", self.explorer.lemmas[*lemma].clone()))
             .collect();
         let Ok(mut engine) = Engine::new(&problem, self.task.settings, self.task.solvers) else {
             return false;
         };
 
-        let original = |own: &Target| own.map(|index| needed[index]);
-        let is_final =
-            |own: Target| self.undecided.contains(&own) || self.query(own).bound == LAST_BOUND;
+        let original = |target: &Target| target.map(|index| needed[index]);
+        let is_final = |target: Target| {
+            self.undecided.contains(&target) || self.query(target).bound == LAST_BOUND
+        };
         let all = (0..needed.len()).map(Some).chain([None]);
         let resisting =
-            engine.resisting_targets(&all.filter(|own| is_final(original(own))).collect());
+            engine.resisting_targets(&all.filter(|target| is_final(original(target))).collect());
 
         for target in resisting.iter().map(original) {
             self.bounds.insert(target, self.query(target).bound + 1);

@@ -49,10 +49,10 @@ pub(super) fn add_atoms(states: &[State], vocabulary: &mut Vocabulary) {
         comparable: Vec::new(),
         relations: Vec::new(),
     };
-    for index in 0..states.first().map_or(0, |own| own.variables.len()) {
+    for index in 0..states.first().map_or(0, |state| state.variables.len()) {
         let values = states
             .iter()
-            .map(|own| own.variables[index].clone())
+            .map(|state| state.variables[index].clone())
             .collect();
         builder.visit(Place {
             guards: Vec::new(),
@@ -68,7 +68,10 @@ pub(super) fn add_atoms(states: &[State], vocabulary: &mut Vocabulary) {
 
     let comparable = std::mem::take(&mut builder.comparable);
     for (index, (class, left)) in comparable.iter().enumerate() {
-        for (_, right) in comparable[index..].iter().filter(|(own, _)| own == class) {
+        for (_, right) in comparable[index..]
+            .iter()
+            .filter(|(other_class, _)| other_class == class)
+        {
             builder.compare(*class, left, right);
         }
     }
@@ -84,7 +87,7 @@ impl Place {
         let entries = self
             .values
             .iter()
-            .flat_map(|own| keys.iter().filter_map(|key| entry(own, key)));
+            .flat_map(|function| keys.iter().filter_map(|key| entry(function, key)));
         Self {
             guards: self.guards.iter().cloned().chain(guard).collect(),
             expression: self.expression.binary(B::Apply, key),
@@ -100,7 +103,7 @@ impl Builder<'_> {
             .vocabulary
             .constants
             .iter()
-            .find(|(_, own)| *own == value);
+            .find(|(_, constant_value)| *constant_value == value);
         let constant = constant.map(|(id, _)| Expression::Constant(*id));
         let literal = Some(Expression::Literal(value.clone()));
         match value {
@@ -122,10 +125,10 @@ impl Builder<'_> {
             .chain([Vec::new()]);
 
         let covers = bases.filter_map(|mut parts| {
-            parts.retain(|own| !vocabulary.members(own).is_disjoint(values));
+            parts.retain(|part| !vocabulary.members(part).is_disjoint(values));
             let members: Values = parts
                 .iter()
-                .flat_map(|own| vocabulary.members(own))
+                .flat_map(|part| vocabulary.members(part))
                 .collect();
             let others: Vec<_> = values.difference(&members).collect();
 
@@ -136,7 +139,7 @@ impl Builder<'_> {
             } else {
                 1
             };
-            if is_chance || others.iter().filter(|own| is_number(own)).count() > limit {
+            if is_chance || others.iter().filter(|value| is_number(value)).count() > limit {
                 return None;
             }
 
@@ -174,7 +177,7 @@ impl Builder<'_> {
             .values
             .iter()
             .cloned()
-            .partition(|own| matches!(own, Value::Model(_)));
+            .partition(|value| matches!(value, Value::Model(_)));
         if !proper.is_empty() {
             for marker in markers {
                 let Some(name) = self.name(&marker) else {
@@ -188,11 +191,11 @@ impl Builder<'_> {
         }
 
         let are_all = |test: fn(&Value) -> bool| place.values.iter().all(test);
-        if are_all(|own| matches!(own, Value::Bool(_))) {
+        if are_all(|value| matches!(value, Value::Bool(_))) {
             self.add_relation(&place, place.expression.clone());
-        } else if are_all(|own| matches!(own, Value::Set(_))) {
+        } else if are_all(|value| matches!(value, Value::Set(_))) {
             self.visit_set(&place);
-        } else if are_all(|own| matches!(own, Value::Seq(_) | Value::Function(_))) {
+        } else if are_all(|value| matches!(value, Value::Seq(_) | Value::Function(_))) {
             self.visit_function(&place);
         } else {
             self.visit_scalar(&place);
@@ -278,10 +281,10 @@ impl Builder<'_> {
 
     /// Returns the sort of each component, if `values` are tuples of the same type.
     fn columns(&self, values: &Values) -> Option<Vec<Part>> {
-        let indices = keys(values.first()?).filter(|own| own.len() <= MAX_HOLES)?;
+        let indices = keys(values.first()?).filter(|indices| indices.len() <= MAX_HOLES)?;
         if !values
             .iter()
-            .all(|own| matches!(own, Value::Seq(items) if items.len() == indices.len()))
+            .all(|value| matches!(value, Value::Seq(items) if items.len() == indices.len()))
         {
             return None;
         }
@@ -289,7 +292,7 @@ impl Builder<'_> {
         let column = |index| {
             let components = values
                 .iter()
-                .filter_map(|own| entry(own, index))
+                .filter_map(|tuple| entry(tuple, index))
                 .cloned()
                 .collect();
             let [only] = <[Part; 1]>::try_from(self.cover(&components)?).ok()?;
@@ -301,7 +304,7 @@ impl Builder<'_> {
     fn any_tuple(&mut self, columns: &[Part]) -> Expression {
         let components: Vec<_> = columns
             .iter()
-            .map(|own| self.vocabulary.representative(own))
+            .map(|column| self.vocabulary.representative(column))
             .collect();
         Expression::builtin(B::Tuple, components)
     }
@@ -334,7 +337,7 @@ impl Builder<'_> {
             relations.partition(|(guards, formula)| holes(guards, formula) == own_holes);
         let both = |(guards, first): &(Vec<Expression>, Expression),
                     (more, second): &(Vec<Expression>, Expression)| {
-            let more = more.iter().filter(|own| !guards.contains(own));
+            let more = more.iter().filter(|guard| !guards.contains(guard));
             (
                 guards.iter().chain([first]).chain(more).cloned().collect(),
                 second.clone(),
@@ -349,7 +352,7 @@ impl Builder<'_> {
             .extend_from_slice(&selections[fields.len()..]);
         for tag in &tags {
             self.relations
-                .extend(selections.iter().map(|own| both(tag, own)));
+                .extend(selections.iter().map(|selection| both(tag, selection)));
         }
     }
 
@@ -363,12 +366,17 @@ impl Builder<'_> {
             let is_present = key.binary(B::In, &domain);
             self.vocabulary.add(&place.guards, &is_present, SIMPLE);
 
-            let sizes = columns.iter().map(|own| self.vocabulary.members(own).len());
+            let sizes = columns
+                .iter()
+                .map(|column| self.vocabulary.members(column).len());
             let is_optional = domains.len() > 1 || all_keys.len() < sizes.product();
             return self.visit(place.at(&key, &all_keys, is_optional.then_some(is_present)));
         }
 
-        let is_list = place.values.iter().all(|own| matches!(own, Value::Seq(_)));
+        let is_list = place
+            .values
+            .iter()
+            .all(|value| matches!(value, Value::Seq(_)));
         let is_sequence = is_list && (domains.len() > 1 || all_keys.len() <= 1);
         let Some(parts) = self.cover(&all_keys).filter(|_| !is_sequence) else {
             let (key, guard) = self.element_of(&domain);
@@ -393,7 +401,7 @@ impl Builder<'_> {
             let keys = self.vocabulary.members(&part);
             let is_optional = domains
                 .iter()
-                .any(|own| keys.iter().any(|key| !own.contains(key)));
+                .any(|domain| keys.iter().any(|key| !domain.contains(key)));
             self.visit(place.at(&key, &keys, is_optional.then_some(is_present)));
         }
     }
@@ -431,12 +439,15 @@ impl Builder<'_> {
             let hole = Expression::Local(self.vocabulary.fresh(*sort));
             for (_, subset, _) in sorts
                 .iter()
-                .filter(|(other, _, own)| other != sort && own.is_subset(members))
+                .filter(|(other, _, elements)| other != sort && elements.is_subset(members))
             {
                 self.vocabulary
                     .add(&[], &hole.binary(B::In, subset), SIMPLE);
             }
-            for member in members.iter().filter(|own| matches!(own, Value::Model(_))) {
+            for member in members
+                .iter()
+                .filter(|member| matches!(member, Value::Model(_)))
+            {
                 if let Some(name) = self.name(member) {
                     self.vocabulary
                         .add(&[], &hole.binary(B::Equal, &name), SIMPLE);
@@ -454,12 +465,12 @@ impl Builder<'_> {
     fn families(&self, sort: usize) -> Vec<usize> {
         let members = self.vocabulary.members(&Part::Sort(sort));
         let is_subset = |set: &Value| {
-            elements(set).is_some_and(|mut own| own.all(|item| members.contains(&item)))
+            elements(set).is_some_and(|mut items| items.all(|item| members.contains(&item)))
         };
         let families = self
             .vocabulary
             .constant_sorts()
-            .filter(|(.., own)| own.iter().all(is_subset));
+            .filter(|(.., sets)| sets.iter().all(is_subset));
         families.map(|(index, ..)| index).collect()
     }
 
@@ -468,7 +479,7 @@ impl Builder<'_> {
         let conjuncts = [guards, std::slice::from_ref(formula)].concat();
         let (dependent, plain): (Vec<_>, Vec<_>) = holes(guards, formula)
             .into_iter()
-            .partition(|own| self.vocabulary.is_dependent(own.sort));
+            .partition(|local| self.vocabulary.is_dependent(local.sort));
 
         for hole in &plain {
             for family in self.families(hole.sort) {
@@ -490,7 +501,7 @@ impl Builder<'_> {
                 .enumerate()
                 .filter(|(index, _)| mask >> index & 1 == 1);
             let locals: Vec<Local> = chosen
-                .map(|(_, own)| own)
+                .map(|(_, local)| local)
                 .chain(&dependent)
                 .copied()
                 .collect();
@@ -511,7 +522,7 @@ impl Builder<'_> {
             ..local
         };
         let mut guards = left.guards.clone();
-        guards.extend(right.guards.iter().map(|own| own.renamed(&mut apart)));
+        guards.extend(right.guards.iter().map(|guard| guard.renamed(&mut apart)));
         let one = &left.expression;
         let other = &right.expression.renamed(&mut apart);
 

@@ -26,7 +26,11 @@ const STEPS_PER_STATE: usize = 12;
 pub(super) fn formulas(spec: &Spec) -> Vec<Term> {
     let relations = init_and_next(spec).into_iter().flat_map(<[Term; 2]>::from);
     relations
-        .chain(spec.invariants.iter().map(|own| own.term.clone()))
+        .chain(
+            spec.invariants
+                .iter()
+                .map(|invariant| invariant.term.clone()),
+        )
         .collect()
 }
 
@@ -145,7 +149,7 @@ pub(super) fn walk(
             step_count += 1;
             evaluator.load(&state);
             let mut invariants = program.checks().invariants.iter();
-            if invariants.any(|own| evaluator.holds(own.predicate) == Ok(false)) {
+            if invariants.any(|invariant| evaluator.holds(invariant.predicate) == Ok(false)) {
                 return None;
             }
 

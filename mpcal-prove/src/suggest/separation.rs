@@ -31,8 +31,8 @@ pub(super) fn separate(
     relevant: &BTreeSet<usize>,
     known: &BTreeSet<Cube>,
 ) -> Vec<Cube> {
-    let mut own = Table::new(samples.vocabulary);
-    own.add(state);
+    let mut table = Table::new(samples.vocabulary);
+    table.add(state);
 
     let cost = |literal: &Literal| {
         let atom = &samples.vocabulary.atoms[literal.atom];
@@ -40,12 +40,12 @@ pub(super) fn separate(
             .guards
             .iter()
             .chain([&atom.formula])
-            .flat_map(|own| own.reads());
+            .flat_map(|expression| expression.reads());
         let is_irrelevant = reads.any(|variable| !relevant.contains(&variable));
         atom.costs[usize::from(literal.truth)] + usize::from(is_irrelevant) * IRRELEVANCE_COST
     };
-    let mut literals = own.diagram();
-    literals.retain(|own| samples.is_informative(own));
+    let mut literals = table.diagram();
+    literals.retain(|literal| samples.is_informative(literal));
     let costs: Vec<_> = literals.iter().map(cost).collect();
     let within = |budget| {
         (0..costs.len())
@@ -59,7 +59,7 @@ pub(super) fn separate(
         affordable: (0..=MAX_COST).map(within).collect(),
         literals,
         costs,
-        sizes: own.sizes,
+        sizes: table.sizes,
         conflicts: Vec::new(),
         chosen: Vec::new(),
         tried: BTreeSet::new(),
@@ -82,15 +82,15 @@ fn best(samples: &Table<'_>, cubes: BTreeSet<Cube>) -> Vec<Cube> {
     let expectation = |cube: &Cube| {
         cube.literals
             .iter()
-            .map(|own| samples.frequency(own))
+            .map(|literal| samples.frequency(literal))
             .product::<f64>()
     };
     let (units, others): (Vec<_>, Vec<_>) =
-        cubes.into_iter().partition(|own| own.literals.len() == 1);
+        cubes.into_iter().partition(|cube| cube.literals.len() == 1);
 
     let mut ranked: Vec<_> = others
         .into_iter()
-        .map(|own| (expectation(&own), own.lemma(samples.vocabulary), own))
+        .map(|cube| (expectation(&cube), cube.lemma(samples.vocabulary), cube))
         .collect();
     ranked.sort_by_cached_key(|(_, lemma, _)| lemma.size());
     ranked.sort_by(|left, right| right.0.total_cmp(&left.0));
@@ -158,7 +158,7 @@ impl Search<'_> {
             let mut missed = open
                 .iter()
                 .copied()
-                .filter(|own| !self.conflicts[*own].contains(next))
+                .filter(|conflict| !self.conflicts[*conflict].contains(next))
                 .peekable();
             if rest < SIMPLE[0] && missed.peek().is_some() {
                 continue;
@@ -218,7 +218,7 @@ impl Search<'_> {
             let mut unused = (0..).filter(|element| {
                 !assignment
                     .iter()
-                    .any(|(local, own)| local.sort == sort && own == element)
+                    .any(|(local, assigned)| local.sort == sort && assigned == element)
             });
             let image =
                 |number| look_up(assignment, Local { sort, number }).or_else(|| unused.next());
@@ -229,12 +229,13 @@ impl Search<'_> {
         let columns: Vec<_> = self
             .literals
             .iter()
-            .map(|own| self.samples.states(own, image))
+            .map(|literal| self.samples.states(literal, image))
             .collect();
         let conflicts = std::iter::from_fn(|| {
             let state = states.first()?;
             states.remove(state);
-            let is_false = |index: &usize| !columns[*index].is_some_and(|own| own.contains(state));
+            let is_false =
+                |index: &usize| !columns[*index].is_some_and(|column| column.contains(state));
             Some((0..columns.len()).filter(is_false).collect())
         });
         conflicts.take(WITNESS_COUNT).min_by_key(Bits::count)

@@ -42,8 +42,8 @@ impl Bits {
 
     pub(super) fn intersect(&mut self, other: &Self) {
         self.0.truncate(other.0.len());
-        for (own, word) in self.0.iter_mut().zip(&other.0) {
-            *own &= word;
+        for (kept, word) in self.0.iter_mut().zip(&other.0) {
+            *kept &= word;
         }
     }
 }
@@ -133,7 +133,11 @@ impl<'v> Table<'v> {
 
         for (index, atom) in self.vocabulary.atoms.iter().enumerate() {
             each_assignment(&mut scope, &atom.holes, &universe, 0, &mut |scope, cell| {
-                if !atom.guards.iter().all(|own| scope.truth(own) == Some(true)) {
+                if !atom
+                    .guards
+                    .iter()
+                    .all(|guard| scope.truth(guard) == Some(true))
+                {
                     return;
                 }
                 let Some(truth) = scope.truth(&atom.formula) else {
@@ -159,7 +163,7 @@ impl<'v> Table<'v> {
         let cell = literal
             .arguments
             .iter()
-            .fold(0, |cell, own| cell * MAX_ELEMENTS + element(*own));
+            .fold(0, |cell, argument| cell * MAX_ELEMENTS + element(*argument));
         Some(&self.cells[literal.atom].get(cell)?[usize::from(literal.truth)])
     }
 
@@ -169,7 +173,7 @@ impl<'v> Table<'v> {
         let is_binder = self.vocabulary.atoms[literal.atom].costs[opposite] >= PROHIBITIVE;
         let can_fail = self.cells[literal.atom]
             .iter()
-            .any(|own| own[opposite].first().is_some());
+            .any(|cell| cell[opposite].first().is_some());
         (is_binder || can_fail) && !self.partial_atoms.contains(literal.atom)
     }
 
@@ -177,7 +181,7 @@ impl<'v> Table<'v> {
     pub(super) fn frequency(&self, literal: &Literal) -> f64 {
         let counts = self.cells[literal.atom]
             .iter()
-            .map(|own| own[usize::from(literal.truth)].count());
+            .map(|cell| cell[usize::from(literal.truth)].count());
         f64::from(counts.max().unwrap_or(0) + 1) / self.state_count as f64
     }
 
@@ -186,7 +190,7 @@ impl<'v> Table<'v> {
         let mut literals = Vec::new();
         for (atom, cells) in self.cells.iter().enumerate() {
             for (mut cell, states) in cells.iter().enumerate() {
-                let Some(truth) = states.iter().position(|own| own.contains(0)) else {
+                let Some(truth) = states.iter().position(|set| set.contains(0)) else {
                     continue;
                 };
 

@@ -81,7 +81,8 @@ fn defined_name(text: &str) -> Option<&str> {
         depth += i32::from(matches!(character, ')' | ']')) - i32::from(is_opening);
         depth > 0 || is_opening || character.is_whitespace()
     });
-    head.rsplit(|own| !is_word_character(own)).next()
+    head.rsplit(|character| !is_word_character(character))
+        .next()
 }
 
 /// The names in scope at the end of a module, and inside the lemma that is being printed.
@@ -93,7 +94,7 @@ pub(super) struct Printer<'s> {
 
 impl<'s> Printer<'s> {
     pub(super) fn new(spec: &'s Spec, sources: &Sources) -> Self {
-        let definitions = spec.definitions.iter().map(|own| &own.name);
+        let definitions = spec.definitions.iter().map(|definition| &definition.name);
         let used = definitions.chain(&spec.variables).map(|name| &**name);
 
         // The specification lacks the definitions that the configuration does not use.
@@ -135,7 +136,7 @@ impl<'s> Printer<'s> {
     fn unused(&self, mut names: impl Iterator<Item = String>) -> String {
         names
             .find(|name| {
-                !self.taken.contains(name) && self.locals.iter().all(|(_, own)| own != name)
+                !self.taken.contains(name) && self.locals.iter().all(|(_, used)| used != name)
             })
             .expect("there are infinitely many names")
     }
@@ -149,7 +150,7 @@ impl<'s> Printer<'s> {
             }
             Expression::Variable(index) => return self.spec.variables[*index].to_string(),
             Expression::Local(local) => {
-                let binding = self.locals.iter().rfind(|(own, _)| own == local);
+                let binding = self.locals.iter().rfind(|(bound, _)| bound == local);
                 return binding.expect("a lemma has no free locals").1.clone();
             }
             Expression::Operation(operator, operands) => match operator {
@@ -175,7 +176,7 @@ impl<'s> Printer<'s> {
     fn operands(&mut self, operands: &[Expression], least: u8) -> Vec<String> {
         operands
             .iter()
-            .map(|own| self.operand(own, least))
+            .map(|operand| self.operand(operand, least))
             .collect()
     }
 

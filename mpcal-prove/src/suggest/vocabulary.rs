@@ -110,7 +110,7 @@ impl Vocabulary {
     /// Returns the sort for `set`, if it is constant and small. Sets with the same configured value share a sort.
     pub(super) fn sort_for(&mut self, set: Expression) -> Option<usize> {
         let members: BTreeSet<_> = elements(&self.evaluate(&set)?)?.collect();
-        if let Some((index, ..)) = self.constant_sorts().find(|(.., own)| **own == members) {
+        if let Some((index, ..)) = self.constant_sorts().find(|(.., known)| **known == members) {
             return Some(index);
         }
 
@@ -163,11 +163,14 @@ impl Vocabulary {
     /// Adds an atom, unless it is known or has too many holes.
     pub(super) fn add(&mut self, guards: &[Expression], formula: &Expression, costs: Costs) {
         let mut rename = numbering(FIRST_NUMBER);
-        let guards: Vec<_> = guards.iter().map(|own| own.renamed(&mut rename)).collect();
+        let guards: Vec<_> = guards
+            .iter()
+            .map(|guard| guard.renamed(&mut rename))
+            .collect();
         let formula = formula.renamed(&mut rename);
         let holes = holes(&guards, &formula);
 
-        let is_new = self.atoms.iter().all(|own| own.formula != formula);
+        let is_new = self.atoms.iter().all(|atom| atom.formula != formula);
         if is_new && holes.len() <= MAX_HOLES && self.atoms.len() < MAX_ATOMS {
             self.atoms.push(Atom {
                 guards,
@@ -181,7 +184,11 @@ impl Vocabulary {
     /// Returns the claim that some values of `locals` satisfy all of `conjuncts`.
     pub(super) fn exists(&self, locals: &[Local], conjuncts: &[Expression]) -> Expression {
         let quantify = |local: Local, set: &Expression, body| {
-            let others: Vec<_> = locals.iter().copied().filter(|own| *own != local).collect();
+            let others: Vec<_> = locals
+                .iter()
+                .copied()
+                .filter(|other| *other != local)
+                .collect();
             Expression::Operation(
                 Operator::Exists(local),
                 vec![set.clone(), self.exists(&others, body)],

@@ -24,15 +24,15 @@ impl Context {
         }
 
         if set.is_explicit() {
-            return Formula::count_true(set.generators.iter().enumerate().map(|(index, own)| {
-                let earlier = set.generators[..index].iter();
-                own.condition
-                    & !Formula::any(
-                        earlier.map(|other| {
-                            other.condition & self.equal(&other.element, &own.element)
-                        }),
-                    )
-            }));
+            return Formula::count_true(set.generators.iter().enumerate().map(
+                |(index, generator)| {
+                    let earlier = set.generators[..index].iter();
+                    generator.condition
+                        & !Formula::any(earlier.map(|other| {
+                            other.condition & self.equal(&other.element, &generator.element)
+                        }))
+                },
+            ));
         }
 
         self.require_finite(set);
@@ -74,7 +74,7 @@ impl Context {
             (Some(count @ 0..=MAX_COUNTED), None) if count == set.generators.len() as i128 => set
                 .generators
                 .iter()
-                .map(|own| own.element.as_scalar())
+                .map(|generator| generator.element.as_scalar())
                 .collect(),
             _ => None,
         };
@@ -100,7 +100,7 @@ impl Context {
             return self.first_match(
                 set.generators
                     .iter()
-                    .map(|own| (own.condition, &own.element)),
+                    .map(|generator| (generator.condition, &generator.element)),
             );
         }
 
@@ -120,9 +120,9 @@ impl Context {
         if set.is_explicit() {
             let mut is_found = Formula::from(false);
             let mut best = Formula::int(0);
-            for own in &set.generators {
-                let (is_integer, integer) = self.scalar(&own.element, Sort::Int);
-                let is_candidate = own.condition & is_integer;
+            for generator in &set.generators {
+                let (is_integer, integer) = self.scalar(&generator.element, Sort::Int);
+                let is_candidate = generator.condition & is_integer;
                 let is_better = if is_greatest {
                     best.at_most(integer)
                 } else {

@@ -116,16 +116,16 @@ impl Context {
             let Some(case) = self.case(value, kind.class()) else {
                 let (unused, _) = self.pattern(&kind.clone().into());
                 tags.push(false.into());
-                terms.extend(unused.iter().map(|own| filler(own.sort())));
+                terms.extend(unused.iter().map(|term| filler(term.sort())));
                 continue;
             };
 
-            let (fits, mut own) = self.flatten_case(case, kind);
+            let (fits, mut case_terms) = self.flatten_case(case, kind);
             if shape.0.len() > 1 {
-                mask(case.guard, &mut own);
+                mask(case.guard, &mut case_terms);
             }
             tags.push(case.guard);
-            terms.extend(own);
+            terms.extend(case_terms);
             conditions.push(case.guard.implies(fits));
         }
 
@@ -159,26 +159,27 @@ impl Context {
                 .collect(),
         };
 
-        let has_no_other_key = if let (Kind::Tuple(items), Some(own)) = (kind, case.part.length()) {
-            own.equals(Formula::count(items.len()))
-        } else {
-            let keys = self.enumeration(entries.iter().map(|(key, ..)| key.clone()));
-            self.is_subset(&self.domain(&case.part), &keys)
-        };
+        let has_no_other_key =
+            if let (Kind::Tuple(items), Some(length)) = (kind, case.part.length()) {
+                length.equals(Formula::count(items.len()))
+            } else {
+                let keys = self.enumeration(entries.iter().map(|(key, ..)| key.clone()));
+                self.is_subset(&self.domain(&case.part), &keys)
+            };
 
         let mut conditions = vec![has_no_other_key];
         let mut terms = Vec::new();
         for (key, is_required, shape) in entries {
             let is_present = self.has_key(&case.part, &key);
-            let (fits, mut own) = self.flatten(&self.apply(&case.part, &key), shape);
+            let (fits, mut field_terms) = self.flatten(&self.apply(&case.part, &key), shape);
             if is_required {
                 conditions.push(is_present & fits);
             } else {
                 conditions.push(is_present.implies(fits));
                 terms.push(is_present);
-                mask(is_present, &mut own);
+                mask(is_present, &mut field_terms);
             }
-            terms.extend(own);
+            terms.extend(field_terms);
         }
         (Formula::all(conditions), terms)
     }
@@ -188,15 +189,15 @@ impl Context {
         let shape = Shape::from(kind.clone());
         if let Some(known) = case
             .handle
-            .filter(|own| own.sort() == Sort::Handle(shape.id()))
+            .filter(|handle| handle.sort() == Sort::Handle(shape.id()))
         {
             return (true.into(), vec![known]);
         }
 
         let (variables, contents) = self.pattern(&shape);
         let is_match = self.equal(&contents, &case.part.clone().into());
-        let own = Shape::from(self.kind(&case.part)).plain();
-        if shape.join(&own) == shape {
+        let case_shape = Shape::from(self.kind(&case.part)).plain();
+        if shape.join(&case_shape) == shape {
             return (
                 true.into(),
                 self.theory

@@ -45,8 +45,8 @@ impl Context {
                 });
                 self.set(names, true)
             }
-            Part::Sequence(own) => self.interval(Formula::int(1), own.length),
-            Part::Function(own) => own.domain.clone(),
+            Part::Sequence(sequence) => self.interval(Formula::int(1), sequence.length),
+            Part::Function(general) => general.domain.clone(),
             Part::Scalar(_) | Part::Unset | Part::Set(_) | Part::Opaque(_) => self.enumeration([]),
         }
     }
@@ -70,7 +70,7 @@ impl Context {
                     items
                         .iter()
                         .zip(1..)
-                        .map(|(item, own)| (index.equals(Formula::int(own)), item)),
+                        .map(|(item, position)| (index.equals(Formula::int(position)), item)),
                 )
             }
             Part::Record(fields) => {
@@ -81,16 +81,14 @@ impl Context {
                         .unwrap_or_default();
                 }
                 let (_, name) = self.scalar(key, Sort::Str);
-                self.first_match(
-                    fields.iter().map(|(own, (_, value))| {
-                        (name.equals(Formula::text(own, Sort::Str)), value)
-                    }),
-                )
+                self.first_match(fields.iter().map(|(field, (_, value))| {
+                    (name.equals(Formula::text(field, Sort::Str)), value)
+                }))
             }
-            Part::Sequence(own) => own.at(self.scalar(key, Sort::Int).1),
-            Part::Function(own) => own
+            Part::Sequence(sequence) => sequence.at(self.scalar(key, Sort::Int).1),
+            Part::Function(general) => general
                 .result
-                .replace(&own.variables, &self.flatten(key, &own.key).1),
+                .replace(&general.variables, &self.flatten(key, &general.key).1),
             Part::Scalar(_) | Part::Unset | Part::Set(_) | Part::Opaque(_) => Symbolic::default(),
         }
     }
@@ -111,7 +109,8 @@ impl Context {
 
     /// Returns `[function EXCEPT ![key] = value]`.
     pub(crate) fn update(&self, function: &Part, key: &Symbolic, value: &Symbolic) -> Part {
-        let updated = |own: &Symbolic, old: &Symbolic| self.merge(self.equal(own, key), value, old);
+        let updated =
+            |argument: &Symbolic, old: &Symbolic| self.merge(self.equal(argument, key), value, old);
         match function {
             Part::Tuple(items) => Part::Tuple(
                 items
@@ -127,11 +126,11 @@ impl Context {
                 }
                 Part::Record(fields)
             }
-            Part::Sequence(own) => {
-                Part::sequence(own.length, |index| updated(&index.into(), &own.at(index)))
-            }
-            Part::Function(own) => self.function(own.domain.clone(), |_, own| {
-                updated(own, &self.apply(function, own))
+            Part::Sequence(sequence) => Part::sequence(sequence.length, |index| {
+                updated(&index.into(), &sequence.at(index))
+            }),
+            Part::Function(general) => self.function(general.domain.clone(), |_, argument| {
+                updated(argument, &self.apply(function, argument))
             }),
             Part::Scalar(_) | Part::Unset | Part::Set(_) | Part::Opaque(_) => function.clone(),
         }
@@ -176,8 +175,8 @@ impl Context {
 
     /// Returns the set of the function's results.
     pub(crate) fn range(&self, function: &Part) -> Set {
-        self.image(&self.domain(function), |own| {
-            self.apply(function, &own.element)
+        self.image(&self.domain(function), |generator| {
+            self.apply(function, &generator.element)
         })
     }
 }

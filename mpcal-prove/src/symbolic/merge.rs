@@ -132,7 +132,7 @@ impl Context {
     fn merge_sets(&self, condition: Formula, then: &Set, otherwise: &Set) -> Set {
         let is_same_constant = || {
             self.constant_domain(then)
-                .is_some_and(|own| Some(own) == self.constant_domain(otherwise))
+                .is_some_and(|domain| Some(domain) == self.constant_domain(otherwise))
         };
         if then == otherwise || is_same_constant() {
             return then.clone();
@@ -162,9 +162,9 @@ impl Context {
 
         let mut generators = Vec::new();
         for (set, guard) in [(then, condition), (otherwise, !condition)] {
-            generators.extend(set.generators.iter().map(|own| Generator {
-                condition: guard & own.condition,
-                ..own.clone()
+            generators.extend(set.generators.iter().map(|generator| Generator {
+                condition: guard & generator.condition,
+                ..generator.clone()
             }));
         }
         self.set(generators, is_finite)

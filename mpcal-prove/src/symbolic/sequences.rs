@@ -24,7 +24,7 @@ impl Part {
     pub(super) fn length(&self) -> Option<Formula> {
         match self {
             Self::Tuple(items) => Some(Formula::count(items.len())),
-            Self::Sequence(own) => Some(own.length),
+            Self::Sequence(sequence) => Some(sequence.length),
             Self::Scalar(_)
             | Self::Unset
             | Self::Set(_)
@@ -52,8 +52,8 @@ impl Context {
     /// Returns the condition under which `value` is a sequence, and that sequence.
     pub(crate) fn as_sequence(&self, value: &Symbolic) -> (Formula, Sequence) {
         let (mut condition, function) = self.as_function(value);
-        if let Part::Sequence(own) = function {
-            return (condition, own);
+        if let Part::Sequence(sequence) = function {
+            return (condition, sequence);
         }
 
         let length = function.length().unwrap_or_else(|| {
@@ -102,19 +102,20 @@ impl Context {
             let positions = self
                 .theory
                 .describe(Meaning::Enumeration, &[index], is_selected);
-            return Part::sequence(positions.size(), |own| {
-                sequence.at(positions.function(1, &[own], Sort::Int))
+            return Part::sequence(positions.size(), |rank| {
+                sequence.at(positions.function(1, &[rank], Sort::Int))
             })
             .into();
         }
 
         let slots = 1..=self.interval_slots();
         let flags: Vec<_> = slots
-            .map(|own| is_selected.replace(&[index], &[Formula::count(own)]))
+            .map(|slot| is_selected.replace(&[index], &[Formula::count(slot)]))
             .collect();
         let count = |length: usize| Formula::count_true(flags[..length].iter().copied());
-        let position =
-            |own| Formula::count_true((0..flags.len()).map(|length| count(length).less_than(own)));
-        Part::sequence(count(flags.len()), |own| sequence.at(position(own))).into()
+        let position = |rank| {
+            Formula::count_true((0..flags.len()).map(|length| count(length).less_than(rank)))
+        };
+        Part::sequence(count(flags.len()), |rank| sequence.at(position(rank))).into()
     }
 }

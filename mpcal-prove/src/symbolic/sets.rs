@@ -36,7 +36,7 @@ impl Generator {
         Formula::all(
             self.variables
                 .iter()
-                .map(|own| own.equals(filler(own.sort()))),
+                .map(|variable| variable.equals(filler(variable.sort()))),
         )
     }
 
@@ -49,7 +49,9 @@ impl Generator {
 impl Set {
     /// Returns `true` if each generator produces at most one element.
     pub(crate) fn is_explicit(&self) -> bool {
-        self.generators.iter().all(|own| own.variables.is_empty())
+        self.generators
+            .iter()
+            .all(|generator| generator.variables.is_empty())
     }
 
     pub(crate) fn open(&self) -> impl Iterator<Item = Generator> + '_ {
@@ -58,7 +60,10 @@ impl Set {
 
     /// Returns `\A element \in self : test(element)`.
     pub(crate) fn all(&self, mut test: impl FnMut(&Symbolic) -> Formula) -> Formula {
-        Formula::all(self.open().map(|own| own.all(test(&own.element))))
+        Formula::all(
+            self.open()
+                .map(|generator| generator.all(test(&generator.element))),
+        )
     }
 
     pub(crate) fn is_inhabited(&self) -> Formula {
@@ -77,26 +82,29 @@ impl Context {
         is_finite: bool,
     ) -> Set {
         let mut combined: Vec<Generator> = Vec::new();
-        for own in generators {
-            if own.condition.is_false() || own.element.is_undefined() {
+        for generator in generators {
+            if generator.condition.is_false() || generator.element.is_undefined() {
                 continue;
             }
-            if let Some(reason) = own.element.find_opaque() {
+            if let Some(reason) = generator.element.find_opaque() {
                 self.rejection.borrow_mut().get_or_insert(reason);
                 continue;
             }
 
             let is_like = |known: &&mut Generator| {
-                known.pattern == own.pattern
-                    && (own.pattern.is_some()
-                        || (known.variables == own.variables && known.element == own.element))
+                known.pattern == generator.pattern
+                    && (generator.pattern.is_some()
+                        || (known.variables == generator.variables
+                            && known.element == generator.element))
             };
             match combined.iter_mut().find(is_like) {
                 Some(known) => {
-                    known.condition =
-                        known.condition | own.condition.replace(&own.variables, &known.variables)
+                    known.condition = known.condition
+                        | generator
+                            .condition
+                            .replace(&generator.variables, &known.variables)
                 }
-                None => combined.push(own),
+                None => combined.push(generator),
             }
         }
 
@@ -146,11 +154,12 @@ impl Context {
 
                 let elements = (0..count).map(|offset| low + Formula::count(offset));
                 self.set(
-                    elements.map(|own| Generator::single(own.between(low, high), own.into())),
+                    elements
+                        .map(|number| Generator::single(number.between(low, high), number.into())),
                     true,
                 )
             }
-            None => self.scalars(Sort::Int, |own| own.between(low, high)),
+            None => self.scalars(Sort::Int, |number| number.between(low, high)),
         };
         Set {
             is_finite: true,
@@ -170,8 +179,8 @@ impl Context {
                 let (fits, terms) = self.flatten(value, shape);
                 return fits & generator.condition.replace(&generator.variables, &terms);
             }
-            let own = generator.open();
-            !own.all(!self.equal(value, &own.element))
+            let opened = generator.open();
+            !opened.all(!self.equal(value, &opened.element))
         }))
     }
 
@@ -196,9 +205,9 @@ impl Context {
     /// Returns the elements that satisfy `test`, which receives each generator open.
     pub(crate) fn filter(&self, set: &Set, mut test: impl FnMut(&Generator) -> Formula) -> Set {
         self.set(
-            set.open().map(|own| Generator {
-                condition: own.condition & test(&own),
-                ..own
+            set.open().map(|generator| Generator {
+                condition: generator.condition & test(&generator),
+                ..generator
             }),
             set.is_finite,
         )
@@ -207,10 +216,10 @@ impl Context {
     /// Returns the results of `map`, which receives each generator open.
     pub(crate) fn image(&self, set: &Set, mut map: impl FnMut(&Generator) -> Symbolic) -> Set {
         self.set(
-            set.open().map(|own| Generator {
-                element: map(&own),
+            set.open().map(|generator| Generator {
+                element: map(&generator),
                 pattern: None,
-                ..own
+                ..generator
             }),
             set.is_finite,
         )
@@ -223,11 +232,11 @@ impl Context {
         for outer in set.open() {
             let inner = map(&outer);
             is_finite &= inner.is_finite;
-            generators.extend(inner.open().map(|own| Generator {
-                variables: [&outer.variables[..], &own.variables].concat(),
-                condition: outer.condition & own.condition,
-                element: own.element,
-                pattern: own.pattern.filter(|_| outer.variables.is_empty()),
+            generators.extend(inner.open().map(|generator| Generator {
+                variables: [&outer.variables[..], &generator.variables].concat(),
+                condition: outer.condition & generator.condition,
+                element: generator.element,
+                pattern: generator.pattern.filter(|_| outer.variables.is_empty()),
             }));
         }
         self.set(generators, is_finite)
@@ -247,7 +256,8 @@ impl Context {
         }
 
         let shape = self.element_shape(&set);
-        let is_image = |own: &Generator| own.pattern.is_none() && !own.variables.is_empty();
+        let is_image =
+            |generator: &Generator| generator.pattern.is_none() && !generator.variables.is_empty();
         let is_simple =
             shape.is_scalar() && !set.is_explicit() && !set.generators.iter().any(is_image);
         if is_simple || (shape.is_flat() && set.generators.len() > MAX_EXPANDED) {

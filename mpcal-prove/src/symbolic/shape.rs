@@ -95,7 +95,7 @@ impl Kind {
     /// takes one equation.
     pub(super) fn is_boxed(&self) -> bool {
         self.is_large_record()
-            && !self.has_part(&|own| matches!(own, Self::Opaque(_)) || own.is_large_record())
+            && !self.has_part(&|kind| matches!(kind, Self::Opaque(_)) || kind.is_large_record())
     }
 
     fn is_large_record(&self) -> bool {
@@ -103,7 +103,7 @@ impl Kind {
     }
 
     fn has_part(&self, test: &dyn Fn(&Self) -> bool) -> bool {
-        let has = |shape: &&mut Shape| shape.0.iter().any(|own| test(own) || own.has_part(test));
+        let has = |shape: &&mut Shape| shape.0.iter().any(|kind| test(kind) || kind.has_part(test));
         self.clone().results().iter().any(has)
     }
 
@@ -321,10 +321,11 @@ impl Context {
     pub(crate) fn element_shape(&self, set: &Set) -> Shape {
         let generators = set.generators.iter();
         generators
-            .map(|own| {
-                own.pattern
+            .map(|generator| {
+                generator
+                    .pattern
                     .clone()
-                    .unwrap_or_else(|| self.shape(&own.element).plain())
+                    .unwrap_or_else(|| self.shape(&generator.element).plain())
             })
             .collect()
     }
@@ -347,15 +348,15 @@ impl Context {
                     })
                     .collect(),
             ),
-            Part::Sequence(own) => Kind::Sequence {
-                item: self.shape(&own.item),
-                length: Some(own.length).filter(|length| length.is_constant()),
+            Part::Sequence(sequence) => Kind::Sequence {
+                item: self.shape(&sequence.item),
+                length: Some(sequence.length).filter(|length| length.is_constant()),
             },
-            Part::Function(own) => Kind::Function {
-                key: own.key.clone(),
-                is_finite: own.domain.is_finite,
-                result: self.shape(&own.result),
-                domain: self.constant_domain(&own.domain),
+            Part::Function(function) => Kind::Function {
+                key: function.key.clone(),
+                is_finite: function.domain.is_finite,
+                result: self.shape(&function.result),
+                domain: self.constant_domain(&function.domain),
             },
         }
     }

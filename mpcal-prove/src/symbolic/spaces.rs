@@ -27,15 +27,18 @@ impl Context {
                 .flat_map(|row| {
                     choices
                         .iter()
-                        .map(move |own| [row.clone(), vec![own.clone()]].concat())
+                        .map(move |choice| [row.clone(), vec![choice.clone()]].concat())
                 })
                 .collect();
         }
 
         let generators = rows.into_iter().map(|row| Generator {
-            variables: row.iter().flat_map(|own| own.variables.clone()).collect(),
-            condition: Formula::all(row.iter().map(|own| own.condition)),
-            element: build(row.into_iter().map(|own| own.element).collect()),
+            variables: row
+                .iter()
+                .flat_map(|factor| factor.variables.clone())
+                .collect(),
+            condition: Formula::all(row.iter().map(|factor| factor.condition)),
+            element: build(row.into_iter().map(|factor| factor.element).collect()),
             pattern: None,
         });
         self.set(generators, is_finite)
@@ -90,10 +93,10 @@ impl Context {
                 .open()
                 .map(|key| (key, self.any_element(range.clone())))
                 .collect();
-            let function = self.function(domain.clone(), |_, own| {
+            let function = self.function(domain.clone(), |_, argument| {
                 self.first_match(entries.iter().map(|(key, result)| {
                     (
-                        key.condition & self.equal(own, &key.element),
+                        key.condition & self.equal(argument, &key.element),
                         &result.element,
                     )
                 }))

@@ -123,16 +123,16 @@ impl Part {
                 }
                 Self::Record(mapped)
             }
-            Self::Sequence(own) => Self::Sequence(Sequence {
-                length: map(own.length),
-                index: own.index,
-                item: own.item.map(map),
+            Self::Sequence(sequence) => Self::Sequence(Sequence {
+                length: map(sequence.length),
+                index: sequence.index,
+                item: sequence.item.map(map),
             }),
-            Self::Function(own) => Self::Function(Function {
-                domain: own.domain.map(map),
-                key: own.key.clone(),
-                variables: own.variables.clone(),
-                result: own.result.map(map),
+            Self::Function(function) => Self::Function(Function {
+                domain: function.domain.map(map),
+                key: function.key.clone(),
+                variables: function.variables.clone(),
+                result: function.result.map(map),
             }),
         }
     }
@@ -143,12 +143,12 @@ impl Part {
             Self::Scalar(term) => vec![*term],
             Self::Unset | Self::Opaque(_) | Self::Tuple(_) => Vec::new(),
             Self::Record(fields) => fields.values().map(|(is_present, _)| *is_present).collect(),
-            Self::Sequence(own) => vec![own.length],
+            Self::Sequence(sequence) => vec![sequence.length],
             Self::Set(set) | Self::Function(Function { domain: set, .. }) => {
                 let bounds = set.bounds.into_iter().flat_map(<[_; 2]>::from);
                 set.generators
                     .iter()
-                    .map(|own| own.condition)
+                    .map(|generator| generator.condition)
                     .chain(bounds)
                     .collect()
             }
@@ -162,11 +162,13 @@ impl Part {
             Self::Set(set) => set.children().collect(),
             Self::Tuple(items) => items.iter().map(|item| (&[][..], item)).collect(),
             Self::Record(fields) => fields.values().map(|(_, value)| (&[][..], value)).collect(),
-            Self::Sequence(own) => vec![(std::slice::from_ref(&own.index), &own.item)],
-            Self::Function(own) => own
+            Self::Sequence(sequence) => {
+                vec![(std::slice::from_ref(&sequence.index), &sequence.item)]
+            }
+            Self::Function(function) => function
                 .domain
                 .children()
-                .chain([(&own.variables[..], &own.result)])
+                .chain([(&function.variables[..], &function.result)])
                 .collect(),
         }
     }
@@ -176,18 +178,18 @@ impl Set {
     fn children(&self) -> impl Iterator<Item = (&[Formula], &Symbolic)> {
         self.generators
             .iter()
-            .map(|own| (&own.variables[..], &own.element))
+            .map(|generator| (&generator.variables[..], &generator.element))
     }
 
     fn map(&self, map: &TermMap) -> Self {
         let mut generators = Vec::new();
-        for own in &self.generators {
-            let condition = map(own.condition);
+        for generator in &self.generators {
+            let condition = map(generator.condition);
             if !condition.is_false() {
                 generators.push(Generator {
                     condition,
-                    element: own.element.map(map),
-                    ..own.clone()
+                    element: generator.element.map(map),
+                    ..generator.clone()
                 });
             }
         }

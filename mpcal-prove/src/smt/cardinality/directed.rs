@@ -22,7 +22,7 @@ fn instances<'s>(
     let mut sets: Vec<CountedSet> = Vec::new();
     for set in families
         .into_iter()
-        .flat_map(|own| own.instances(witnesses))
+        .flat_map(|family| family.instances(witnesses))
     {
         if sets.len() < MAX_SETS && sets.iter().all(|known| known.size != set.size) {
             sets.push(set);
@@ -35,7 +35,7 @@ fn instances<'s>(
 fn monotonicity(parts: &[CountedSet], wholes: &[CountedSet]) -> Vec<Formula> {
     let mut facts = Vec::new();
     for part in parts {
-        for whole in wholes.iter().filter(|own| own.sorts() == part.sorts()) {
+        for whole in wholes.iter().filter(|whole| whole.sorts() == part.sorts()) {
             facts.push(part.is_subset(whole).implies(part.size.at_most(whole.size)));
         }
     }
@@ -73,8 +73,8 @@ impl Occurrences {
 
     /// Returns the facts by which the subsets that the goal quantifies over overlap, and equal sets have equal sizes.
     pub(crate) fn subsets(self) -> Vec<Formula> {
-        let is_quantified = |own: &Formula| {
-            matches!(own.sort(), Sort::Handle(_)) && !self.step_variables.contains(own)
+        let is_quantified = |index: &Formula| {
+            matches!(index.sort(), Sort::Handle(_)) && !self.step_variables.contains(index)
         };
         let (parts, wholes): (Vec<_>, Vec<_>) = instances(&self.goal, &[])
             .into_iter()
