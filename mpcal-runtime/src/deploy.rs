@@ -497,7 +497,10 @@ impl<M: Wiring> Deployment<M> {
                 .await;
             let node = opened
                 .map_err(|error| error.about(format!("node `{}`", cluster.nodes[index].name)))?;
-            nodes.insert(nodes.partition_point(|own| own.core.index < index), node);
+            nodes.insert(
+                nodes.partition_point(|running| running.core.index < index),
+                node,
+            );
         }
         Ok(RunningCluster::new(cluster, nodes))
     }

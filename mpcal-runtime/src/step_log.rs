@@ -440,12 +440,12 @@ impl Recorder {
 
     /// Returns `true` if an access to the parameter at `index` has been logged, with any type.
     fn is_logged(&self, index: usize) -> bool {
-        let own = &self.parameters[index];
-        own.is_logged
+        let parameter = &self.parameters[index];
+        parameter.is_logged
             || self
                 .parameters
                 .iter()
-                .any(|entry| entry.is_logged && entry.name == own.name)
+                .any(|entry| entry.is_logged && entry.name == parameter.name)
     }
 
     /// Does the work of [`parameter_index`](Self::parameter_index) once for all types.
@@ -544,7 +544,7 @@ impl Recorder {
         let known = self
             .labels
             .iter()
-            .find(|(own, _)| is_same(own, label))
+            .find(|(name, _)| is_same(name, label))
             .map(|(_, id)| *id);
         known.unwrap_or_else(|| {
             let id = self.log.writer.lock().name(label);

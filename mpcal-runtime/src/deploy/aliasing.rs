@@ -34,7 +34,7 @@ pub(super) struct Alias {
 impl Alias {
     fn overlaps(&self, other: &Self) -> bool {
         match (&self.keys, &other.keys) {
-            (Some(own), Some(others)) => own.iter().any(|key| others.contains(key)),
+            (Some(keys), Some(others)) => keys.iter().any(|key| others.contains(key)),
             (Some(keys), None) | (None, Some(keys)) => !keys.is_empty(),
             (None, None) => true,
         }

@@ -129,7 +129,10 @@ impl NodeCore {
         delivery: Delivery,
     ) -> Result<BTreeMap<Value, usize>> {
         let mut receivers = self.plan.receivers(variable);
-        if delivery != Delivery::Relaxed && receivers.values().any(|own| self.plan.is_member(*own))
+        if delivery != Delivery::Relaxed
+            && receivers
+                .values()
+                .any(|process| self.plan.is_member(*process))
         {
             return Err(Error::new(format!(
                 "the members of an open set use `{variable}`, so its delivery must be relaxed, not {delivery}"

@@ -48,7 +48,8 @@ impl Plan {
     /// Returns the positions of the member nodes.
     pub(super) fn member_nodes(&self, placement: &Placement) -> BTreeSet<usize> {
         let nodes_with = |is_member| -> BTreeSet<_> {
-            let processes = (0..placement.len()).filter(|own| self.is_member(*own) == is_member);
+            let processes =
+                (0..placement.len()).filter(|process| self.is_member(*process) == is_member);
             processes.filter_map(|process| placement[process]).collect()
         };
         &nodes_with(true) - &nodes_with(false)
@@ -115,7 +116,9 @@ impl Membership {
 
         let settings = &core.cluster.settings;
         let terms = Terms::new(core.model, core.identity, &core.plan, settings);
-        let entry = Entry::new(terms, core.spec(), &core.plan, |own| core.is_local(own));
+        let entry = Entry::new(terms, core.spec(), &core.plan, |process| {
+            core.is_local(process)
+        });
         if let Some(disks) = &disks {
             for id in &entry.ids {
                 disks.record(id, host::unique()?);

@@ -35,7 +35,7 @@ impl NodeCore {
         let is_open = self
             .members(target)
             .iter()
-            .any(|own| self.plan.is_member(*own));
+            .any(|process| self.plan.is_member(*process));
         match target.variable.filter(|_| is_open) {
             Some(variable) => Err(Error::new(format!(
                 "the members of an open set cannot be replicas of `{variable}`: let them send messages to fixed processes"

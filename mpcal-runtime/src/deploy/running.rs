@@ -343,11 +343,11 @@ impl<C: Any + Send + Sync> NodeHandle<C> {
     pub fn update_peers(&self, cluster: &Cluster<C>) -> Result<()> {
         let core = &self.core;
         let placement = core.plan.place(&cluster.nodes, &cluster.settings)?;
-        let own = Some(cluster.position(self.name())?);
+        let this_node = Some(cluster.position(self.name())?);
         if placement
             .iter()
             .enumerate()
-            .any(|(process, node)| (*node == own) != core.is_local(process))
+            .any(|(process, node)| (*node == this_node) != core.is_local(process))
         {
             return Err(Error::new(format!(
                 "the processes of `{}` change only when it restarts",

@@ -82,14 +82,14 @@ impl NodeCore {
         let local: Vec<_> = (0..signers.len())
             .filter(|signer| nodes[&signers[*signer]] == self.index)
             .collect();
-        let [own] = local[..] else {
+        let [signer] = local[..] else {
             let name = &self.spec().name;
             let local = list(local.iter().map(|signer| &signers[*signer]));
             return Err(Error::new(format!(
                 "exactly one process of the node `{name}` must have a key in the keyring; those that do are {local}"
             )));
         };
-        Ok(own)
+        Ok(signer)
     }
 }
 
@@ -158,12 +158,12 @@ impl<C: Any + Send + Sync, I: Data> BindContext<C, I> {
     fn signers<K: Data>(&self, keys: &Keyring<K>) -> Result<Signers<K>> {
         let ids: Vec<_> = keys.public.keys().map(Data::to_value).collect();
         let position = self.node().core.own_signer(&ids)?;
-        let (own, public) = keys
+        let (signer, public) = keys
             .public
             .iter()
             .nth(position)
             .expect("each id comes from a key");
-        let key = keys.signing.get(own).filter(|key| key.verifying_key() == *public).ok_or_else(|| {
+        let key = keys.signing.get(signer).filter(|key| key.verifying_key() == *public).ok_or_else(|| {
             let id = &ids[position];
             Error::new(format!("the keyring has no signing key that matches the public key of process {id}: add it"))
         })?;
@@ -180,7 +180,7 @@ impl<C: Any + Send + Sync, I: Data> BindContext<C, I> {
 
         let peers = self.peers(keys.public.keys().cloned());
         Ok(Signers {
-            own: own.clone(),
+            own: signer.clone(),
             key: key.clone(),
             keys: keys.public.clone(),
             peers,

@@ -24,7 +24,7 @@ macro_rules! __archetype {
         $($label:ident $(= $label_text:literal)? => $function:ident),*
     } $(, $local:ident is local)* $(; refs($($resource:ident),+))?
     $(; strong $($strong:ident),+)? $(; unfair $($unfair:ident),+)?
-    $(; calls { $($frame:ident $(= $frame_text:literal)? { $($own:ident $(= $own_text:literal)?),* }
+    $(; calls { $($frame:ident $(= $frame_text:literal)? { $($slot:ident $(= $slot_text:literal)?),* }
         as $instance:literal from $first:ident),* })?) => {
         impl Label {
             fn spelt(self) -> &'static str {
@@ -78,8 +78,8 @@ macro_rules! __archetype {
                             ("procedure", $crate::generated::text($crate::__archetype!(@spelt $frame $($frame_text)?))),
                             ("pc", $crate::generated::text(frame.return_to.spelt())),
                             $((
-                                $crate::__archetype!(@spelt $own $($own_text)?),
-                                $crate::generated::Data::to_value(&frame.$own),
+                                $crate::__archetype!(@spelt $slot $($slot_text)?),
+                                $crate::generated::Data::to_value(&frame.$slot),
                             )),*
                         ]),)*
                     });
@@ -98,9 +98,9 @@ macro_rules! __archetype {
                     name: $instance,
                     first_label: Label::$first as usize,
                     variables: ::std::vec![$((
-                        $crate::__archetype!(@spelt $own $($own_text)?),
+                        $crate::__archetype!(@spelt $slot $($slot_text)?),
                         $crate::generated::schema_of_some(|frame: &Frame| match frame {
-                            Frame::$frame(frame) => ::std::option::Option::Some(&frame.$own),
+                            Frame::$frame(frame) => ::std::option::Option::Some(&frame.$slot),
                             _ => ::std::option::Option::None,
                         }),
                     )),*],
@@ -108,7 +108,7 @@ macro_rules! __archetype {
                 $crate::generated::state_schema(<Self as $crate::generated::Archetype>::labels(), variables, frames)
             }
 
-            $crate::__state_deltas!(($($($variable),*)?) $({ $($frame { $($own),* }),* })?);
+            $crate::__state_deltas!(($($($variable),*)?) $({ $($frame { $($slot),* }),* })?);
 
             fn parameters(&self) -> ::std::vec::Vec<(&'static str, ::std::option::Option<$crate::generated::Value>)> {
                 ::std::vec![$($(self.$resource.inspect()),+)?]
@@ -214,7 +214,7 @@ pub use crate::__over_variable as over_variable;
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __variables {
-    ($variables:ident, $snapshot:ident { $($global:ident),* $(; $($own:ident),*)? }) => {
+    ($variables:ident, $snapshot:ident { $($global:ident),* $(; $($local:ident),*)? }) => {
         impl $variables {
             /// Returns the last committed value of each global variable, converted to the dynamically typed `Value`.
             /// The values are in the order in which the model declares the variables.
@@ -225,13 +225,13 @@ macro_rules! __variables {
             /// Returns the committed values of all variables. They are consistent only if no critical section commits
             /// meanwhile.
             pub fn snapshot(&self) -> $snapshot {
-                $snapshot { $($global: self.$global.load(),)* $($($own: self.$own.load(),)*)? }
+                $snapshot { $($global: self.$global.load(),)* $($($local: self.$local.load(),)*)? }
             }
 
             /// Sets all variables to the values in `snapshot`. Call it outside any critical section.
             pub fn restore(&self, snapshot: &$snapshot) {
                 $(self.$global.store(snapshot.$global.clone());)*
-                $($(self.$own.store(snapshot.$own.clone());)*)?
+                $($(self.$local.store(snapshot.$local.clone());)*)?
             }
         }
 
@@ -253,7 +253,7 @@ macro_rules! __variables {
 
             fn variables(&self, visitor: &mut impl $crate::VisitVariables) {
                 $($crate::generated::Variable::show(&self.$global, ::std::stringify!($global), visitor);)*
-                $($($crate::generated::Variable::show(&self.$own, ::std::stringify!($own), visitor);)*)?
+                $($($crate::generated::Variable::show(&self.$local, ::std::stringify!($local), visitor);)*)?
             }
 
             fn values(&self) -> ::std::vec::Vec<$crate::generated::Value> {

@@ -67,14 +67,14 @@ impl<A: Archetype, T: Data> Mirrored<A, T> {
                 Ok(super::text(
                     renamed
                         .iter()
-                        .find(|(own, _)| *own == label)
+                        .find(|(original, _)| *original == label)
                         .map_or(label, |(_, name)| name),
                 ))
             }
             StatePart::Variable(name) => {
                 let variable = A::variables_of(self.archetype.state())
                     .into_iter()
-                    .find(|(own, _)| *own == name);
+                    .find(|(variable, _)| *variable == name);
                 variable
                     .map(|(_, value)| value)
                     .ok_or_else(|| EvalError(format!("there is no variable `{name}`")))

@@ -57,7 +57,7 @@ use parking_lot::Mutex;
 
 use self::cell::SetCell;
 use self::driver::{DriverTimers, Message};
-use self::log::{intent_name, IntentId, ReplicatedLog, ACCEPTOR_LAYOUT};
+use self::log::{intent_name, AcceptorLog, IntentId, ACCEPTOR_LAYOUT};
 use self::protocol::AcceptorState;
 use self::values::Values;
 use super::net::mailbox::{Delivery, MailboxConfig, Mailboxes};
@@ -217,7 +217,7 @@ impl<K: Data> ReplicatedSet<K> {
                 None => AcceptorState::new(host::unique()?),
             };
             SetCell::new(&me, peers, config, acceptor, |core| {
-                Some(ReplicatedLog::new(wal, name, core))
+                Some(AcceptorLog::new(wal, name, core))
             })
             .map(Arc::new)
         })?;

@@ -178,7 +178,7 @@ fn encode_blocks(blocks: &mut Vec<u8>, bytes: &[u8], compresses: bool) {
     for chunk in bytes.chunks(MAX_BLOCK) {
         let compressed = compresses
             .then(|| lz4_flex::block::compress(chunk))
-            .filter(|own| own.len() < chunk.len());
+            .filter(|block| block.len() < chunk.len());
         let (block, flag) = compressed
             .as_deref()
             .map_or((chunk, UNCOMPRESSED), |block| (block, 0));

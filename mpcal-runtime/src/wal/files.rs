@@ -134,14 +134,14 @@ impl LogFiles {
 
     /// Returns the numbers of the existing segments, in ascending order.
     fn segment_numbers(&self) -> io::Result<Vec<u64>> {
-        let Some(own) = self.path.file_name() else {
+        let Some(log_name) = self.path.file_name() else {
             return Err(io::ErrorKind::InvalidInput.into());
         };
         let mut numbers = Vec::new();
         for name in self.disk.names(self.directory())? {
             let ending = name
                 .as_encoded_bytes()
-                .strip_prefix(own.as_encoded_bytes())
+                .strip_prefix(log_name.as_encoded_bytes())
                 .and_then(|e| e.strip_prefix(b".segment"));
             let number = ending
                 .and_then(|e| std::str::from_utf8(e).ok())

@@ -52,8 +52,8 @@ impl Directory {
     /// Calls `subscriber` for each current inbox of `link`, and for each later change.
     pub(in crate::deploy) fn subscribe(&self, link: String, subscriber: Subscriber) {
         let mut table = self.table.lock();
-        for ((own, index), address) in &table.inboxes {
-            if *own == link {
+        for ((inbox_link, index), address) in &table.inboxes {
+            if *inbox_link == link {
                 subscriber(index, Some(address));
             }
         }

@@ -57,8 +57,8 @@ impl Member {
     /// Returns the name of the member's process declaration and that of its open set.
     fn open_set(&self, plan: &Plan) -> Result<(&'static str, &'static str)> {
         let all = plan.open_sets.iter().map(|(process, set)| (*process, *set));
-        let mut wanted =
-            all.filter(|(own, _)| self.process.as_deref().is_none_or(|name| name == *own));
+        let mut wanted = all
+            .filter(|(declared, _)| self.process.as_deref().is_none_or(|name| name == *declared));
 
         wanted
             .next()
@@ -84,7 +84,7 @@ impl Member {
         let is_alike = |id: &Value| {
             listed
                 .iter()
-                .any(|own| discriminant(own) == discriminant(id))
+                .any(|listed_id| discriminant(listed_id) == discriminant(id))
         };
         readings.into_iter().find(is_alike).ok_or_else(|| {
             let examples = list(listed.iter());
@@ -143,7 +143,7 @@ impl<M: Wiring> Deployment<M> {
         let (plan, identity) = self.survey(&Arc::new(constants))?;
         found.check_version(identity)?;
 
-        let checked = M::checked().map(|own| constant_values::<M>(&own));
+        let checked = M::checked().map(|constants| constant_values::<M>(&constants));
         found.add(member, &plan, &checked.transpose()?.unwrap_or_default())?;
         let constants =
             self.read_constants(&mut ConstantTable(&mut found.description.constants))?;
@@ -221,8 +221,8 @@ impl Discovery {
     }
 
     /// Fails now if the cluster's links would refuse this node.
-    fn check_version(&self, own: Identity) -> Result<()> {
-        let ours = own.model;
+    fn check_version(&self, identity: Identity) -> Result<()> {
+        let ours = identity.model;
         let theirs = self.description.identity.model;
         let compatible = &self.settings.mailboxes.compatible;
         let is_listed = compatible.contains(&ours) || compatible.contains(&theirs);
@@ -249,7 +249,7 @@ impl Discovery {
         };
 
         let mut processes = plan.processes.iter();
-        if let Some(other) = processes.find(|own| own.id == id && own.name != process) {
+        if let Some(other) = processes.find(|planned| planned.id == id && planned.name != process) {
             let other = other.name;
             return Err(Error::new(format!(
                 "the id {id} belongs to `{other}`: choose another"

@@ -129,8 +129,8 @@ impl Entry {
         plan: &Plan,
         is_local: impl Fn(usize) -> bool,
     ) -> Self {
-        let processes = (0..plan.processes.len()).filter(|own| is_local(*own));
-        let ids = processes.map(|own| plan.processes[own].id.clone());
+        let processes = (0..plan.processes.len()).filter(|process| is_local(*process));
+        let ids = processes.map(|process| plan.processes[process].id.clone());
 
         let mut inboxes = Vec::new();
         for link in plan.members.keys() {
@@ -213,21 +213,23 @@ impl Description {
             model: core.model.to_owned(),
             identity: core.identity,
             constants,
-            durations: durations(&mut settings).map(|own| *own).into(),
-            limits: limits(&mut settings).map(|own| *own).into(),
+            durations: durations(&mut settings).map(|duration| *duration).into(),
+            limits: limits(&mut settings).map(|limit| *limit).into(),
             accept_other_versions: settings.accept_other_versions,
             compatible: settings.mailboxes.compatible,
-            resources: resources.map(|(name, own)| Resource(name, own)).collect(),
+            resources: resources
+                .map(|(name, resource)| Resource(name, resource))
+                .collect(),
         }
     }
 
     /// Overwrites the parts of a new node's `settings` on which all nodes agree.
     pub(super) fn apply(&self, settings: &mut Settings) {
-        for (own, given) in durations(settings).into_iter().zip(&self.durations) {
-            *own = *given;
+        for (duration, given) in durations(settings).into_iter().zip(&self.durations) {
+            *duration = *given;
         }
-        for (own, given) in limits(settings).into_iter().zip(&self.limits) {
-            *own = *given;
+        for (limit, given) in limits(settings).into_iter().zip(&self.limits) {
+            *limit = *given;
         }
 
         settings.accept_other_versions |= self.accept_other_versions;
@@ -235,7 +237,9 @@ impl Description {
 
         // A lease is safe only if its holder and its grantor have the same settings.
         let resources = self.resources.iter().cloned();
-        settings.resources = resources.map(|Resource(name, own)| (name, own)).collect();
+        settings.resources = resources
+            .map(|Resource(name, resource)| (name, resource))
+            .collect();
     }
 }
 

@@ -231,7 +231,7 @@ impl Registry {
         // Only one node can listen at an address, so other entries with that address are its earlier connections.
         let (earlier, others): (Vec<_>, Vec<_>) = roster
             .values()
-            .partition(|own| own.address == entry.address);
+            .partition(|member| member.address == entry.address);
         if earlier.len() >= MAX_CONNECTIONS_PER_NODE {
             let address = &entry.address;
             return Err(format!(
@@ -241,7 +241,7 @@ impl Registry {
 
         let fixed = self.directory.fixed_nodes.borrow();
         let fixed = fixed.iter().map(|node| (&node.address, &node.processes));
-        let joined = others.iter().map(|own| (&own.address, &own.ids));
+        let joined = others.iter().map(|member| (&member.address, &member.ids));
         for (address, ids) in fixed.chain(joined) {
             if let Some(id) = ids.iter().find(|id| entry.ids.contains(id)) {
                 return Err(format!(
@@ -250,7 +250,10 @@ impl Registry {
             }
         }
 
-        let all = others.iter().flat_map(|own| &own.ids).chain(&entry.ids);
+        let all = others
+            .iter()
+            .flat_map(|member| &member.ids)
+            .chain(&entry.ids);
         let all: BTreeSet<&Value> = all.collect();
         if entry.ids.is_empty() || all.len() > self.max_members {
             let limit = self.max_members;

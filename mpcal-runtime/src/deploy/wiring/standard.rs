@@ -49,7 +49,7 @@ impl Usage {
     /// Returns the other parameters through which the process may reach the same entries of the same variable.
     pub(super) fn siblings<'a>(&'a self, core: &'a NodeCore) -> impl Iterator<Item = &'a Alias> {
         let overlaps = |alias: &&Alias| match (&self.keys, &alias.keys) {
-            (Some(own), Some(others)) => own.iter().any(|key| others.contains(key)),
+            (Some(keys), Some(others)) => keys.iter().any(|key| others.contains(key)),
             (None, _) | (_, None) => true,
         };
 
@@ -111,8 +111,8 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
             }
 
             let plan = &start.core.plan;
-            let mut members = (0..plan.processes.len()).filter(|own| plan.is_member(*own));
-            if members.any(|own| usage.domain.contains(&plan.processes[own].id)) {
+            let mut members = (0..plan.processes.len()).filter(|process| plan.is_member(*process));
+            if members.any(|process| usage.domain.contains(&plan.processes[process].id)) {
                 return Err(Error::new(
                     "a failure detector cannot watch an open set: use a `Lease` or a `Timeout`",
                 ));

@@ -37,7 +37,7 @@ impl ResourceSettings {
 impl Usage {
     /// Returns the durations of a timer, which the cluster may give under the name of any of its parameters.
     fn durations(&self, core: &NodeCore) -> Range<Duration> {
-        let own = configured_durations(&self.target, core);
+        let configured = configured_durations(&self.target, core);
         let inherited = self.siblings(core).find_map(|sibling| {
             let target = Target {
                 parameter: sibling.parameter,
@@ -47,10 +47,10 @@ impl Usage {
             configured_durations(&target, core)
         });
 
-        if own.is_some() && inherited.is_some() && own != inherited {
+        if configured.is_some() && inherited.is_some() && configured != inherited {
             self.warn_of_split("another duration");
         }
-        own.or(inherited).unwrap_or(TIMER..TIMER)
+        configured.or(inherited).unwrap_or(TIMER..TIMER)
     }
 }
 

@@ -67,7 +67,7 @@ impl Address {
         let mut changed = self.clone();
         match &mut changed.target {
             Target::Socket(socket) => socket.set_port(port),
-            Target::Name(_, own) => *own = port,
+            Target::Name(_, current) => *current = port,
         }
         changed
     }

@@ -276,8 +276,8 @@ impl<M: Clone + Send + Sync + 'static> Queue<M> {
         }
         staged.observe_end(Awaits::Message);
         // The section's own uncommitted messages come after all queued messages.
-        let own = staged.taken - state.messages.len().min(staged.taken);
-        match staged.delivered.get(own) {
+        let position = staged.taken - state.messages.len().min(staged.taken);
+        match staged.delivered.get(position) {
             Some(message) => {
                 let message = message.clone();
                 staged.taken += 1;

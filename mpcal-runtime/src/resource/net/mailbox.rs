@@ -487,7 +487,7 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
     fn local_inbox(&self, index: &K) -> Option<&Arc<Queue<M>>> {
         let inboxes = &self.inner.inboxes;
         inboxes
-            .binary_search_by(|(own, _)| own.cmp(index))
+            .binary_search_by(|(key, _)| key.cmp(index))
             .ok()
             .map(|position| &inboxes[position].1)
     }

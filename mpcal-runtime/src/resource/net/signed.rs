@@ -423,10 +423,10 @@ impl<K: Data, T: Data, V: Data> MappingMacro for Signed<K, T, V> {
     fn write(&mut self, section: &mut Section, topic: &T, value: V) -> StepResult<()> {
         let table = self.table_for(topic)?.get_mut(section);
         let Some(changed) = with_first_value(table, &self.own, &value) else {
-            let own = self.own.to_value();
+            let signer = self.own.to_value();
             let topic = topic.to_value();
             let message =
-                format!("process {own} has already signed a statement on topic {topic}: write each topic once");
+                format!("process {signer} has already signed a statement on topic {topic}: write each topic once");
             return Err(Error::Resource(message).into());
         };
         *table = changed;

@@ -15,7 +15,7 @@ use tokio::sync::Notify;
 use tokio::task::AbortHandle;
 use tokio::time::Instant;
 
-use super::log::ReplicatedLog;
+use super::log::AcceptorLog;
 use super::protocol::{AcceptorState, Attempt, Member};
 use super::values::Values;
 use super::ReplicatedConfig;
@@ -38,7 +38,7 @@ pub(super) struct SetCell<K: Data> {
     pub(super) task: Mutex<Option<AbortHandle>>,
     /// The place in the write-ahead log where this replica persists its Paxos state, or `None` if the replica keeps its
     /// state only in memory.
-    pub(super) log: Option<ReplicatedLog>,
+    pub(super) log: Option<AcceptorLog>,
 }
 
 /// The mutable state of one node's replica of a replicated set. It holds the Paxos state machine, and tracks the
@@ -108,7 +108,7 @@ impl<K: Data> SetCell<K> {
         peers: &Peers<K>,
         config: &ReplicatedConfig,
         acceptor: AcceptorState<K, Values>,
-        log: impl FnOnce(&Arc<CellHeader>) -> Option<ReplicatedLog>,
+        log: impl FnOnce(&Arc<CellHeader>) -> Option<AcceptorLog>,
     ) -> io::Result<Self> {
         let member = Member::new(
             me.clone(),

@@ -44,7 +44,7 @@ pub(super) const ACCEPTOR_LAYOUT: Layout = {
 
 /// The interface through which a durable `ReplicatedSet` uses the write-ahead log. It stores the replica's Paxos
 /// acceptor state, and the tentative writes of a critical section whose commit is undecided.
-pub(super) struct ReplicatedLog {
+pub(super) struct AcceptorLog {
     wal: Wal,
     name: Arc<str>,
     intent: Arc<IntentRecord>,
@@ -65,7 +65,7 @@ pub(super) fn intent_name(name: &str) -> String {
     format!("{name}{INTENTION}")
 }
 
-impl ReplicatedLog {
+impl AcceptorLog {
     /// Creates the handle through which the `ReplicatedSet` called `name` stores its state in `wal`.
     pub(super) fn new(wal: &Wal, name: &str, core: &Arc<CellHeader>) -> Self {
         let wal = wal.clone();

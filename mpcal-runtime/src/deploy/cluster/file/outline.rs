@@ -109,10 +109,11 @@ impl<'t> ClusterOutline<'t> {
             mailboxes,
             ..
         } = &self.settings;
-        let own = resources
+        let configured = resources
             .get(variable)
             .and_then(|resource| resource.capacity);
-        own.unwrap_or(mailboxes.inbox_capacity.min(mailboxes.outbox_capacity))
+        configured
+            .unwrap_or(mailboxes.inbox_capacity.min(mailboxes.outbox_capacity))
             .min(mailboxes.max_messages)
     }
 }

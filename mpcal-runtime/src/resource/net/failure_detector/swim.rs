@@ -327,7 +327,7 @@ async fn run<K: Data>(socket: DatagramSocket, view: &View<K>, config: &SwimConfi
         if announce_at <= now {
             announce_at = now + config.period;
             view.follow(config);
-            if let Some(moved) = view.own_address().filter(|own| *own != address) {
+            if let Some(moved) = view.own_address().filter(|current| *current != address) {
                 address = moved;
                 let generation = foca.identity().generation + 1;
                 let _ = foca.change_identity(

@@ -141,23 +141,23 @@ impl Control {
         };
         let mut versions = Versions::new::<i64, i64>(&config, UpgradeOptions::default());
         versions.allows_wire_5 = false;
-        let own = peer_info(&config);
+        let own_info = peer_info(&config);
 
         let role = stage.map_or(ConnectionRole::Connects, |_| ConnectionRole::Accepts);
         let mut handshake =
             Handshake::begin(reader, writer, role, channel, &config, &versions).await?;
         match stage {
             Some(stage) => stage.mark_hello_received(),
-            None => handshake.send_info(&own).await?,
+            None => handshake.send_info(&own_info).await?,
         }
         let remote = handshake.authenticate().await?;
         if stage.is_some() {
-            handshake.send_info(&own).await?;
+            handshake.send_info(&own_info).await?;
         }
 
         // The accepting node sets the pace, because a joining node has yet to learn the cluster's settings.
         let (max_frame, milliseconds) = match role {
-            ConnectionRole::Accepts => (MAX_REQUEST, own.heartbeat),
+            ConnectionRole::Accepts => (MAX_REQUEST, own_info.heartbeat),
             ConnectionRole::Connects => (MAX_RESPONSE, remote.heartbeat),
         };
         let heartbeat = Duration::from_millis(milliseconds.max(1).into());

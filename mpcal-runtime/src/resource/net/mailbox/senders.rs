@@ -38,13 +38,17 @@ impl<K: Data, M: Message> Default for Senders<K, M> {
 }
 
 fn look_up<'t, K: Ord, V>(table: &'t [(K, V)], key: &K) -> Option<&'t V> {
-    let position = table.binary_search_by(|(own, _)| own.cmp(key)).ok()?;
+    let position = table
+        .binary_search_by(|(candidate, _)| candidate.cmp(key))
+        .ok()?;
     Some(&table[position].1)
 }
 
 impl<K: Data, M: Message> Senders<K, M> {
     pub(super) fn add_endpoint(&mut self, process: u64, endpoint: Mailboxes<K, M>) {
-        let position = self.endpoints.partition_point(|(own, _)| *own < process);
+        let position = self
+            .endpoints
+            .partition_point(|(sender, _)| *sender < process);
         self.endpoints.insert(position, (process, endpoint));
     }
 
@@ -94,8 +98,8 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
             .or_else(|| senders.unread_inbox(index))
         else {
             return match look_up(&senders.endpoints, &process) {
-                Some(own) if !self.would_overtake(own, section, index)? => {
-                    own.send(section, index, &message, bound)
+                Some(endpoint) if !self.would_overtake(endpoint, section, index)? => {
+                    endpoint.send(section, index, &message, bound)
                 }
                 // The bound must not count the messages of other processes.
                 _ => self.send(
@@ -119,9 +123,14 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
         }
     }
 
-    /// Returns `true` if the node's outbox may hold messages that the process sent before it had the endpoint `own`,
+    /// Returns `true` if the node's outbox may hold messages that the process sent before it had `endpoint`,
     /// under an earlier release or in another layout.
-    fn would_overtake(&self, own: &Self, section: &mut Section, index: &K) -> StepResult<bool> {
+    fn would_overtake(
+        &self,
+        endpoint: &Self,
+        section: &mut Section,
+        index: &K,
+    ) -> StepResult<bool> {
         if self.inner.delivery != Delivery::Durable {
             return Ok(false);
         }
@@ -132,8 +141,13 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
         };
 
         // A process never goes back to the node's outbox, in which acknowledged messages can reappear after a crash.
-        let own = own.inner.routes.outbox(section, index, Delivery::Durable)?;
-        if own.is_some_and(|own| own.next_sequence() > 1 || has_staged(section, &own)) {
+        let process_outbox = endpoint
+            .inner
+            .routes
+            .outbox(section, index, Delivery::Durable)?;
+        if process_outbox
+            .is_some_and(|outbox| outbox.next_sequence() > 1 || has_staged(section, &outbox))
+        {
             return Ok(false);
         }
 

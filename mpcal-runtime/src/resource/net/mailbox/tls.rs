@@ -409,21 +409,21 @@ impl Credentials {
             )
         })?;
 
-        let (own, intermediates) = chain.split_first().expect("a chain has a certificate");
+        let (leaf, intermediates) = chain.split_first().expect("a chain has a certificate");
         let now = UnixTime::now();
         let any_name = ServerName::from(Ipv4Addr::UNSPECIFIED);
-        let trusted = match servers.verify_server_cert(own, intermediates, &any_name, &[], now) {
+        let trusted = match servers.verify_server_cert(leaf, intermediates, &any_name, &[], now) {
             Ok(_)
             | Err(rustls::Error::InvalidCertificate(
                 CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
             )) => Ok(()),
             // A node that only connects or only accepts may have a certificate for that role alone.
             Err(as_server) => clients
-                .verify_client_cert(own, intermediates, now)
+                .verify_client_cert(leaf, intermediates, now)
                 .map(drop)
                 .map_err(|_| as_server),
         };
-        let verified = trusted.and_then(|()| name.map_or(Ok(()), |name| check_name(own, name)));
+        let verified = trusted.and_then(|()| name.map_or(Ok(()), |name| check_name(leaf, name)));
         verified.map_err(|error| match error {
             rustls::Error::InvalidCertificate(fault) => invalid(
                 &labels.certificate,

@@ -66,9 +66,9 @@ impl StreamState {
             windows: windows.clone(),
         };
 
-        let (user, own) = tokio::io::duplex(CHUNK);
+        let (user, tunnel_end) = tokio::io::duplex(CHUNK);
         let task = async move {
-            let (reader, writer) = tokio::io::split(own);
+            let (reader, writer) = tokio::io::split(tunnel_end);
             let pump = Pump { id, out, windows };
             join(pump.send(reader), pump.deliver(received, writer)).await;
             id
