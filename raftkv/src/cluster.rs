@@ -113,24 +113,27 @@ impl Server {
         let listener = listen(&settings.listen_peers, settings).await?;
         let channels = Arc::new(Channels::new(listener).with_advice(peers::FOREIGN_PEER_ADVICE));
         let port = PeerPort::new(settings, &channels, defaults::identity(&constants));
-        let (id, mut own) = identify(settings, &data, &port).await?;
+        let (id, mut this_member) = identify(settings, &data, &port).await?;
         let mut origin = data.origin(id, settings, &constants)?;
 
         let stored = data.raft_log.load();
         let none = constants.no_configuration()?;
         let base = Some(&stored.snapshot.configuration).filter(|stored| **stored != none);
         let mut last = constants.newest(base.unwrap_or(&origin.0.configuration), &stored.log)?;
-        check_owner(settings, &own, last.members.get(&id))?;
+        check_owner(settings, &this_member, last.members.get(&id))?;
 
         // The member's record is newer than `--initial-cluster`, but not than a cluster file.
         let details = last
             .members
             .get(&id)
-            .map_or_else(|| Details::initial(&own, settings), Details::of);
-        if let Some(peers) = details.peers().filter(|_| own.id.is_none()) {
-            own.peers = peers;
+            .map_or_else(|| Details::initial(&this_member, settings), Details::of);
+        if let Some(peers) = details.peers().filter(|_| this_member.id.is_none()) {
+            this_member.peers = peers;
         }
-        if data.must_force(settings, &port, &last, &own.peers).await? {
+        if data
+            .must_force(settings, &port, &last, &this_member.peers)
+            .await?
+        {
             last = data
                 .force_new_cluster(&origin.0.identity, &last.retired, &details, &constants)
                 .await?;
@@ -166,7 +169,7 @@ impl Server {
             settled: settled.clone(),
             readmission: Readmission::new(settings, origin.0.identity.disk),
         };
-        let (inbox, send) = peers::link(&port, id, &own, &all.storage, context)?;
+        let (inbox, send) = peers::link(&port, id, &this_member, &all.storage, context)?;
 
         let applied =
             AppliedFile::open(&settings.data, origin.0.identity.disk).with_context(|| {
@@ -244,12 +247,12 @@ impl Server {
         let client_urls = all.api.advertised_urls.clone();
         tasks.spawn(handle.clone().publish(Details {
             client_urls,
-            ..Details::initial(&own, settings)
+            ..Details::initial(&this_member, settings)
         }));
 
         let id_check = IdCheck {
             id,
-            address: own.peers.clone(),
+            address: this_member.peers.clone(),
             port: port.clone(),
             configuration: configuration.clone(),
             backlog: inbox.backlog.clone(),
@@ -374,11 +377,11 @@ fn check_timeouts(settings: &ConsensusSettings) -> Result<()> {
     Ok(())
 }
 
-/// Checks that the data directory, whose member has the record `stored`, is that of the server `own`. A member may change
+/// Checks that the data directory, whose member has the record `stored`, is that of `this_member`. A member may change
 /// its name or its address, but not both at once.
 fn check_owner(
     settings: &ConsensusSettings,
-    own: &InitialMember,
+    this_member: &InitialMember,
     stored: Option<&raft::Member>,
 ) -> Result<()> {
     let Some(stored) = stored
@@ -388,13 +391,15 @@ fn check_owner(
         return Ok(());
     };
     ensure!(
-        own.id.is_some() || stored.name == own.name || stored.peers().as_ref() == Some(&own.peers),
+        this_member.id.is_some()
+            || stored.name == this_member.name
+            || stored.peers().as_ref() == Some(&this_member.peers),
         "{} holds the data of the member `{}` at {}, not of `{}` at {}: check the data directory in {}",
         settings.data.display(),
         stored.name,
         stored.peer_urls.join(","),
-        own.name,
-        own.peers,
+        this_member.name,
+        this_member.peers,
         settings.source
     );
     Ok(())
@@ -409,19 +414,25 @@ async fn identify(
     if let Some(id) = data.member(settings)? {
         // Once a server has data, the initial cluster need not list it.
         let unlisted = || InitialMember::new(settings.name.clone(), settings.listen_peers.clone());
-        return Ok((id, settings.own().cloned().unwrap_or_else(|_| unlisted())));
+        return Ok((
+            id,
+            settings
+                .this_member()
+                .cloned()
+                .unwrap_or_else(|_| unlisted()),
+        ));
     }
     if let Some(error) = &settings.initial_cluster_error {
         bail!("{error}");
     }
 
-    let own = settings.own()?.clone();
-    let id = if settings.joins && own.id.is_none() {
+    let this_member = settings.this_member()?.clone();
+    let id = if settings.joins && this_member.id.is_none() {
         join::find_id(port, settings).await?
     } else {
-        settings.id_of(&own)
+        settings.id_of(&this_member)
     };
-    Ok((id, own))
+    Ok((id, this_member))
 }
 
 impl Cluster {

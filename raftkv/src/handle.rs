@@ -132,7 +132,7 @@ impl Handle {
         configuration
             .members
             .get(&self.id)
-            .is_some_and(|own| !own.promotes)
+            .is_some_and(|member| !member.promotes)
             && !configuration.voters.contains(&self.id)
     }
 

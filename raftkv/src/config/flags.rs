@@ -96,8 +96,8 @@ impl Options {
                     self.notice(format!(
                         "--initial-cluster has no effect on a member with data ({error:#})"
                     ));
-                    let own = advertised.unwrap_or_else(|| reachable(&listen));
-                    (vec![(name.clone(), own)], Some(format!("{error:#}")))
+                    let address = advertised.unwrap_or_else(|| reachable(&listen));
+                    (vec![(name.clone(), address)], Some(format!("{error:#}")))
                 }
                 Err(error) => return Err(error),
             };
@@ -134,11 +134,11 @@ impl Options {
     ) -> Result<Vec<(String, Url)>> {
         let members = self.parse("initial-cluster", members)?;
         let listed = members.as_ref().map(|members| {
-            let own = members
+            let this_member = members
                 .iter()
                 .find(|(other, _)| *other == name)
                 .map(|(_, url)| url.clone());
-            own.with_context(|| {
+            this_member.with_context(|| {
                 format!("--initial-cluster has no member `{name}`: add it, or correct --name")
             })
         });
@@ -216,19 +216,21 @@ impl Options {
         settings.api.advertised_urls = advertised.iter().map(Url::to_string).collect();
         settings.api.listeners = self.listeners(listen)?;
         let consensus = &settings.consensus;
-        let own = settings
+        let listeners = settings
             .api
             .listeners
             .iter()
             .map(|listener| &listener.address);
-        let own: Vec<_> = own
+        let addresses: Vec<_> = listeners
             .chain([&consensus.listen_peers])
             .chain(&consensus.listen_clients)
             .collect();
-        match (0..own.len()).find(|at| own[*at].port() != 0 && own[..*at].contains(&own[*at])) {
+        match (0..addresses.len())
+            .find(|at| addresses[*at].port() != 0 && addresses[..*at].contains(&addresses[*at]))
+        {
             Some(at) => bail!(
                 "the server would listen on {} twice: give each purpose its own port",
-                own[at]
+                addresses[at]
             ),
             None => Ok(()),
         }

@@ -110,7 +110,7 @@ impl DataDirectory {
         let stored = self.identity.load().server;
         let data = settings.data.display();
         let source = &settings.source;
-        let configured = settings.own().ok().and_then(|own| own.id);
+        let configured = settings.this_member().ok().and_then(|member| member.id);
         if self.is_released() {
             let missing = || {
                 format!(
@@ -190,7 +190,7 @@ impl MappingMacro for Origin {
 /// Fails if the directory already holds a server's data or cannot be written, or if the settings are invalid.
 pub async fn create_data_directory(settings: &ConsensusSettings, store: Store) -> Result<()> {
     let constants = Arc::new(defaults::server_constants(settings, None));
-    let server = settings.id_of(settings.own()?);
+    let server = settings.id_of(settings.this_member()?);
     let mut configuration = settings.initial_configuration()?;
     let mut names: Vec<_> = settings
         .initial_cluster

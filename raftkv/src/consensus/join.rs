@@ -62,9 +62,9 @@ impl Lookup {
             .try_send(&(MEMBER + NEWCOMER - self.index), packet);
     }
 
-    /// Asks the member at `other` for its configuration, on behalf of the server at `own`.
-    async fn ask(&self, other: &Address, own: &Address) -> Option<Configuration> {
-        self.send(other.clone(), &(own.to_string().into(), Seq::new()))
+    /// Asks the member at `other` for its configuration, on behalf of the server at `own_address`.
+    async fn ask(&self, other: &Address, own_address: &Address) -> Option<Configuration> {
+        self.send(other.clone(), &(own_address.to_string().into(), Seq::new()))
             .await;
         let (_, answer) = host::timeout(ANSWER_TIMEOUT, self.mailboxes.receive(&NEWCOMER))
             .await
@@ -87,12 +87,12 @@ impl Lookup {
 /// Asks the other servers in `initial_cluster` for the id of the member at this server's address, and enters the
 /// members into the address books of `port`.
 pub(crate) async fn find_id(port: &PeerPort, settings: &ConsensusSettings) -> Result<i64> {
-    let own = &settings.own()?.peers;
+    let own_address = &settings.this_member()?.peers;
     let source = &settings.source;
     let others: Vec<_> = settings
         .initial_cluster
         .iter()
-        .filter(|member| member.peers != *own)
+        .filter(|member| member.peers != *own_address)
         .collect();
     let lookup = Lookup::open(port, NEWCOMER)?;
     let mut deadline = host::now() + SILENCE_TIMEOUT;
@@ -103,24 +103,25 @@ pub(crate) async fn find_id(port: &PeerPort, settings: &ConsensusSettings) -> Re
         if host::now() >= deadline {
             break;
         }
-        let Some(configuration) = lookup.ask(&other.peers, own).await else {
+        let Some(configuration) = lookup.ask(&other.peers, own_address).await else {
             continue;
         };
         let found = configuration
             .members
             .iter()
-            .find(|(_, member)| Details::of(member).peers().as_ref() == Some(own));
+            .find(|(_, member)| Details::of(member).peers().as_ref() == Some(own_address));
         failure = match found {
             Some((id, member)) if member.disk == 0 => {
                 port.update(&configuration);
                 return Ok(id);
             }
             Some((id, _)) => format!(
-                "member {id:x} at {own} has run before, but {} is empty; run `etcdctl member remove {id:x}` and \
+                "member {id:x} at {own_address} has run before, but {} is empty; run \
+                 `etcdctl member remove {id:x}` and \
                  `etcdctl member add`, then start this server again",
                 settings.data.display()
             ),
-            None => format!("it has no member at {own}: run `etcdctl member add` with this peer URL first"),
+            None => format!("it has no member at {own_address}: run `etcdctl member add` with this peer URL first"),
         };
         deadline = deadline.min(host::now() + REFUSAL_TIMEOUT);
         host::sleep(ANSWER_TIMEOUT / 5).await;
@@ -142,12 +143,13 @@ pub(super) async fn configurations(
     Ok(answers)
 }
 
-/// Returns `true` if a member of `configuration` other than `id`, which is at `own`, is running in the same cluster.
+/// Returns `true` if a member of `configuration` other than `id`, which is at `own_address`, is running in the same
+/// cluster.
 pub(super) async fn has_running_peer(
     port: &PeerPort,
     configuration: &Configuration,
     id: i64,
-    own: &Address,
+    own_address: &Address,
 ) -> Result<bool> {
     let lookup = Lookup::open(port, NEWCOMER)?;
     let others = configuration
@@ -160,7 +162,7 @@ pub(super) async fn has_running_peer(
 
     for address in addresses.iter().cycle().take(ATTEMPTS * addresses.len()) {
         if lookup
-            .ask(address, own)
+            .ask(address, own_address)
             .await
             .is_some_and(|theirs| theirs.cluster == configuration.cluster)
         {

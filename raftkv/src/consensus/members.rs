@@ -138,7 +138,7 @@ impl ConsensusSettings {
     }
 
     /// Returns this server's entry in `initial_cluster`.
-    pub(crate) fn own(&self) -> Result<&InitialMember> {
+    pub(crate) fn this_member(&self) -> Result<&InitialMember> {
         self.initial_cluster
             .iter()
             .find(|member| member.name == self.name)

@@ -208,11 +208,11 @@ pub(crate) struct InboxContext {
     pub roll_call: RollCall,
 }
 
-/// Opens the link of server `id`, whose own addresses are in `own`.
+/// Opens the link of server `id`, whose addresses are in `this_member`.
 pub(crate) fn link(
     port: &PeerPort,
     id: i64,
-    own: &InitialMember,
+    this_member: &InitialMember,
     storage: &StorageSettings,
     context: InboxContext,
 ) -> Result<(Inbox, Outbox<Envelope>)> {
@@ -236,12 +236,12 @@ pub(crate) fn link(
         .local([id])
         .peers(&port.peers)
         .open()?;
-    let clients = own
+    let clients = this_member
         .clients
         .as_ref()
         .map(Address::to_string)
         .unwrap_or_default();
-    let addresses = (own.peers.to_string().into(), clients.into());
+    let addresses = (this_member.peers.to_string().into(), clients.into());
     let link = Link {
         mailboxes: mailboxes.clone(),
         peers: port.peers.clone(),

@@ -139,7 +139,7 @@ impl RecoveryGate {
         let is_bound = |now: &Configuration| {
             now.members
                 .get(&identity.server)
-                .is_some_and(|own| own.disk == identity.disk)
+                .is_some_and(|member| member.disk == identity.disk)
         };
 
         let open = async {

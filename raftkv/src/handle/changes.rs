@@ -209,8 +209,8 @@ impl Handle {
             .map_err(|_| ChangeError::TimedOut)?
     }
 
-    /// Keeps this member's record in step with `own`, the details in its settings. Never returns.
-    pub(crate) async fn publish(self, own: Details) {
+    /// Keeps this member's record in step with `configured`, the details in its settings. Never returns.
+    pub(crate) async fn publish(self, configured: Details) {
         let mut settled = self.parts.published.configuration.subscribe();
         loop {
             let configuration = settled.borrow_and_update().clone();
@@ -221,7 +221,7 @@ impl Handle {
                 .and_then(|old| {
                     let follows_file = !old.is_updated && self.port.file.contains_key(&self.id);
                     let peer_urls = if follows_file {
-                        &own.peer_urls
+                        &configured.peer_urls
                     } else {
                         &old.peer_urls
                     }
@@ -230,7 +230,7 @@ impl Handle {
                         peer_urls,
                         is_updated: old.is_updated,
                         is_founder: old.is_founder,
-                        ..own.clone()
+                        ..configured.clone()
                     };
                     (new != old).then_some(new)
                 });

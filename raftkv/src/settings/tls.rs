@@ -253,12 +253,15 @@ impl Files {
 }
 
 /// Returns the configuration with which the `raftkv` program connects to an etcd, presenting the certificate and key in
-/// `own`. It exposes rustls's types, so it is not stable.
+/// `client_files`. It exposes rustls's types, so it is not stable.
 ///
 /// # Errors
 /// Fails if a file cannot be read or is invalid, or if the key does not belong to the certificate.
 #[doc(hidden)]
-pub fn outgoing_tls(authority: &Path, own: Option<(&Path, &Path)>) -> Result<ClientConfig> {
+pub fn outgoing_tls(
+    authority: &Path,
+    client_files: Option<(&Path, &Path)>,
+) -> Result<ClientConfig> {
     let profile = EtcdProfile::default();
     let provider = profile.provider();
     let trusted = certificates(&read(authority)?, authority)?;
@@ -270,7 +273,7 @@ pub fn outgoing_tls(authority: &Path, own: Option<(&Path, &Path)>) -> Result<Cli
         .with_safe_default_protocol_versions()?
         .dangerous()
         .with_custom_certificate_verifier(servers);
-    let Some((certificate, key)) = own else {
+    let Some((certificate, key)) = client_files else {
         return Ok(builder.with_no_client_auth());
     };
 

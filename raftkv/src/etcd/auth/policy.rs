@@ -168,7 +168,11 @@ impl IntervalSet {
 
     /// Returns `true` if the set has every key of `interval`.
     pub(super) fn covers(&self, interval: &Interval) -> bool {
-        let candidates = &self.0[..self.0.partition_point(|own| own.start <= interval.start)];
-        candidates.last().is_some_and(|own| own.end >= interval.end)
+        let candidates = &self.0[..self
+            .0
+            .partition_point(|candidate| candidate.start <= interval.start)];
+        candidates
+            .last()
+            .is_some_and(|candidate| candidate.end >= interval.end)
     }
 }
