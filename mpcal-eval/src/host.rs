@@ -1,4 +1,6 @@
 //! [`Host`], the evaluator's only access to the world outside the specification.
+//!
+//! Operators do no IO of their own, so the checker can record every input on which a result depends.
 
 use mpcal_values::Value;
 

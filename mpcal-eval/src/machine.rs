@@ -2,6 +2,8 @@
 //!
 //! A failed operation stores its [`Error`] in the machine and returns the zero-sized [`Failed`], so that every result
 //! fits in two registers.
+//!
+//! Every loop and recursion calls [`Machine::tick`], which enforces the time and memory limits within one evaluation.
 
 mod arguments;
 mod code;

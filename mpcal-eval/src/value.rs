@@ -3,6 +3,9 @@
 //! A value is a 32-bit [`ValueId`]. Small scalars are stored in the id, and every other value is interned in a
 //! [`Store`]. Two explicit values are therefore equal exactly if their ids are equal, and any value can be the key of a
 //! memo table.
+//!
+//! A symbolic set or a reference to a variable has no such canonical id. It must be forced before it is compared by id
+//! or stored in a collection, or equal values would count as different.
 
 mod comparable;
 mod copy;

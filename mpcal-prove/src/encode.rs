@@ -2,6 +2,8 @@
 //!
 //! The evaluation of a term yields a value and [checks](Check). If the checks hold, the evaluator computes that value
 //! without an error. A term that cannot be encoded yields an opaque value and a *gap*, which stands for its checks.
+//!
+//! Integer overflows and some comparisons of mixed kinds have no check. `docs/proofs.md` lists these limits.
 
 mod actions;
 mod binders;
@@ -175,6 +177,8 @@ impl<'p> Encoder<'p> {
         let Some(reason) = self.cx.rejection.replace(outer_rejection) else {
             return Ok(result.expect("skipped work is rejected"));
         };
+
+        // These checks may be about meaningless values. The gap replaces them, and records that the term may fail.
         self.checks.truncate(start);
         self.add_gap(&reason);
         Err(reason)
@@ -240,6 +244,7 @@ impl<'p> Encoder<'p> {
 
         let mut checks = self.take_checks(start);
         if checks.len() > MAX_CHECKS {
+            // A mixed group would let `--assume-no-failures` assume a check that the evaluator skips.
             checks.sort_by_key(|check| check.strictness);
             let groups = checks.chunk_by(|one, other| one.strictness == other.strictness);
             let combine = |group: &[Check]| Check {

@@ -1,6 +1,7 @@
 //! The proof by induction: obligations, the order in which solvers try them, and the search for counterexamples.
 //!
-//! Only `unsat` for a query of the exact encoding discharges an obligation.
+//! Only `unsat` for a query of the exact encoding discharges an obligation. A bounded encoding is inexact, so its
+//! counterexamples count only after the evaluator has replayed them.
 
 mod cache;
 pub(crate) mod explorer;

@@ -1,6 +1,10 @@
 //! The only module through which generated code refers to the runtime, imported there as `rt`.
 //!
 //! This module is not public API: its names are stable only within one version.
+//!
+//! **Little generic code.** rustc compiles a generic function, and even the body of a plain `async fn`, in each crate
+//! that uses it. Throughout the runtime, setup, shutdown and long-running tasks therefore take trait objects and return
+//! boxed futures. Steps stay generic, for speed.
 
 pub use crate::__builder as builder;
 pub use crate::compat::{model_hash, ModelHash};

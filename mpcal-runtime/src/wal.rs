@@ -330,6 +330,9 @@ impl Wal {
         let nonce = crate::host::unique()?;
         let torn = format2::upgrade(&files, nonce, config)?;
         let mut opened = files.open(nonce, config)?;
+
+        // Recovery truncates the torn tail and removes files. If flushed records are missing, those bytes may be what
+        // is left of them, so refuse the log before anything is removed.
         if let Some(watermark) = &stored_watermark {
             watermark.check(&files, &opened)?;
         }
@@ -341,6 +344,7 @@ impl Wal {
         if found.torn > 0 {
             tracing::warn!(path = %path.display(), bytes = found.torn, "discarded the torn tail of the log");
         }
+
         let inner = Arc::new(WalInner::new(
             found,
             opened.active.header.nonce,
@@ -357,6 +361,9 @@ impl Wal {
         if is_migrated {
             log.rewrite(&inner, config.schema)?;
         }
+
+        // Opening the watermark advances it, and it must never be ahead of the disk. `recover` skips the tail of a
+        // migrated log, so its last records are known to be durable only after `rewrite`.
         if let Some(stored) = stored_watermark {
             log.watermark = Some(WatermarkFile::open(
                 &files,
@@ -550,6 +557,8 @@ impl Wal {
                 .chain(entries)
                 .map(|entry| (&*entry.name, &*entry.change)),
         );
+
+        // One lock covers the position and the bytes, because recovery takes records that are out of order for damage.
         let mut pending = self.0.pending.lock();
         let notify = !pending.is_notified && (notify || !pending.bytes.is_empty());
         pending.is_notified |= notify;

@@ -1,4 +1,9 @@
 //! The forms that bind names to the elements of sets: quantifiers, `CHOOSE`, set comprehensions and functions.
+//!
+//! A function or filter whose construction fails stays symbolic, but only a use for which TLC would not build it may
+//! succeed. Any other use must raise the error, or the checker would accept a specification that TLC rejects.
+//!
+//! The prover's `encode/strictness.rs` relies on which elements these forms evaluate.
 
 use std::sync::Arc;
 

@@ -1,4 +1,6 @@
 //! The analysis that finds the [inputs](Input) of a term, for a memo table that is keyed by their values.
+//!
+//! It must find everything on which the term depends, or give up. The table would ignore a change to any other input.
 
 use std::collections::BTreeSet;
 

@@ -90,6 +90,8 @@ pub(super) fn memoized(
     action: &Action,
     next: Continuation<'_>,
 ) -> Eval<bool> {
+    // An action's key covers only the current state, and a solution includes the whole trail. Both would be wrong after
+    // an earlier conjunct has written a slot.
     if m.skips(site) || !m.state.trail.is_empty() || m.memo.is_tracing {
         return action.run(m, next);
     }
@@ -104,6 +106,7 @@ pub(super) fn memoized(
     if offset == 0 {
         return Ok(false);
     }
+
     let words = offset + 1..offset + 1 + m.memo.outcomes[offset] as usize;
     if is_collecting {
         m.memo.pending.extend_from_slice(&m.memo.outcomes[words]);
@@ -161,9 +164,12 @@ fn record(
 ) -> Eval<u32> {
     let lookup = m.begin(hash);
     let start = m.memo.pending.len();
+
+    // The caller's weight is not in the key, so it must stay out of the solutions. `replay` multiplies it back in.
     let weight = std::mem::replace(&mut m.state.weight, 1);
     let result = action.run(m, &COLLECT);
     m.state.weight = weight;
+
     let offset = result.map(|_| m.memo.store_pending(start));
     if offset.is_ok() || !is_collecting {
         m.memo.pending.truncate(start);

@@ -7,6 +7,8 @@
 //! The first slots belong to the variables, in order. The slot of a split variable is not part of the state: it holds a
 //! reference (a place) to the variable's node. If a value does not have the domain of its node, every slot of the node
 //! holds that value, marked as [unsplit](crate::value::Symbolic::Unsplit). Each value thus has exactly one encoding.
+//!
+//! Any layout can therefore hold any state, and the choice of a layout affects only speed.
 
 use std::ops::Range;
 use std::sync::Arc;

@@ -8,6 +8,9 @@
 //! lookups, and switches itself off for a while if it does not pay.
 //!
 //! An entry stores a 96-bit universal hash of its key, not the key.
+//!
+//! **Every read is recorded.** Any other cache in the machine must also store the reads behind its value, and report
+//! them on a hit. Otherwise the key of an enclosing table would miss a slot.
 
 mod blockers;
 mod by_value;
@@ -97,6 +100,8 @@ const SELECTOR_COUNT: usize = 64;
 const PREDICTION_COUNT: usize = 1024;
 /// The marker for a missing register or key set.
 const UNSEEN: u16 = u16::MAX;
+/// The id of the key set with every register of a state, which [`Machine::state_registers`] creates.
+const ALL_REGISTERS: u16 = 1;
 
 /// The number of entry pairs in a new table.
 const MIN_PAIRS: usize = 16;
@@ -275,6 +280,8 @@ impl MemoTables {
         if self.pending.len() == start {
             return 0;
         }
+
+        // Offset 0 means that the action is disabled, so no list may start there.
         self.outcomes.resize(self.outcomes.len().max(1), 0);
         let offset = self.outcomes.len() as u32;
         self.outcomes.push((self.pending.len() - start) as u32);
@@ -364,6 +371,8 @@ impl Machine {
 
     #[inline(always)]
     fn key_hash(&self, hash: u128, set: &KeySet) -> u128 {
+        // The slot of an unassigned variable holds its current value, so the values alone do not show whether reading
+        // it in the next state would fail.
         let start = hash.wrapping_add(set.salt).wrapping_add(if set.reads_next {
             self.assigned_hash()
         } else {
@@ -380,6 +389,7 @@ impl Machine {
     /// Returns the site's stored result for the current locals and state. On a miss, returns the argument for
     /// [`begin`](Self::begin). The result of an action also depends on the variables that are assigned already.
     pub(crate) fn look_up(&mut self, site: &Site, is_action: bool) -> Result<u32, u128> {
+        // Under a prime, the same code reads other registers.
         let mut hash = if self.state.side == NEXT {
             FACTORS[0]
         } else {
@@ -392,15 +402,20 @@ impl Machine {
         if is_action {
             hash = hash.wrapping_add(self.assigned_hash());
         }
+
         self.work += LOOKUP_WORK;
         let table = &self.memo.tables[site.table];
         let Some(predictor) = &table.predictor else {
             return Err(hash);
         };
+
         let set = &self.memo.key_sets
             [usize::from(predictor.predictions[predictor.locate(hash, &self.state.values).1])];
         let key = self.key_hash(hash, set);
         let result = self.memo.tables[site.table].find(key).ok_or(hash)?;
+
+        // An enclosing site stores its result under the registers that were read. Without these, it would reuse that
+        // result in states that differ only in what this site depends on.
         self.state.reads = self.state.reads.union(set.reads);
         Ok(result)
     }
@@ -426,12 +441,15 @@ impl Machine {
         result: Option<u32>,
         is_action: bool,
     ) {
+        // The reads of a failed evaluation count too, because a caller may catch the error and store a result.
         let reads = self.state.reads;
         self.state.reads = lookup.reads.union(reads);
+
         // A hit would skip the differences from TLC that the callers have yet to record.
         let Some(result) = result.filter(|_| self.withheld == 0) else {
             return;
         };
+
         let work = self.work - lookup.work;
         let set = self.predict(
             site,
@@ -460,6 +478,7 @@ impl Machine {
                     predictions: [0; PREDICTION_COUNT],
                 })
             });
+
         let (selector, _) = predictor.locate(hash, &self.state.values);
         let known = self
             .memo
@@ -482,6 +501,8 @@ impl Machine {
             };
             predictor.selectors[selector] = [register(0), register(1)];
         }
+
+        // The choice of a prediction affects only speed. Widening it to cover `reads` is what makes the entry correct.
         let (_, at) = predictor.locate(hash, &self.state.values);
         let predicted = self.memo.key_sets[usize::from(predictor.predictions[at])].reads;
         if predicted.union(reads) != predicted {
@@ -504,6 +525,8 @@ impl Machine {
         let all = now.union(now.on_side(NEXT));
         self.memo.state_registers = Some(all);
         self.memo.factors = (0..self.state.values.len() as u64).map(factor).collect();
+
+        // These are the first two sets. A new predictor relies on the id 0, and `key_set` on `ALL_REGISTERS`.
         self.key_set(ReadSet::EMPTY);
         self.key_set(all);
         all
@@ -519,12 +542,15 @@ impl Machine {
         if let Some(id) = key_set_ids.get(&reads) {
             return *id;
         }
+
         let Some(id) = u16::try_from(key_sets.len())
             .ok()
             .filter(|id| *id != UNSEEN)
         else {
-            return 1;
+            // A key with too many registers only causes misses.
+            return ALL_REGISTERS;
         };
+
         let all = self
             .state
             .layout
@@ -536,6 +562,9 @@ impl Machine {
         let reads_next = registers
             .iter()
             .any(|register| *register as usize % 2 == NEXT);
+
+        // Without a salt, a register whose value has the id 0 would hash like one that is not in the set. A key without
+        // any input would be 0, which matches an empty entry.
         key_sets.push(KeySet {
             reads,
             registers,

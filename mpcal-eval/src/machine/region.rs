@@ -6,6 +6,9 @@
 //!
 //! A loop may use a region only if its iterations leave values nowhere but in the machine: on the stack, in cells and in
 //! pending solutions. Most loops never allocate enough to start one.
+//!
+//! A new field of [`Machine`] that can keep a young id across iterations must become a root in `update_roots`, or be
+//! cleared in `collect`.
 
 use super::{Eval, Machine};
 use crate::value::{Generation, ValueId};
@@ -133,6 +136,9 @@ impl Machine {
 
     fn collect(&mut self, nursery: Nursery) {
         let young = nursery.generation;
+
+        // New values will reuse the freed ids, so a stale cache entry would match the wrong value. `forget_built`
+        // advances the versions of the state, which also invalidates `selections`.
         self.operations.clear();
         self.spare_states.clear();
         self.state.forget_built();
@@ -140,6 +146,9 @@ impl Machine {
         self.forced_thunks
             .retain(|thunk, _| !young.contains(*thunk));
 
+        // `locals` is neither a root nor a cache. A name from outside the loop was bound before the nursery began, so
+        // its value does not move and is still needed. A name from inside may hold a freed id, but the next iteration
+        // binds it again before reading it.
         let mut roots = Vec::new();
         self.update_roots(nursery, &mut |root| {
             roots.extend(young.contains(root).then_some(root));
@@ -154,6 +163,7 @@ impl Machine {
 
     /// Replaces each id that may keep a young value alive by the result of `update`.
     fn update_roots(&mut self, nursery: Nursery, update: &mut dyn FnMut(ValueId) -> ValueId) {
+        // Unlike a local, a cell from outside the loop can hold a young value, because its first use fills it.
         let cells = self
             .cells
             .iter_mut()

@@ -2,6 +2,9 @@
 //!
 //! The order of the alternatives is a hash of the seed and the path. A generator's state would depend on the
 //! alternatives that memo tables skip.
+//!
+//! A step's path leads to the same state again, which lets a walk be replayed. Sampling stops at the first solution, so
+//! it memoizes only that an action is disabled, and only if no alternative was skipped.
 
 mod penalties;
 

@@ -447,10 +447,13 @@ impl Machine {
         let shape = node.shape;
         let count = node.child_count as usize;
         let first = node.slots.start;
+
+        // Record the reads first, because a cached function depends on the same slots.
         self.state.reads = self.state.reads.union(node.reads.on_side(side));
         if self.state.built[place].0 == self.state.versions[side] {
             return Ok(self.state.built[place].1);
         }
+
         let value = match self.covering(place / 2, side) {
             Some((unsplit, _)) => self.part_of_unsplit(unsplit, place / 2)?,
             None if count == 0 => self.read(first, side),
@@ -600,6 +603,8 @@ impl Machine {
                 .push(std::mem::replace(&mut self.state, saved));
             (result, reads)
         };
+
+        // Both sides of the inner step began as copies of `side`, so all of its reads count as reads of that side.
         self.state.reads = outer.union(reads.on_side(side));
         result
     }

@@ -3,6 +3,9 @@
 //! An operation *notices* a difference without knowing its location. The innermost enclosing term then records it, in
 //! the same way as it locates an error. A difference inside a bundled module, or in a term that is being folded, is
 //! *withheld* instead: it is recorded at the user's call, or when the search evaluates the term.
+//!
+//! A cache must not hide a difference that has yet to be recorded, so the memo tables store nothing while one is
+//! withheld.
 
 use super::{Eval, Machine, Operation};
 use crate::difference::Difference;

@@ -209,6 +209,7 @@ impl<'p> Executor<'_, 'p> {
         let paths = self.dispatch(term, scope, path);
         self.encoder.depth -= 1;
 
+        // Branches that assign nothing differ only in their conditions, so one path with their disjunction covers them.
         let is_guard = !start.is_naming && paths.iter().all(|path| path.assigns_like(&start));
         if !is_guard || paths.len() < 2 {
             return paths;
@@ -406,6 +407,8 @@ impl<'p> Executor<'_, 'p> {
         let guard = self.on(&mut path, term.location, |encoder| {
             encoder.is_unchanged(term, &scope)
         });
+
+        // Dropping a condition that cannot be encoded only adds steps.
         path.with(guard.unwrap_or(true.into()))
     }
 
@@ -453,10 +456,13 @@ impl<'p> Executor<'_, 'p> {
                 continue;
             };
 
+            // Both paths may be enabled at once. Selecting by the guard of one would lose steps of the other.
             let selector = Formula::fresh(Sort::Bool);
             let [one, other] = [&mut path, &mut *known]
                 .map(|branch| Formula::all(branch.guards.split_off(start.guards.len())));
             known.guards.push(selector.select(one, other));
+
+            // A check that only one path has passed may be assumed only when that path is selected.
             let mut added = path.passed.clone();
             added.retain(|check| !known.passed.contains(check));
             for check in known

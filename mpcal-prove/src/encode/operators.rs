@@ -94,11 +94,13 @@ impl<'p> Encoder<'p> {
                 }
                 interval
             }
+            // `cardinality` rejects a set that is not finite by construction, so finiteness needs no check.
             Builtin::Cardinality => cx.cardinality(&self.set(&operands[0], scope)).into(),
 
             Builtin::Tuple => Symbolic::tuple(self.values(operands, scope)),
             Builtin::Apply => {
                 let function = self.function(&operands[0], scope);
+                // Evaluating the key would overwrite these.
                 let entries = self.entry_checks.take().unwrap_or_default();
                 let key = self.value(&operands[1], scope);
                 self.check(
@@ -131,6 +133,9 @@ impl<'p> Encoder<'p> {
             Builtin::Unchanged => self.is_unchanged(&operands[0], scope).into(),
             Builtin::Assert => {
                 let condition = self.truth(&operands[0], scope);
+
+                // The evaluator computes the message even if the condition holds, so its checks are needed although its
+                // value is not. It forces the message only on a failure.
                 self.lazily(|this| this.value(&operands[1], scope));
                 self.check(condition, "the assertion holds");
                 condition.into()
@@ -203,6 +208,8 @@ impl<'p> Encoder<'p> {
 
     fn intersection(&mut self, operands: &'p [Term], scope: &Scope<'p>) -> Set {
         let mut sets = [0, 1].map(|index| self.set(&operands[index], scope));
+
+        // A filter inherits the finiteness of its set, so filter the finite operand if there is one.
         sets.sort_by_key(|set| (!set.is_finite, !set.is_explicit()));
         self.cx.filter(&sets[0], |generator| {
             self.cx.contains(&sets[1], &generator.element)
@@ -243,6 +250,7 @@ impl<'p> Encoder<'p> {
         let zero = Formula::int(0);
         self.check(!divisor.equals(zero), "the divisor is not 0");
 
+        // SMT-LIB's division rounds down only for a positive divisor.
         let negated = (zero - dividend).quotient(zero - divisor);
         let general = zero
             .less_than(divisor)

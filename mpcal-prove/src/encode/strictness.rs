@@ -2,6 +2,8 @@
 //!
 //! The evaluator stops a quantifier at the element that decides it, and builds some collections only on demand. Assuming
 //! a check that it skips would remove real steps. Ignoring a check that it makes is sound, but a proof may need it.
+//!
+//! If `mpcal-eval` learns to skip another evaluation, this module must stop assuming its checks.
 
 use mpcal_eval::spec::{Builtin, Term, TermKind};
 

@@ -1,4 +1,7 @@
 //! [`System`], a specification as formulas over one symbolic state.
+//!
+//! The variables' shapes are a fixed point of symbolic evaluation: they cover the initial states, and every step
+//! preserves them. They therefore need no proof. Only the types of constants are assumed.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -122,6 +125,8 @@ impl<'p> System<'p> {
                 )
             };
             self.state = names.iter().zip(&shapes).map(variable).collect();
+
+            // Only the last round is part of the proof, so the gaps of earlier rounds do not count.
             self.encoder.gaps.truncate(gap_count);
             self.next = self.encoder.relation(Some(&self.state))?;
 

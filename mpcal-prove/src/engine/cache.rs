@@ -56,6 +56,7 @@ impl Cache {
             return false;
         };
 
+        // A truncated file would list too few hypotheses, and so claim a stronger theorem. The checksum rejects it.
         let available: HashSet<_> = hypotheses().map(Formula::digest).collect();
         checksum == fingerprint(&(key + core))
             && core.lines().all(|line| {

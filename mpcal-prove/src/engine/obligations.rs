@@ -290,6 +290,7 @@ impl<'p> Encoding<'p> {
             return Ok(None);
         }
 
+        // A clause that the step leaves unchanged is one of the hypotheses. An initial state may not assume the lemmas.
         let mut seen = HashSet::default();
         let mut claim = self.system.claim(&lemma.term, after)?;
         claim.clauses.retain(|(clause, _)| {
@@ -315,6 +316,7 @@ impl<'p> Encoding<'p> {
     /// Returns the claim that a lemma follows from the others in the same state, apart from those in `excluded`.
     pub(super) fn corollary(&self, index: usize, mut excluded: Vec<usize>) -> Obligation {
         let (lemma, claim) = &self.lemmas[index];
+        // The lemma would otherwise prove itself.
         excluded.push(index);
         Obligation {
             excluded,

@@ -1,4 +1,7 @@
 //! The query for an obligation, in forms that differ in their hypotheses, instances and axioms.
+//!
+//! A form may only drop or weaken assertions, and add true axioms. `unsat` in any form then proves the obligation,
+//! whereas `sat` may be spurious.
 
 use super::obligations::{Encoding, Hypothesis, Obligation};
 use crate::smt::cardinality::directed::Occurrences;

@@ -3,6 +3,8 @@
 //! A constant whose configured value has its type and satisfies the assumptions is covered by construction. Other
 //! entries of a configuration raise a [`Doubt`]: an override of `Nat`, for example, adds behaviours if the model tests
 //! for absence from it. The configured instance itself is then checked, or proved if it is too large.
+//!
+//! If a doubt remains, the report starts with it, because a reader takes "proved" to include the configured instance.
 
 use mpcal_check::Failure;
 use mpcal_compiler::diagnostic::Diagnostic;

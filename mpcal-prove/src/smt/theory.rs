@@ -180,6 +180,9 @@ impl Generalizer {
         } else if is_inner || is_compound_test {
             term.map_operands(|operand| self.template(operand))
         } else {
+            // For other values of this parameter, the template may describe infinitely many tuples, or several where it
+            // should describe one. That is harmless: `axioms` never quantifies over a parameter, but substitutes the
+            // arguments of a call, which gives an instance of the original formula.
             self.values.push(term);
             Formula::parameter(self.values.len() - 1, node.sort)
         };
@@ -311,6 +314,8 @@ impl Theory {
                     continue;
                 }
 
+                // Quantify only over the variables inside the arguments, for all of whose values the caller of
+                // `describe` guarantees the conditions of `meaning`.
                 let call = description.size();
                 let mut bound = call.node().variables.clone();
                 bound.retain(|variable| {

@@ -24,6 +24,7 @@ impl Context {
         }
 
         if set.is_explicit() {
+            // Two generators may produce the same element, which counts only at the first.
             return Formula::count_true(set.generators.iter().enumerate().map(
                 |(index, generator)| {
                     let earlier = set.generators[..index].iter();
@@ -35,6 +36,7 @@ impl Context {
             ));
         }
 
+        // The axioms for sizes are false of an infinite set, and a false axiom could prove anything.
         self.require_finite(set);
         let all = self.characterize(set);
         self.theory

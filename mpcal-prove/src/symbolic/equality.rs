@@ -25,6 +25,7 @@ impl Context {
     }
 
     pub(crate) fn equal(&self, left: &Symbolic, right: &Symbolic) -> Formula {
+        // Two opaque values with the same reason look alike, but may differ.
         if left == right && left.find_opaque().is_none() {
             return true.into();
         }

@@ -16,12 +16,16 @@ impl Context {
         then: &Symbolic,
         otherwise: &Symbolic,
     ) -> Symbolic {
+        // No successful evaluation uses an undefined value. Its source has a check that fails under the branch's
+        // condition, such as "the key or field is in the domain", and that check stays with the encoder. The undefined
+        // entries that `merge_parts` passes here lie outside the domain of their branch.
         if then.is_undefined() {
             return otherwise.clone();
         }
         if otherwise.is_undefined() || condition.is_true() || then.is_same(otherwise) {
             return then.clone();
         }
+
         if condition.is_false() || otherwise.as_opaque().is_some() {
             return otherwise.clone();
         }
@@ -54,6 +58,7 @@ impl Context {
                 handle: handles.map(|(one, other)| condition.select(one, other)),
             });
         }
+
         for other in otherwise
             .0
             .iter()

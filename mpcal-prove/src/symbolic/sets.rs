@@ -272,6 +272,7 @@ impl Context {
             let selector = Formula::fresh(Sort::Bool);
             Generator {
                 variables: [&one.variables[..], &other.variables, &[selector]].concat(),
+                // Fixing the unused variables keeps the number of satisfying tuples finite for a finite set.
                 condition: selector.select(
                     one.condition & other.is_idle(),
                     other.condition & one.is_idle(),

@@ -12,6 +12,9 @@
 //!
 //! **Consensus.** If other replicas decide on the commit, the section reserves its cells and logs its intention before
 //! it sends the proposal. The reservation keeps its reads valid until the decision arrives.
+//!
+//! **Errors.** A section's error is reported only if its reads are still valid. Otherwise the section runs again,
+//! because the step might succeed in the current state.
 
 mod commit;
 
@@ -275,9 +278,14 @@ impl Footprint {
     fn revalidate(&mut self) -> bool {
         let new = std::mem::replace(&mut self.checked_count, self.order.len());
         let again = std::mem::take(&mut self.has_reaccessed);
+
+        // One access to one cell has no other read to disagree with. If it is stale, the commit finds out.
         if self.order.len() == 1 && !again {
             return true;
         }
+
+        // Read the count before checking the cells. A commit that starts during the checks then changes the count for
+        // the next call, even if its cell has already passed this one.
         let many = self.order.len() > LINEAR_SCAN_LIMIT;
         let commits = if many { commit_count() } else { 0 };
         let from = if many && commits == self.commit_count {
@@ -286,6 +294,9 @@ impl Footprint {
             0
         };
         self.commit_count = commits;
+
+        // A commit that is being applied may have changed one cell but not yet the version of another, so wait for it
+        // before comparing.
         self.order[from..]
             .iter()
             .all(|at| self.headers[*at].spin_until_applied() && self.is_unchanged(*at))
@@ -337,9 +348,13 @@ impl Footprint {
                     .for_each(|at| self.entries[*at].depends(&barrier));
             }
         }
+
+        // The preconditions held when the section reserved its cells, and no other section can commit to those since.
+        // The proposal may also have been sent, so a local condition must no longer abort the section.
         if !self.reserved.is_empty() {
             return self.poll_decision(cx);
         }
+
         let mut pending = false;
         if wal::in_use() {
             self.encode()?;
@@ -359,6 +374,7 @@ impl Footprint {
         if pending {
             return Poll::Pending;
         }
+
         if self.decision() == Decision::Here {
             return Poll::Ready(Ok(()));
         }
@@ -383,6 +399,7 @@ impl Footprint {
         if self.id == 0 {
             self.id = NEXT.fetch_add(1, Ordering::Relaxed);
         }
+
         self.sort();
         let mut locks = CommitLocks::new();
         if !take_commit_locks(&mut locks, &self.headers, &self.order, &self.held_locks) {
@@ -393,6 +410,7 @@ impl Footprint {
         {
             return Err(Abort::Conflict);
         }
+
         self.intended = intend(&mut self.entries, &self.order)?;
         let local = self
             .order
@@ -488,6 +506,7 @@ impl Footprint {
     /// panic during validation, nothing is committed. After a later panic, all other cells are committed.
     pub(crate) fn commit(&mut self, marks: &mut FlushBarrier) -> StepResult<()> {
         self.deferred_notify.notify();
+
         // For a small section, taking the locks is cheaper than checking whether it is read-only.
         if self.order.len() > LINEAR_SCAN_LIMIT {
             if let Some(still_holds) = self.validate_read_only() {
@@ -498,7 +517,10 @@ impl Footprint {
                 };
             }
         }
+
         self.sort();
+        // A decided section must commit. With locks held in advance, `take_commit_locks` could report a conflict
+        // instead of waiting.
         if self.is_decided {
             self.release();
         }
@@ -506,6 +528,8 @@ impl Footprint {
         if !take_commit_locks(&mut gates, &self.headers, &self.order, &self.held_locks) {
             return Err(Abort::Conflict);
         }
+
+        // `reserve` has validated a decided section, and this node cannot undo what the replicas have committed.
         let may_commit = || {
             !is_reserved(&self.headers, &self.order, self.id)
                 && validate_all(&self.entries, &self.order)
@@ -513,6 +537,7 @@ impl Footprint {
         if !self.is_decided && !catch_panic(may_commit)? {
             return Err(Abort::Conflict);
         }
+
         let applied = {
             let _applying = ApplyGuard::start(&self.headers, &self.order);
             let untold = self.expects_idle.then_some(&mut self.deferred_notify);
@@ -558,12 +583,15 @@ impl Footprint {
     #[cold]
     fn commit_reads(&mut self, barrier: &mut FlushBarrier) -> StepResult<()> {
         self.release();
+
+        // The values may come from commits that are not on disk yet, and the archetype's later output may reveal them.
         if wal::in_use() {
             self.order
                 .iter()
                 .for_each(|at| barrier.merge(&self.headers[*at].barrier.lock()));
             barrier.prune();
         }
+
         let notified = for_each_catching(&self.order, |at| self.entries[at].committed());
         self.clear();
         Ok(notified?)

@@ -7,6 +7,9 @@
 //! Each visit diffs the set against the version of the previous visit, which shares most of its storage. A visit thus
 //! costs logarithmic time for each change and wake-up. The diff also undoes the changes of an aborted attempt, so a
 //! ready set needs no rollback.
+//!
+//! The test comes from the compiler's `middle/blockers.rs`. If it used an input whose changes wake nothing, an enabled
+//! element could stay parked forever.
 
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};

@@ -75,9 +75,12 @@ pub(super) async fn compact(
     let result = write_snapshot(inner, files, header, keep_going).await;
     let snapshot_length =
         result.inspect_err(|_| drop(files.disk.remove(&files.temporary_path())))?;
+
     files.disk.rename(&files.temporary_path(), files.first())?;
     check_cancelled(keep_going)?;
     host::pause().await;
+
+    // Until the rename is durable, a crash can bring back the old first file, which needs its segments.
     files.sync()?;
     files.remove_until(header.number, keep_going)?;
     Ok(snapshot_length)
@@ -115,6 +118,7 @@ async fn write_snapshot(
         failed: None,
         keep_going,
     };
+
     let mut until = header.after;
     for name in inner.catalog.all_names() {
         inner.catalog.load(&name)?;
@@ -150,6 +154,7 @@ async fn write_snapshot(
         }
         snapshot.failed.take().map_or(Ok(()), Err)?;
     }
+
     snapshot.write()?;
     let SnapshotWriter {
         mut file,
@@ -171,6 +176,8 @@ async fn write_snapshot(
     check_cancelled(keep_going)?;
     file.sync()?;
     check_cancelled(keep_going)?;
+
+    // The captured values may include commits whose other writes are still only in the buffer.
     let is_flushed = inner.wait_flushed(until).await;
     check_cancelled(&mut || is_flushed && keep_going())?;
     Ok(snapshot_length)

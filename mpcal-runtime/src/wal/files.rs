@@ -193,11 +193,13 @@ impl LogFiles {
                     other.display()
                 )));
             }
+
             // The directory may be new too. Syncing it first ensures that a crash cannot lose the directory of an
             // existing log.
             self.disk
                 .sync_ancestors(self.directory())
                 .map_err(with_path(self.directory()))?;
+
             // The rename makes the creation atomic: a crash leaves a complete file or none.
             let active = self.create(
                 &self.temporary_path(),
@@ -220,6 +222,7 @@ impl LogFiles {
                 is_migrated: false,
             });
         }
+
         let mut obsolete = vec![self.temporary_path()];
         let mut parts = self.parts(&numbers, config, &mut obsolete)?;
         let mut contents = LogContents::default();
@@ -241,8 +244,11 @@ impl LogFiles {
                 .map_err(with_path(path))?;
             bytes_since_snapshot += end - FILE_HEADER_LEN as u64 - header.snapshot_length;
         }
+
         let first = &parts[0];
         let last = &parts[parts.len() - 1];
+        // The resources were captured at different positions, and are consistent only once the records up to the last
+        // of those positions are replayed.
         if contents.last < first.header.until {
             // The records that follow a snapshot are in the next segment.
             let path = if parts.len() == 1 {
@@ -255,6 +261,7 @@ impl LogFiles {
                 contents.last, first.header.until
             ))));
         }
+
         contents
             .migrate(first.header.schema, config)
             .map_err(with_path(&first.path))?;
@@ -286,6 +293,8 @@ impl LogFiles {
         let mut next = parts[0].header.number + 1;
         for (n, number) in numbers.iter().enumerate() {
             let path = self.segment_path(*number);
+
+            // A segment's header is synced before the next segment is created, so only the last can be half created.
             let is_last = n + 1 == numbers.len();
             if *number < next
                 || (is_last && SegmentReader::reader(&*self.disk, &path)?.is_half_created()?)
@@ -293,6 +302,7 @@ impl LogFiles {
                 obsolete.push(path);
                 continue;
             }
+
             if *number != next {
                 let problem = format!(
                     "this segment of the log is missing, or {} is an old copy",

@@ -209,9 +209,13 @@ impl LogContents {
         self.last = header.after;
         let end = loop {
             let at = reader.at;
+
+            // The following segment holds every record after `next`. Here, only preallocated zeros can remain, or a
+            // tail that recovery has copied to that segment and that must not be applied twice.
             if at == reader.length || (at >= snapshot_end && next == Some(self.last)) {
                 break at;
             }
+
             match reader.record(header.nonce)? {
                 Ok((head, total_length)) if at < snapshot_end || head.position == self.last + 1 => {
                     let record = reader.peek(total_length)?;
@@ -231,6 +235,8 @@ impl LogContents {
                     reader.skip(total_length);
                 }
                 Err(RecordFault::Torn) if at >= snapshot_end => {
+                    // Damage can look like a torn write. If a later record reports this one as flushed, it may have
+                    // been acknowledged, and must not be discarded.
                     let (end, was_flushed) = reader.scan_tail(header.nonce, self.last)?;
                     if was_flushed {
                         return Err(damaged(format!("the record at byte {at} is corrupt")));
@@ -243,6 +249,8 @@ impl LogContents {
                 }
             }
         };
+
+        // A segment starts only after the records before it are flushed, so no crash explains a gap.
         if next.is_some_and(|next| next != self.last) {
             return Err(damaged(format!("the record at byte {end} is corrupt")));
         }

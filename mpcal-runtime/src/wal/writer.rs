@@ -59,6 +59,9 @@ impl WalWriter {
         append(&mut *self.storage, &self.bytes).await?;
         host::pause().await;
         self.flush(log, last, start)?;
+
+        // A compaction starts a segment after the flushed position. The marker has the next position, so it must go
+        // into that segment.
         self.storage.compact(log)?;
         append(&mut *self.storage, &log.flush_marker()).await
     }
@@ -78,6 +81,7 @@ impl WalWriter {
         self.flushes.record(took);
         self.is_quick = took <= MAX_INLINE_FLUSH;
 
+        // Publishing the position releases output, so the watermark must cover it first.
         self.storage.record_flush(last)?;
         log.flushed.store(last, Ordering::Release);
         host::current().inspect(|host| {
@@ -202,6 +206,8 @@ impl WalInner {
         if writer.bytes.capacity() > RETAINED_CAPACITY {
             writer.bytes = Vec::new();
         }
+
+        // No thread may write after a failure. A second fsync could succeed without the pages that the first has lost.
         if let Err(error) = result {
             self.fail(&error);
         }

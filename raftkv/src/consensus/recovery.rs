@@ -130,6 +130,8 @@ impl RecoveryGate {
 
     /// Opens the gate as soon as the `published` state of the server with the given identity is current.
     pub(crate) async fn open_when_current(self, published: Published, identity: Identity) {
+        // Compare terms first. A new leader may have replaced the required entry with a shorter log, which need never
+        // reach that index.
         let is_applied = |now: &Progress| {
             EntryId {
                 term: now.applied_term,

@@ -56,6 +56,8 @@ impl Machine {
 
     /// Makes the current reads the blocker of `site`, unless they are too many or not exactly known.
     fn record_blocker(&mut self, site: &Site) {
+        // An early return keeps the previous blocker. It says only that the arm is disabled under its own values, which
+        // stays true until values are renumbered, and that clears all blockers.
         if self.state.layout.slot_count > Layout::MAX_EXACT_SLOTS {
             return;
         }
@@ -65,6 +67,8 @@ impl Machine {
             *value = self.locals[*local as usize];
         }
 
+        // The arm began with an empty trail, so each slot that it has read in the next state was either its own write
+        // or a copy of the current state.
         let mut blocker = Blocker {
             locals,
             reads: self

@@ -184,6 +184,7 @@ impl Machine {
 
     #[inline(always)]
     fn is_self_contained(&self, value: ValueId) -> bool {
+        // A place or a closure may read the state later, so its id does not determine its value.
         !value.is_lazy() && !self.store.has_nested_closures
     }
 

@@ -164,10 +164,13 @@ pub(super) fn apply(
     if !wal::in_use() {
         return for_each_catching(touched, |at| entries[at].commit());
     }
+
     // The section may have read values from commits that are not on disk yet.
     touched
         .iter()
         .for_each(|at| marks.merge(&entries[*at].core().barrier.lock()));
+
+    // Each log gets a single record, so that a crash keeps all of the changes in that log or none.
     let mut records: Vec<(Wal, Vec<wal::Entry>)> = Vec::new();
     let is_decided = !intended.is_empty();
     let staged = touched
@@ -182,6 +185,8 @@ pub(super) fn apply(
             None => records.push((log, vec![entry])),
         }
     }
+
+    // Append before any cell changes: whatever the cells send or publish must carry this record's position.
     match (&records[..], deferred_notify) {
         ([(log, entries)], Some(deferred_notify)) => {
             let position;
@@ -193,6 +198,7 @@ pub(super) fn apply(
             .for_each(|(log, entries)| marks.add(log, log.append(entries))),
     }
     marks.prune();
+
     for_each_catching(touched, |at| {
         let e = &mut entries[at];
         let before = e.core().version();

@@ -50,18 +50,22 @@ impl Contents {
         if new.index > old.index && new.from == new.index && constants.keep > 0 {
             return None;
         }
+
         let start =
             |snapshot: &Snapshot| (snapshot.term, snapshot.end, snapshot.configuration.clone());
         let expected = match new.from == old.from {
             true => start(old),
             false => start(&constants.behind(old.clone(), &self.log, new.from).ok()?),
         };
+
+        // An edit can keep only the entries that directly follow its `from`. Otherwise it stores the whole new log.
         let (dropped, kept) = self.log.retained_in(&later.log);
         let kept = if dropped as i64 == new.from - old.from {
             kept
         } else {
             0
         };
+
         // A first snapshot can have the same position as no snapshot, but another state machine.
         let is_derived = expected == start(new) && (new.index > 0 || new.machine == old.machine);
         let position = (new.index, new.from, constants.sessions);
@@ -147,6 +151,9 @@ impl StoredLog {
         {
             let snapshot = &mut self.snapshot;
             let log = &mut self.log;
+
+            // Apply the entries before the edit drops them, and with the `Sessions` of that time. With another value,
+            // recovery could derive a different state machine.
             if *index > snapshot.index {
                 let constants = Constants {
                     sessions: *sessions,
@@ -160,6 +167,7 @@ impl StoredLog {
                 }
                 (snapshot.machine, snapshot.index) = (machine, *index);
             }
+
             if *from != snapshot.from || *kept != log.len() as i64 {
                 let retained = constants.entries(snapshot, log, from + 1, from + kept)?;
                 *snapshot = constants.behind(snapshot.clone(), log, *from)?;

@@ -3,6 +3,8 @@
 //! The standard links of a model let a read choose its sender. If a step rejects the first message, the real inbox must
 //! offer the other senders' messages too, or the process would block where the model does not. A section receives
 //! selectively only after an ordinary attempt has blocked, so other reads pay nothing for it.
+//!
+//! Plain `Mailboxes` stay first in, first out, like the mapping macro that they stand for.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

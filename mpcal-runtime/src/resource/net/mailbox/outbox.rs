@@ -2,6 +2,9 @@
 //!
 //! An [`Outbox`] numbers its messages and sends them within the receiver's sliding window. Unless delivery is relaxed,
 //! the outbox keeps each message for retransmission until it is acknowledged.
+//!
+//! A reliable message that is too large for its receiver waits here, because a durable step that failed would fail
+//! again after each restart. Only hand-wired mailboxes with a configured limit fail the step.
 
 mod draining;
 mod messages;
