@@ -1,5 +1,7 @@
 //! Nodes and clusters whose resources are generated from the model.
 //!
+//! This is the usual way to run a model. To wire every resource yourself, use [`Node`].
+//!
 //! A model that imports standard mapping macros or has `@durable` annotations generates a function `deployment()`. Its
 //! result dereferences to a [`Deployment`], and has a typed method for each binding that the program may supply:
 //!

@@ -1,11 +1,11 @@
 //! The runtime library for Rust code that is generated from Modular PlusCal.
 //!
+//! * [`deploy`]: nodes and clusters whose resources are generated from the model. Start here to run a model.
 //! * [`value`]: TLA+ values, statically or dynamically typed, with the same semantics as in TLC.
 //! * [`MappingMacro`]: the trait that a resource implements so that it can be bound to a `ref` parameter.
 //! * [`Section`]: the transaction handle of the critical section that is being attempted.
 //! * [`DurableCell`]: the trait through which the state of a custom resource survives a crash.
-//! * [`Node`]: a group of archetypes that run on tokio until they finish or are stopped.
-//! * [`deploy`]: nodes and clusters whose resources are generated from the model.
+//! * [`Node`]: a group of archetypes that run on tokio, for programs that wire every resource themselves.
 //! * [`resource`]: built-in resources, such as mailboxes, timers and durable variables.
 //! * [`standard`]: the marker traits and resources of the standard mapping macros.
 //! * [`wal`]: the write-ahead log that makes resources durable.
@@ -72,7 +72,7 @@ pub use crate::exec::node::{ConfigError, NodeConfig};
 /// patch version.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// Includes the Rust code that `mpcal_build::build` generated for the model with the given name.
+/// Includes the Rust code that `mpcal_build::compile` generated for the model with the given name.
 ///
 /// ```ignore
 /// mod locksvc {

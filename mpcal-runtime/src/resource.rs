@@ -7,6 +7,7 @@
 //! | --- | --- |
 //! | Variables in memory | [`Shared`] |
 //! | Variables on disk | [`Durable`], [`DurableLog`], [`Files`] |
+//! | A log on several nodes, the usual way to replicate state | `ReplicatedLog` in the crate `mpcal-raft` |
 //! | Variables on several nodes | [`Replicated`] (Paxos), [`Replica`] (CRDTs) |
 //! | Channels within a process | [`input()`], [`output()`], [`link()`], [`seam()`], [`Client`] |
 //! | Network | [`Mailboxes`], [`FailureDetector`], and their address book, [`Peers`] |

@@ -196,6 +196,9 @@ impl Storage for File {
 
 /// A write-ahead log, which stores the state of a node's durable resources. Clones refer to the same log.
 ///
+/// A [generated node](crate::deploy) opens its log itself. Elsewhere, use
+/// [`open_with_watermark`](Self::open_with_watermark).
+///
 /// # Examples
 ///
 /// ```
@@ -205,7 +208,7 @@ impl Storage for File {
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() -> std::io::Result<()> {
 /// # let directory = tempfile::tempdir()?;
-/// let wal = Wal::open(directory.path().join("node.wal"), &WalConfig::default())?;
+/// let wal = Wal::open_with_watermark(directory.path().join("node.wal"), &WalConfig::default())?;
 /// let term = Durable::new(&wal, "term", 0_i64)?;
 /// assert_eq!(term.load(), 0);
 /// assert!(wal.unclaimed().is_empty());
@@ -286,6 +289,9 @@ struct WriteBuffer {
 
 impl Wal {
     /// Opens the log at `path`, or creates an empty one. The log's other files are placed in the same directory.
+    ///
+    /// Prefer [`open_with_watermark`](Self::open_with_watermark). This method can take a deleted, truncated or outdated
+    /// log for a valid one, so it is right only for disposable data, such as that of a test or a cache.
     ///
     /// Each recovered value is kept until a resource is opened with its name.
     ///

@@ -76,6 +76,9 @@ impl StopHandle {
 
 /// A group of archetypes that run concurrently, each in its own tokio task.
 ///
+/// Most programs should run a [generated node](crate::deploy) instead, which opens the model's links, timers and log
+/// for them. Use `Node` if the model generates no `deployment()`, or to wire every resource yourself, as raftkv does.
+///
 /// The node runs until all archetypes terminate. If one fails, the node stops the others. Dropping the node cancels its
 /// archetypes, so keep it alive for as long as they should run.
 ///

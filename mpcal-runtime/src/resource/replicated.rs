@@ -100,6 +100,8 @@ impl Default for ReplicatedConfig {
 /// One node's replica of a group of variables that are replicated together with Paxos. The replicas on all the nodes
 /// are called the *members* of the set.
 ///
+/// [`Replicated`] says when to prefer a replicated log.
+///
 /// A critical section can update several variables of the same set atomically. Clones refer to the same replica.
 pub struct ReplicatedSet<K: Data>(Arc<SetCell<K>>);
 
@@ -309,6 +311,10 @@ impl<K: Data> ReplicatedSet<K> {
 }
 
 /// A variable that is replicated with Paxos and remains available while a majority of its nodes is up.
+///
+/// To replicate a service's state, prefer the mapping macro `ReplicatedLog` of the crate `mpcal-raft`: every process
+/// reads the same durable sequence of entries. Use `Replicated` if one step must read and write a variable that several
+/// nodes share. Each such step waits for a majority.
 ///
 /// Critical sections that use the variable are strictly serializable across all nodes. Clones share the same variable.
 ///

@@ -382,6 +382,8 @@ impl<K: Data> NodeConfig<K> {
     /// Opens the configured write-ahead log. If your program can also run without a log, check that [`log`](Self::log)
     /// is `Some` before calling this method.
     ///
+    /// The log has no watermark. To detect lost records, call [`Wal::open_with_watermark`] instead.
+    ///
     /// # Errors
     /// Fails if the configuration names no log, or if [`Wal::open`] fails.
     pub fn open_log(&self, config: &WalConfig) -> io::Result<Wal> {
