@@ -69,10 +69,24 @@ pub fn mpcal(input: TokenStream) -> TokenStream {
     argument
         .expand()
         .unwrap_or_else(|error| {
-            let report = format!("\n{error}");
+            let report = with_headline(&error.to_string());
             quote!(::core::compile_error!(#report);)
         })
         .into()
+}
+
+/// Puts the message of the first error above `report`, because editors and `--message-format short` show only one line.
+fn with_headline(report: &str) -> String {
+    const HEADLINE: &str = "the model does not compile";
+
+    let first_error = report
+        .lines()
+        .find_map(|line| line.strip_prefix("error")?.split_once(": "));
+    match first_error {
+        Some((_, message)) if report.lines().count() == 1 => format!("{HEADLINE}: {message}"),
+        Some((_, message)) => format!("{HEADLINE}: {message}\n{report}"),
+        None => format!("{HEADLINE}\n{report}"),
+    }
 }
 
 impl MacroInput {
