@@ -56,8 +56,7 @@ pub fn build(path: impl AsRef<Path>) {
 ///
 /// ```no_run
 /// fn main() -> Result<(), mpcal_build::Error> {
-///     mpcal_build::compile("lock.tla")?;
-///     mpcal_build::compile("queue.tla")
+///     mpcal_build::compile("counter.tla")
 /// }
 /// ```
 pub fn compile(path: impl AsRef<Path>) -> Result<(), Error> {

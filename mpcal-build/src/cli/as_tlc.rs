@@ -45,9 +45,7 @@ use crate::{destinations, Config};
 /// for example through a symbolic link. If it is called `java`, it passes every command but TLC to the real Java. A flag
 /// that cannot affect the result is ignored, and one that is not implemented is an error. `as-tlc -help` lists the flags.
 ///
-/// Exits with TLC's codes: 10 for a false assumption or postcondition, 11 for a deadlock, 12 for a violated invariant,
-/// 13 for a violated property, 14 for a failed assertion, 75, 76 or 255 for an evaluation error, 150 for an error in
-/// a module and 151 for an error in the configuration.
+/// Exits with TLC's codes, such as 12 for a violated invariant. `docs/plain-tla.md` lists them.
 #[derive(clap::Args)]
 #[command(after_help = "\
 Examples:

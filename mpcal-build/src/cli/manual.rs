@@ -13,7 +13,10 @@ use super::{report, Cli, Exit, MessageFormat};
 #[derive(clap::Args)]
 #[command(after_help = "\
 Examples:
+  mkdir -p ~/.local/share/bash-completion/completions
   mpcal-build completions bash > ~/.local/share/bash-completion/completions/mpcal-build
+
+  mkdir -p ~/.config/fish/completions
   mpcal-build completions fish > ~/.config/fish/completions/mpcal-build.fish")]
 pub(super) struct Completions {
     /// The shell to generate the script for.

@@ -26,7 +26,8 @@ Examples:
   # Update the translation after every save
   mpcal-build tla --watch lock.tla
 
-  # Write the translation to LockSystem.tla, which extends the module lock
+  # Write the translation to LockSystem.tla, which extends the module lock. First move the
+  # properties that read variables into the block's `define` section
   mpcal-build tla --separate LockSystem lock.tla")]
 pub(super) struct Tla {
     /// The models to translate.

@@ -35,6 +35,7 @@ use crate::Config;
 #[command(after_help = "\
 Examples:
   # Record step logs in the directory run, then validate them
+  mkdir -p run
   MPCAL_STEP_LOG=run cargo run
   mpcal-build trace check lock.tla run
 
@@ -51,6 +52,7 @@ Examples:
   mpcal-build trace tla --directory tlc lock.tla run
 
   # Record blocked attempts too, and print them to see what each process waits for
+  mkdir -p run
   MPCAL_STEP_LOG_REFUSALS=1 MPCAL_STEP_LOG=run cargo run
   mpcal-build trace show run
 

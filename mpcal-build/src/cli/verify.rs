@@ -95,6 +95,7 @@ Examples:
   mpcal-build verify --html lock.html lock.tla
 
   # Save a counterexample for a trace viewer, and as a regression test
+  mkdir -p tests
   mpcal-build verify --itf trace.itf.json --test tests/found.rs lock.tla
 
   # Run the second process of a search on the machines in hosts.txt

@@ -1,6 +1,17 @@
 //! The state of `explore`: the model, the steps that the user has taken, and the operations that the page calls.
 //!
-//! `docs/runs.md` specifies the operations. The files are checked for changes whenever the page polls.
+//! The page posts JSON to `/api`. The document's field `live` has a `revision`, the enabled steps as `choices`, and the
+//! number of unlisted ones as `moreChoices`. After a save, it has `diagnostics` or a `notice`.
+//!
+//! | `op` | other fields | answer |
+//! | --- | --- | --- |
+//! | `take` | `revision`, `choice` | the new document |
+//! | `back` | `revision`, and the last `step` to keep, or -1 for none | the new document |
+//! | `poll` | `revision` | the document if its revision differs, and otherwise `{"unchanged": true}` |
+//! | `evaluate` | `step`, `expression` | `{"value": …}` or `{"error": …}` |
+//!
+//! A refusal has a status of 400 or above and `{"error": …}`; 409 means an outdated revision.
+//! The files are checked for changes whenever the page polls.
 
 use mpcal_check::State;
 use mpcal_view::{Document, Json, Live};
@@ -220,7 +231,7 @@ fn repeat(walk: &mut Walk, taken: &Taken) -> bool {
         choice
             .components
             .iter()
-            .filter(|own| taken.state.components.contains(own))
+            .filter(|component| taken.state.components.contains(component))
             .count()
     };
     let best = candidates

@@ -24,9 +24,9 @@ use super::read;
 #[derive(clap::Args)]
 #[command(after_help = "\
 Example:
-  # Collect the logs of 20 runs, then validate those of run 7
+  # In the checkout, collect the logs of 20 runs, then validate those of run 7
   mpcal-build trace harvest -n 20 -- cargo run -p dqueue -- --items 5
-  mpcal-build trace check dqueue.tla harvest/7")]
+  mpcal-build trace check examples/dqueue/dqueue.tla harvest/7")]
 pub(super) struct Harvest {
     /// The number of times to run the command.
     #[arg(short = 'n', long, value_name = "N", default_value_t = 20)]

@@ -56,7 +56,7 @@ fn one_body(body: &[Stmt], procedure: bool, out: &mut Diagnostics) {
                         format!("label `{}` is defined twice", label.name),
                     )
                     .and(first, "first defined here")
-                    .help("a macro with a label can be used once per body; rename one of them"),
+                    .help("rename one of them"),
                 );
             }
         }
