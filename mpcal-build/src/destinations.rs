@@ -68,9 +68,11 @@ pub(crate) fn add_input(path: &Path) -> io::Result<()> {
 /// Registers the file of an output flag. Fails if it is an input or the file of another flag.
 pub(crate) fn add_output(path: &Path) -> io::Result<()> {
     // In `--dump *.tla`, the first model takes the place of the output, and is never read.
-    let is_source = path
-        .extension()
-        .is_some_and(|own| ["tla", "cfg", "steps"].iter().any(|source| own == *source));
+    let is_source = path.extension().is_some_and(|extension| {
+        ["tla", "cfg", "steps"]
+            .iter()
+            .any(|source| extension == *source)
+    });
     if is_source && path.exists() {
         return Err(io::Error::other(
             "an output must not replace a model or a step log; name another file",

@@ -146,7 +146,7 @@ impl Prove {
         let has_errors = proof
             .diagnostics
             .iter()
-            .any(|own| own.severity == Severity::Error);
+            .any(|diagnostic| diagnostic.severity == Severity::Error);
         Ok(if limits::is_interrupted() {
             Exit::Interrupted
         } else if proof.verdict == Verdict::Proved && !has_errors {
@@ -200,14 +200,14 @@ fn compile(
     options: &Options,
 ) -> SpecCompilation {
     let compile = |configuration| {
-        let own = options.for_compiler(configuration);
+        let compiler_options = options.for_compiler(configuration);
         let mut config = config.clone();
-        config.scenario.clone_from(&own.scenario);
-        config.spec_compilation_with(source.clone(), own)
+        config.scenario.clone_from(&compiler_options.scenario);
+        config.spec_compilation_with(source.clone(), compiler_options)
     };
     configuration.map_or_else(
         || route::with_default_behaviour(&compile),
-        |own| compile(own.clone()),
+        |configuration| compile(configuration.clone()),
     )
 }
 

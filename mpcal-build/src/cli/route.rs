@@ -306,7 +306,7 @@ pub(super) fn with_default_behaviour(
     let compile = |entries| compile(Source::new("the default configuration", entries));
     let bare = compile("");
     let lacks_behaviour =
-        |own: &Diagnostic| own.message == "the configuration names no specification";
+        |diagnostic: &Diagnostic| diagnostic.message == "the configuration names no specification";
     if !bare.diagnostics().iter().any(lacks_behaviour) {
         return bare;
     }

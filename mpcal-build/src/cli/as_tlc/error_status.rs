@@ -92,8 +92,10 @@ fn is_raised_by_module(system: &Specification, failure: &Failure) -> bool {
             Add | Subtract | Multiply | Divide | Modulo | Power | Negate | Interval,
             _,
         )) => !message.contains("expected an integer"),
-        Some(TermKind::Builtin(builtin, _)) => operators().any(|own| {
-            own.builtin == *builtin && own.is_override && !PLAIN_OPERATORS.contains(&own.name)
+        Some(TermKind::Builtin(builtin, _)) => operators().any(|operator| {
+            operator.builtin == *builtin
+                && operator.is_override
+                && !PLAIN_OPERATORS.contains(&operator.name)
         }),
         _ => false,
     }

@@ -37,7 +37,7 @@ pub(super) fn delegate(arguments: &[String]) -> Option<ExitCode> {
 
 /// Returns the first `java` in `JAVA_HOME` or `PATH` that is not this executable.
 fn real_java() -> Option<PathBuf> {
-    let own = env::current_exe().ok()?;
+    let launcher = env::current_exe().ok()?;
     let home = env::var_os("JAVA_HOME").map(|home| PathBuf::from(home).join("bin"));
     let path = env::var_os("PATH").unwrap_or_default();
 
@@ -51,7 +51,8 @@ fn real_java() -> Option<PathBuf> {
             .with_extension(env::consts::EXE_EXTENSION)
     });
     candidates.find(|java| {
-        java.is_file() && same_file::is_same_file(java, &own).is_ok_and(|is_own| !is_own)
+        java.is_file()
+            && same_file::is_same_file(java, &launcher).is_ok_and(|is_launcher| !is_launcher)
     })
 }
 

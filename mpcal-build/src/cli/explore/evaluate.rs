@@ -86,7 +86,7 @@ impl Scope {
             let errors = compilation
                 .diagnostics()
                 .into_iter()
-                .filter(|own| own.severity == Severity::Error);
+                .filter(|diagnostic| diagnostic.severity == Severity::Error);
             return Err(errors
                 .map(|error| reword(&error.message))
                 .collect::<Vec<_>>()
@@ -142,7 +142,7 @@ fn single_state(spec: &Spec, wanted: &Term, state: &[(String, Value)]) -> Spec {
     let values = spec.variables.iter().map(|name| {
         let known = state
             .iter()
-            .find(|(own, _)| **own == **name)
+            .find(|(candidate, _)| **candidate == **name)
             .map(|(_, value)| value.clone());
         term(TermKind::Literal(known.unwrap_or(Value::DEFAULT_INIT)))
     });

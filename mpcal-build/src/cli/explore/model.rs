@@ -165,7 +165,7 @@ impl Model {
     /// Starts a walk, whose first choices are the initial states.
     pub(super) fn walk(&self) -> Result<Walk, String> {
         let walk = match &self.checker {
-            Checker::Archetypes(own) => InteractiveStepper::new(&own.0)
+            Checker::Archetypes(archetypes) => InteractiveStepper::new(&archetypes.0)
                 .map(Box::new)
                 .map(Walk::Archetypes),
             Checker::Plain(system) => InteractiveStepper::new(system)
@@ -183,7 +183,7 @@ impl Model {
         look: impl FnOnce(Page<'_>) -> T,
     ) -> T {
         let model = match &self.checker {
-            Checker::Archetypes(own) => page::Model::Archetypes(&own.1),
+            Checker::Archetypes(archetypes) => page::Model::Archetypes(&archetypes.1),
             Checker::Plain(system) => page::Model::Plain(system),
         };
         let mut page = Page::new(file, Origin::Explore, &self.sources, model);
@@ -195,7 +195,7 @@ impl Model {
     pub(super) fn document(&self, file: &Path, walk: &Walk, mut live: Live) -> Document {
         let explain = |name: &str, state: &[u32]| -> Option<Explanation> {
             match &self.checker {
-                Checker::Archetypes(own) => own.0.explain(name, state),
+                Checker::Archetypes(archetypes) => archetypes.0.explain(name, state),
                 Checker::Plain(system) => system.explain(name, state),
             }
         };

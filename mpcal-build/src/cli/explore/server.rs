@@ -114,7 +114,7 @@ async fn accept(
                 Ok::<_, Infallible>(response(
                     serve(&gate, &session, request)
                         .await
-                        .unwrap_or_else(|own| own),
+                        .unwrap_or_else(|refusal| refusal),
                 ))
             }
         });
@@ -181,10 +181,10 @@ impl Gate {
             return Err(refuse(403, "the request comes from another site"));
         }
         let token = match *request.method() {
-            Method::GET => request
-                .uri()
-                .query()
-                .and_then(|all| all.split('&').find_map(|own| own.strip_prefix("token="))),
+            Method::GET => request.uri().query().and_then(|all| {
+                all.split('&')
+                    .find_map(|parameter| parameter.strip_prefix("token="))
+            }),
             _ => text("x-mpcal-token"),
         };
         // The comparison takes the same time wherever the tokens differ.

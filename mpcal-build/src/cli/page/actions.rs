@@ -75,13 +75,13 @@ impl<'m> Actions<'m> {
         let name = action
             .split_once(" line ")
             .filter(|_| action.contains(" of module "))
-            .map_or(&**action, |own| own.0);
+            .map_or(&**action, |halves| halves.0);
         step.label = Some(run.label(name, span));
         if let Some(path) = self.path(name, before, &next.components) {
             step.branches = path
                 .decisions
                 .into_iter()
-                .filter_map(|(arm, own)| branch(run, listing, arm, own))
+                .filter_map(|(arm, decision)| branch(run, listing, arm, decision))
                 .collect();
             step.chosen = path.witnesses;
         }

@@ -88,10 +88,11 @@ impl<'m> Processes<'m> {
             else {
                 return false;
             };
-            let own = || program.variables(&transition.process);
+            let locals = || program.variables(&transition.process);
             transition.process.label() == label
                 && (logged.is_some() || leads_to(transition, &old, &new))
-                && (!is_exact || own().eq(variables.iter().map(|(name, value)| (&**name, value))))
+                && (!is_exact
+                    || locals().eq(variables.iter().map(|(name, value)| (&**name, value))))
         };
         // Generated code may keep other values than the interpreter in variables that are no longer needed.
         if let Some(path) = [true, false]
@@ -167,7 +168,9 @@ impl<'m> Processes<'m> {
     }
 
     fn position(&self, name: &str) -> Option<usize> {
-        self.processes.iter().position(|(own, ..)| own == name)
+        self.processes
+            .iter()
+            .position(|(process_name, ..)| process_name == name)
     }
 
     pub(super) fn untaken_step(
@@ -184,7 +187,7 @@ impl<'m> Processes<'m> {
             false => self
                 .finder
                 .sections(process)
-                .find(|(own, _)| *own == label)
+                .find(|(candidate, _)| *candidate == label)
                 .map(|(_, span)| span),
         });
         let span = span.map(|span| listing.span(run, span));
@@ -282,23 +285,23 @@ fn narrate(run: &mut Run, listing: &Listing<'_>, program: &Program, path: &Path,
         .map(|(arm, decision)| listing.branch(run, *arm, decision))
         .collect();
     step.chosen.clone_from(&path.witnesses);
-    for own in &path.accesses {
+    for recorded in &path.accesses {
         let mut access = Access::new(
-            own.is_write,
-            &own.parameter,
-            own.indices.clone(),
-            own.value.clone(),
+            recorded.is_write,
+            &recorded.parameter,
+            recorded.indices.clone(),
+            recorded.value.clone(),
         );
-        let global = own
+        let global = recorded
             .global
             .as_ref()
             .and_then(|(at, value)| Some((program.globals().nth(*at)?, value)));
         access.effect = global.map(|(name, value)| (run.variable(name, None), value.clone()));
-        access.is_mapped = own.is_mapped;
+        access.is_mapped = recorded.is_mapped;
         step.accesses.push(access);
-        step.is_crash |= !own.is_write
-            && own.value == Value::Bool(true)
-            && (own.is_crash || is_crash_name(&own.parameter));
+        step.is_crash |= !recorded.is_write
+            && recorded.value == Value::Bool(true)
+            && (recorded.is_crash || is_crash_name(&recorded.parameter));
     }
 }
 
@@ -322,7 +325,7 @@ fn leads_to(transition: &Transition, old: &[Value], new: &[Value]) -> bool {
         transition
             .globals
             .iter()
-            .find(|(own, _)| *own == at)
+            .find(|(position, _)| *position == at)
             .map(|(_, value)| value)
     };
     (0..)

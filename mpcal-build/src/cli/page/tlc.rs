@@ -206,15 +206,15 @@ fn agrees(program: &Program, state: &eval::State, printed: &State) -> bool {
         printed
             .components
             .iter()
-            .find(|own| own.name == name)
-            .map(|own| &own.value)
+            .find(|component| component.name == name)
+            .map(|component| &component.value)
     };
     // An `ALIAS` can hide variables, and then the state is unknown.
     program.globals().all(|name| value(name).is_some())
         && program
             .translated(&state.view(), true)
             .into_iter()
-            .all(|(name, own)| {
-                value(name).is_none_or(|printed| *printed == ComponentValue::Value(own))
+            .all(|(name, computed)| {
+                value(name).is_none_or(|printed| *printed == ComponentValue::Value(computed))
             })
 }

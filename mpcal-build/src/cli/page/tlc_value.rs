@@ -68,18 +68,22 @@ impl<'t> Parser<'t> {
                 self.list(",", "}", inner)?.into_iter().collect(),
             ))
         } else if self.eat("[").is_some() {
-            let field = |own: &mut Self| {
+            let field = |parser: &mut Self| {
                 Some((
-                    Value::Str(own.word()?.into()),
-                    own.eat("|->").and_then(|()| inner(own))?,
+                    Value::Str(parser.word()?.into()),
+                    parser.eat("|->").and_then(|()| inner(parser))?,
                 ))
             };
             Some(Value::function(
                 self.list(",", "]", field)?.into_iter().collect(),
             ))
         } else if self.eat("(").is_some() {
-            let entry =
-                |own: &mut Self| Some((inner(own)?, own.eat(":>").and_then(|()| inner(own))?));
+            let entry = |parser: &mut Self| {
+                Some((
+                    inner(parser)?,
+                    parser.eat(":>").and_then(|()| inner(parser))?,
+                ))
+            };
             Some(Value::function(
                 self.list("@@", ")", entry)?.into_iter().collect(),
             ))

@@ -38,7 +38,7 @@ fn as_json(proof: &Report, sources: &Sources) -> Json {
     let diagnostics = proof
         .diagnostics
         .iter()
-        .map(|own| report::as_json(sources, own));
+        .map(|diagnostic| report::as_json(sources, diagnostic));
 
     json!({
         "result": proof.verdict.to_string(),
@@ -72,9 +72,12 @@ pub(super) fn document(file: &Path, proof: &Report, compilation: &SpecCompilatio
         OutcomeKind::Incomplete
     };
     let mut outcome = Outcome::new(kind, &format!("{proof:#}"));
-    outcome
-        .details
-        .extend(proof.diagnostics.iter().map(|own| own.message.clone()));
+    outcome.details.extend(
+        proof
+            .diagnostics
+            .iter()
+            .map(|diagnostic| diagnostic.message.clone()),
+    );
 
     let page = Page::new(
         file,
@@ -111,8 +114,11 @@ fn counterexample_page(
 
     let mut outcome = page.failure(&found.failure, found.explanation.as_ref());
     outcome.summary = format!("{}: {}", proof.verdict, proof.summary);
-    outcome
-        .details
-        .extend(proof.diagnostics.iter().filter_map(|own| own.help.clone()));
+    outcome.details.extend(
+        proof
+            .diagnostics
+            .iter()
+            .filter_map(|diagnostic| diagnostic.help.clone()),
+    );
     page.run.finish(outcome)
 }

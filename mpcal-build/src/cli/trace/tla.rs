@@ -92,9 +92,9 @@ impl Tla {
             .map(Path::new)
             .ok_or_else(|| fail("not a valid file name", None))?;
         let path = self.directory.join(name);
-        if fs::canonicalize(&path)
-            .is_ok_and(|path| fs::canonicalize(&self.file).is_ok_and(|own| own == path))
-        {
+        if fs::canonicalize(&path).is_ok_and(|path| {
+            fs::canonicalize(&self.file).is_ok_and(|model_path| model_path == path)
+        }) {
             return Err(fail(
                 "the generated module would overwrite the model",
                 Some("pass another `--directory`"),
@@ -175,14 +175,14 @@ fn with_opaque_values(constants: &str, recording: &Recording) -> String {
     let values = recording.opaque_values();
     let extend = |line: &str| {
         let (name, samples) = line.strip_suffix('}')?.split_once(" = {")?;
-        let own = values
+        let logged = values
             .iter()
             .filter(|value| opaque::set_of(value) == Some(name.trim()));
-        let own = own.map(|value| for_tlc(value, &RequestIds::new()).to_string());
+        let logged = logged.map(|value| for_tlc(value, &RequestIds::new()).to_string());
         let all: Vec<_> = Some(samples.to_owned())
             .filter(|samples| !samples.is_empty())
             .into_iter()
-            .chain(own)
+            .chain(logged)
             .collect();
         Some(format!("{name} = {{{}}}", all.join(", ")))
     };

@@ -48,7 +48,7 @@ pub(super) fn find(compilation: &Compilation, scope: &Scope<'_>) -> Vec<Assumpti
             || model
                 .processes
                 .iter()
-                .any(|own| model.open_set_of(own).is_some())
+                .any(|process| model.open_set_of(process).is_some())
             || scope.has_cluster
             || scope.crash_count > 0
     };
@@ -220,7 +220,7 @@ impl<'m> Finder<'m> {
         for set in model
             .processes
             .iter()
-            .filter_map(|own| model.open_set_of(own))
+            .filter_map(|process| model.open_set_of(process))
         {
             let name = model.constants[set.index()].name;
             self.add(
@@ -241,9 +241,13 @@ impl<'m> Finder<'m> {
             );
         }
 
-        let own = self.names(|mapping| mapping.standard.is_none() && mapping.seam.is_none());
-        if !own.is_empty() {
-            self.add("resource", format!("the bound resources behave like {own}"));
+        let custom_macros =
+            self.names(|mapping| mapping.standard.is_none() && mapping.seam.is_none());
+        if !custom_macros.is_empty() {
+            self.add(
+                "resource",
+                format!("the bound resources behave like {custom_macros}"),
+            );
         }
     }
 

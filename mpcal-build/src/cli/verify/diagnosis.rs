@@ -50,7 +50,7 @@ pub(super) fn vacuity_json(
         ..
     }: &Vacuity,
 ) -> Json {
-    let finding = |own: &VacuityFinding| json!({ "kind": own.kind.name(), "name": own.name, "message": own.message, "source": source(&own.excerpt) });
+    let finding = |finding: &VacuityFinding| json!({ "kind": finding.kind.name(), "name": finding.name, "message": finding.message, "source": source(&finding.excerpt) });
     json!({ "findings": findings.iter().map(finding).collect::<Json>(), "undecided": undecided })
 }
 
