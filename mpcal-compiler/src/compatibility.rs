@@ -202,7 +202,7 @@ fn compare_types(
             .iter()
             .chain(&new)
             .flat_map(|item| item.values.iter().flatten())
-            .any(|own| own.has_dynamic_part);
+            .any(|layout| layout.has_dynamic_part);
         let subject = Subject {
             area: *area,
             name: name.clone(),

@@ -173,7 +173,7 @@ pub(crate) fn translate(
             &format!("procedure {}({parameters})", procedure.name),
             &mut text,
         );
-        let own: Vec<_> = procedure
+        let frame_variables: Vec<_> = procedure
             .parameters
             .iter()
             .chain(&procedure.variables)
@@ -182,7 +182,7 @@ pub(crate) fn translate(
         let owner = section::SectionContext {
             names: cx.names,
             new_names: &cx.names.variables,
-            procedure: Some((n, &own)),
+            procedure: Some((n, &frame_variables)),
         };
         write_declarations(&cx, &procedure.variables, &mut text);
         body::write_body(source, &lowered, owner, &procedure.sections, &mut text, out);

@@ -148,13 +148,13 @@ enum VariableShape {
 
 impl VariableShape {
     /// Returns the subscript to append to a variable's name to get the current process's value, such as `[self]`, or
-    /// `""` if none is needed. The parameter `own` is the subscript that the current process uses for `pc`. It is the
-    /// result for `ByProcSet`.
-    fn index(self, own: &str) -> &str {
+    /// `""` if none is needed. The parameter `pc_index` is the subscript that the current process uses for `pc`. It is
+    /// the result for `ByProcSet`.
+    fn index(self, pc_index: &str) -> &str {
         match self {
             VariableShape::Unindexed => "",
             VariableShape::ByOwnSet => "[self]",
-            VariableShape::ByProcSet => own,
+            VariableShape::ByProcSet => pc_index,
         }
     }
 }
@@ -448,7 +448,7 @@ impl<'l> Translator<'l> {
     fn actions(&self, out: &mut Diagnostics) -> Option<MappedText> {
         let mut text = MappedText::default();
         for (n, procedure) in self.lowered.procedures.iter().enumerate() {
-            let own: Vec<_> = procedure
+            let frame_variables: Vec<_> = procedure
                 .parameters
                 .iter()
                 .chain(&procedure.variables)
@@ -458,7 +458,7 @@ impl<'l> Translator<'l> {
                 &procedure.name,
                 &procedure.sections,
                 &self.context(None, Some(n)),
-                &own,
+                &frame_variables,
                 &mut text,
                 out,
             );
@@ -483,12 +483,12 @@ impl<'l> Translator<'l> {
         name: &Symbol,
         sections: &[Section],
         actor: &ActionContext,
-        own: &[VariableId],
+        frame_variables: &[VariableId],
         text: &mut MappedText,
         out: &mut Diagnostics,
     ) {
         for section in sections {
-            let procedure = actor.procedure.map(|n| (n, own));
+            let procedure = actor.procedure.map(|n| (n, frame_variables));
             let owner = SectionContext {
                 names: &actor.names,
                 new_names: &actor.new_names,

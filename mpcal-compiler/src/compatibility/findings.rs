@@ -56,17 +56,18 @@ pub(super) fn of_constants(
     old: &[(&Constant, Layout)],
     new: &[(&Constant, Layout)],
 ) -> Option<Finding> {
-    let lacks = |all: &[(&Constant, Layout)], name| all.iter().all(|(own, _)| own.name != name);
+    let lacks =
+        |all: &[(&Constant, Layout)], name| all.iter().all(|(constant, _)| constant.name != name);
     let (version, (constant, _), edit) = if new.len() > old.len() {
         (
             Version::New,
-            new.iter().find(|(own, _)| lacks(old, own.name))?,
+            new.iter().find(|(constant, _)| lacks(old, constant.name))?,
             "is new",
         )
     } else if new.len() < old.len() {
         (
             Version::Old,
-            old.iter().find(|(own, _)| lacks(new, own.name))?,
+            old.iter().find(|(constant, _)| lacks(new, constant.name))?,
             "is removed",
         )
     } else {
@@ -170,7 +171,7 @@ pub(super) fn of_added(new: &Item) -> Finding {
 /// Explains an item that only the old version has. `added` are the items that only the version `model` has.
 pub(super) fn of_removed(old: &Item, added: &[&Item], model: &Model) -> Finding {
     let name = &old.name;
-    let own = old.name.rsplit('.').next().unwrap_or_default();
+    let short_name = old.name.rsplit('.').next().unwrap_or_default();
     let hashes = |item: &Item| {
         item.values
             .each_ref()
@@ -183,12 +184,12 @@ pub(super) fn of_removed(old: &Item, added: &[&Item], model: &Model) -> Finding 
         Role::Archetype => model
             .archetypes
             .iter()
-            .find(|new| *new.name == *own)
+            .find(|new| *new.name == *short_name)
             .map(|new| new.span),
         Role::Messages(_) | Role::Variable => model
             .variables
             .iter()
-            .find(|new| *new.name == *own)
+            .find(|new| *new.name == *short_name)
             .map(|new| new.span),
     };
     let impact = if old.is_declared {

@@ -52,7 +52,7 @@ pub(super) fn items(typed: &TypedModel, layouts: &Layouts<'_>, scope: &Scope) ->
     let model = &typed.model;
     let mut all: Vec<Item> = Vec::new();
     for (n, archetype) in model.archetypes.iter().enumerate() {
-        let own = |name: String, span, role, layout| {
+        let stored_item = |name: String, span, role, layout| {
             let keys = vec![name.clone()];
             let values = [Some(layout), None];
             Item {
@@ -68,7 +68,7 @@ pub(super) fn items(typed: &TypedModel, layouts: &Layouts<'_>, scope: &Scope) ->
             }
         };
         if archetype.is_durable || scope.durable.iter().any(|name| **name == *archetype.name) {
-            all.push(own(
+            all.push(stored_item(
                 archetype.name.to_string(),
                 archetype.span,
                 Role::Archetype,
@@ -82,7 +82,7 @@ pub(super) fn items(typed: &TypedModel, layouts: &Layouts<'_>, scope: &Scope) ->
             {
                 let variable = model.variable(*local);
                 let layout = layouts.of_variable(*local);
-                all.push(own(
+                all.push(stored_item(
                     format!("{}.{}", archetype.name, variable.name),
                     variable.span,
                     Role::Variable,
@@ -103,7 +103,7 @@ pub(super) fn items(typed: &TypedModel, layouts: &Layouts<'_>, scope: &Scope) ->
                             .values
                             .iter_mut()
                             .zip(item.values)
-                            .for_each(|(own, other)| *own = own.take().or(other));
+                            .for_each(|(slot, other)| *slot = slot.take().or(other));
                     }
                     None => all.push(item),
                 }

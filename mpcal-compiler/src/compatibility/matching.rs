@@ -22,7 +22,7 @@ impl<'l> Input<'l, Layout> for LayoutInput<'l> {
     }
 
     fn matches_tag(self, tag: &Layout) -> Option<bool> {
-        let is_known = |own| tag.variants().contains(own);
+        let is_known = |variant| tag.variants().contains(variant);
         self.layout
             .is_tag()
             .then(|| self.layout.variants().iter().any(is_known))

@@ -269,13 +269,17 @@ impl Resolver {
                 self.report(place, DifferenceKind::UnknownVariant(writer.clone()))
             }
             (Set(element), Set(other)) => self.resolve(element, other, &place.key("{_}")),
-            (Seq(own), Seq(other)) => self.resolve(own, other, &item),
-            (Tuple(items), Seq(other)) => {
-                items.iter().for_each(|own| self.resolve(own, other, &item))
-            }
+            (Seq(element), Seq(other)) => self.resolve(element, other, &item),
+            (Tuple(items), Seq(other)) => items
+                .iter()
+                .for_each(|element| self.resolve(element, other, &item)),
             (Tuple(items), Tuple(others)) if items.len() == others.len() => {
-                for (n, (own, other)) in (1..).zip(items.iter().zip(others)) {
-                    self.resolve(own, other, &place.within(&format!("[{n}]"), place.filler));
+                for (n, (element, other)) in (1..).zip(items.iter().zip(others)) {
+                    self.resolve(
+                        element,
+                        other,
+                        &place.within(&format!("[{n}]"), place.filler),
+                    );
                 }
             }
             (Function(key, value), Function(other_key, other)) => {
@@ -338,8 +342,8 @@ impl Resolver {
         }
         for field in read {
             let is_open = !field.layout.is_tag() && field.written.is_tag();
-            if let Some(own) =
-                find(written, field.name).filter(|own| is_open && own.written.is_tag())
+            if let Some(written_field) = find(written, field.name)
+                .filter(|written_field| is_open && written_field.written.is_tag())
             {
                 let is_new = |tag: &&Layout| {
                     field
@@ -348,13 +352,15 @@ impl Resolver {
                         .iter()
                         .all(|known| known.hash != tag.hash)
                 };
-                for tag in own.written.variants().iter().filter(is_new) {
+                for tag in written_field.written.variants().iter().filter(is_new) {
                     self.report(&inner(field), DifferenceKind::UnexpectedTag(tag.clone()));
                 }
             }
             match find(written, field.name) {
-                Some(own) if own.layout.hash == field.layout.hash => {}
-                Some(own) => self.resolve(&own.written, &field.layout, &inner(field)),
+                Some(written_field) if written_field.layout.hash == field.layout.hash => {}
+                Some(written_field) => {
+                    self.resolve(&written_field.written, &field.layout, &inner(field))
+                }
                 None => {
                     let filler = if field.has_default() {
                         Filler::Default

@@ -103,7 +103,9 @@ impl Compilation {
         // Random walks check liveness too, which assumes that the faults end.
         let may_check_liveness = match &model.questions {
             Some(properties) => properties.may_have_liveness(),
-            None => self.configuration().is_some_and(|own| own.has_property()),
+            None => self
+                .configuration()
+                .is_some_and(|configuration| configuration.has_property()),
         };
         let mut scenario = self.scenario.clone();
         scenario.has_endless_faults &= !may_check_liveness;

@@ -376,7 +376,7 @@ impl SpecCompilation {
         let added: Vec<_> = self
             .added_variables
             .iter()
-            .filter_map(|own| added::position(spec, own.name))
+            .filter_map(|variable| added::position(spec, variable.name))
             .collect();
         with_stack(|| branches::generated(spec, &self.sources, &added))
     }

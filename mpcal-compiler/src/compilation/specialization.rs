@@ -79,7 +79,9 @@ impl Compilation {
         let names = pluscal::observe(&self.sources, file, modules, model, normal, out)?;
 
         let mut renamed = Vec::new();
-        for (position, (process, own)) in model.processes.iter().zip(&names.labels).enumerate() {
+        for (position, (process, process_labels)) in
+            model.processes.iter().zip(&names.labels).enumerate()
+        {
             let is_available = |argument: &RefArgument| {
                 argument.process == Some(position) || passes(process, argument)
             };
@@ -89,7 +91,7 @@ impl Compilation {
                 .filter(|copy| copy.refs.iter().flatten().all(is_available));
             let labels: BTreeMap<_, _> = procedures
                 .flat_map(|copy| copy.labels.clone())
-                .chain(own.clone())
+                .chain(process_labels.clone())
                 .collect();
             renamed.push(
                 labels

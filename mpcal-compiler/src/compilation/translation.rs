@@ -147,7 +147,7 @@ impl Compilation {
     #[must_use]
     pub fn separate_tla(&self, module: &str) -> Option<String> {
         let definitions = self.tla()?;
-        let own = self.files()?.0.module.name.as_ref()?.text;
+        let model_name = self.files()?.0.module.name.as_ref()?.text;
         self.memoize(&self.separation_check, |out| self.check_separable(out))
             .ok()?;
         let tlc = if ["Assert(", "PrintT("]
@@ -160,7 +160,7 @@ impl Compilation {
         };
         let head = format!("---- MODULE {module} ----\n{}", self.separate_mark());
         Some(format!(
-            "{head}\nEXTENDS {own}{tlc}\n\n{definitions}\n====\n"
+            "{head}\nEXTENDS {model_name}{tlc}\n\n{definitions}\n====\n"
         ))
     }
 

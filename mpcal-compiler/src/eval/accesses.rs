@@ -38,7 +38,7 @@ impl ResolvedAccess<'_> {
                 .indices
                 .iter()
                 .zip(indices)
-                .all(|(own, other)| own == other)
+                .all(|(index, other)| index == other)
     }
 }
 

@@ -286,14 +286,15 @@ fn solve(e: &Expr, result: &Value, name: BoundId) -> Solution {
             .unwrap_or(Solution::Any)
     };
     match &e.kind {
-        ExprKind::Bound(own) if *own == name => Solution::Only(result.clone()),
+        ExprKind::Bound(bound) if *bound == name => Solution::Only(result.clone()),
         ExprKind::Record(fields) => {
             of_parts(&mut fields.iter().map(|(field, e)| (field.value(), e)))
         }
         ExprKind::Tuple(items) => of_parts(&mut (1..).map(Value::Int).zip(items)),
         ExprKind::Function(bindings, _) => match &bindings[..] {
             [Binding { names, set, .. }]
-                if names.len() == 1 && matches!(set.kind, ExprKind::Bound(own) if own == name) =>
+                if names.len() == 1
+                    && matches!(set.kind, ExprKind::Bound(bound) if bound == name) =>
             {
                 rt::value_domain(result)
                     .map_or(Solution::None, |domain| Solution::Only(Value::Set(domain)))

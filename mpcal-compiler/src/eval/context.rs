@@ -316,7 +316,7 @@ impl<'r> EvalContext<'r> {
             .as_ref()?
             .bound
             .iter()
-            .rfind(|(own, _)| *own == id)?
+            .rfind(|(bound, _)| *bound == id)?
             .1
             .as_ref()
     }
@@ -371,15 +371,15 @@ impl<'r> EvalContext<'r> {
     #[cold]
     fn fault(&self, error: Error, span: Span) -> Fault {
         let fault = Fault::of_evaluator(error).or_at(span);
-        let is_same = |own: &&Fault| {
-            own.message == fault.message && own.at.is_none_or(|at| Some(at) == fault.at)
+        let is_same = |deferred: &&Fault| {
+            deferred.message == fault.message && deferred.at.is_none_or(|at| Some(at) == fault.at)
         };
         Fault {
             used_at: self
                 .deferred
                 .iter()
                 .rfind(is_same)
-                .and_then(|own| own.used_at),
+                .and_then(|deferred| deferred.used_at),
             ..fault
         }
     }

@@ -149,16 +149,18 @@ impl<'e> Direct<'e> {
                     .ok_or(Declined)?,
                 arguments,
             ),
-            ExprKind::CallBound(id, arguments) => match self
-                .names
-                .iter()
-                .rfind(|(own, _)| own == id)
-            {
-                Some(&(_, Meaning::Definition(own))) if own.parameters.len() == arguments.len() => {
-                    self.with_arguments(&own.parameters, arguments, |this| this.value(&own.body))
+            ExprKind::CallBound(id, arguments) => {
+                match self.names.iter().rfind(|(bound, _)| bound == id) {
+                    Some(&(_, Meaning::Definition(definition)))
+                        if definition.parameters.len() == arguments.len() =>
+                    {
+                        self.with_arguments(&definition.parameters, arguments, |this| {
+                            this.value(&definition.body)
+                        })
+                    }
+                    _ => Err(Declined),
                 }
-                _ => Err(Declined),
-            },
+            }
             ExprKind::Builtin(op, operands) => self.builtin(op.id, operands),
             ExprKind::And(_) | ExprKind::Or(_) => self.truth(e).map(Value::Bool),
             ExprKind::Index(..) | ExprKind::Field(..) => self.inspect(e, |value| Ok(value.clone())),
@@ -215,7 +217,7 @@ impl<'e> Direct<'e> {
                 this.names.extend(
                     definitions
                         .iter()
-                        .map(|own| (own.bound, Meaning::Definition(own))),
+                        .map(|definition| (definition.bound, Meaning::Definition(definition))),
                 );
                 this.value(body)
             }),
@@ -249,7 +251,7 @@ impl<'e> Direct<'e> {
     /// Returns the value of `e` without cloning it, if `e` consists of names that have values, indices and fields.
     fn stored(&self, e: &Expr) -> Option<&Value> {
         match &e.kind {
-            ExprKind::Bound(id) => match self.names.iter().rfind(|(own, _)| own == id) {
+            ExprKind::Bound(id) => match self.names.iter().rfind(|(bound, _)| bound == id) {
                 Some((_, Meaning::Value(value))) => Some(value),
                 Some((_, Meaning::Definition(_) | Meaning::Declined)) => None,
                 None => self.scope.name_value(*id),
@@ -335,13 +337,13 @@ impl<'e> Direct<'e> {
     }
 
     fn name(&mut self, id: BoundId) -> Outcome<Value> {
-        let Some(at) = self.names.iter().rposition(|(own, _)| *own == id) else {
+        let Some(at) = self.names.iter().rposition(|(bound, _)| *bound == id) else {
             return self.scope.name_value(id).cloned().ok_or(Declined);
         };
         match self.names[at].1 {
             Meaning::Value(ref value) => Ok(value.clone()),
-            Meaning::Definition(own) if own.parameters.is_empty() => {
-                let value = self.with_arguments(&[], &[], |this| this.value(&own.body));
+            Meaning::Definition(definition) if definition.parameters.is_empty() => {
+                let value = self.with_arguments(&[], &[], |this| this.value(&definition.body));
                 self.names[at].1 = value
                     .as_ref()
                     .map_or(Meaning::Declined, |value| Meaning::Value(value.clone()));

@@ -19,10 +19,15 @@ impl Program {
         let named = self
             .configured_properties()
             .iter()
-            .filter(|own| *own.name == *name);
+            .filter(|property| *property.name == *name);
         let clauses: Vec<_> = named
-            .filter(|own| matches!(own.role, Role::Invariant | Role::Property))
-            .flat_map(|own| own.clauses.iter().map(|clause| (own.role, clause)))
+            .filter(|property| matches!(property.role, Role::Invariant | Role::Property))
+            .flat_map(|property| {
+                property
+                    .clauses
+                    .iter()
+                    .map(|clause| (property.role, clause))
+            })
             .filter(|(_, clause)| !matches!(clause.formula, Formula::Steps(..)))
             .collect();
         with_stack(|| {
@@ -49,8 +54,8 @@ impl Program {
             let listed_as = |role| {
                 terms
                     .iter()
-                    .filter(|own| own.0 == role)
-                    .map(|own| &own.1)
+                    .filter(|entry| entry.0 == role)
+                    .map(|entry| &entry.1)
                     .collect::<Vec<_>>()
             };
             mpcal_eval::explain(

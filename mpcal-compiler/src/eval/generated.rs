@@ -126,8 +126,9 @@ impl Program {
                 if let (Argument::Value(_), VariableKind::Ref(_)) =
                     (argument, self.model.variable(*parameter).kind)
                 {
-                    let own = (0..processes.len()).filter(|n| processes[*n].declaration == of);
-                    cells.extend(own.map(|n| (n, Part::Variable(*parameter))));
+                    let instances =
+                        (0..processes.len()).filter(|n| processes[*n].declaration == of);
+                    cells.extend(instances.map(|n| (n, Part::Variable(*parameter))));
                 }
             }
         }
@@ -152,7 +153,7 @@ impl Program {
         process.pc = sections
             .iter()
             .find(|section| section.label == label)
-            .map_or_else(|| pc(label), |own| Pc::At(own.label));
+            .map_or_else(|| pc(label), |section| Pc::At(section.label));
         for (id, value) in &mut process.locals {
             if let Some(new) = named(&self.model.variable(*id).name) {
                 value.clone_from(new);

@@ -37,7 +37,7 @@ impl Program {
 
 impl<'p> InitialStates<'p> {
     fn build(program: &'p Program, count: Option<u64>) -> Eval<Self> {
-        let mut own = Self {
+        let mut builder = Self {
             program,
             states: vec![State {
                 globals: Vec::new(),
@@ -46,13 +46,13 @@ impl<'p> InitialStates<'p> {
             count,
         };
         for global in &program.model.globals {
-            own.initialize(&program.model.variable(*global).initial, |state, value| {
+            builder.initialize(&program.model.variable(*global).initial, |state, value| {
                 state.globals.push(value)
             })?;
         }
         let mut owners = BTreeMap::new();
         for (declaration, process) in program.model.processes.iter().enumerate() {
-            for id in own.identifiers(&process.selves)? {
+            for id in builder.identifiers(&process.selves)? {
                 // The identifiers are sorted by kind, so TLC can compare all of them if it can compare the neighbours.
                 let neighbours = owners
                     .range(..&id)
@@ -68,14 +68,15 @@ impl<'p> InitialStates<'p> {
                     )
                     .into());
                 }
-                own.add_process(declaration, id)?;
+                builder.add_process(declaration, id)?;
             }
         }
 
-        own.states
+        builder
+            .states
             .iter_mut()
             .for_each(|state| program.fill_mirrors(state));
-        Ok(own)
+        Ok(builder)
     }
 
     fn identifiers(&self, selves: &'p Initial) -> Eval<Vec<Value>> {

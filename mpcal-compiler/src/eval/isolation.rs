@@ -85,10 +85,10 @@ impl Program {
                 is_shared |= mapping.is_some() || self.is_passed_on(archetype, *parameter);
                 self.each_step_of(archetype, &mut |step| match step {
                     Step::Write {
-                        parameter: own,
+                        parameter: written,
                         indices,
                         ..
-                    } if own == parameter => {
+                    } if written == parameter => {
                         is_written = true;
                         is_shared |= !matches!(
                             indices.first(),
@@ -120,7 +120,8 @@ impl Program {
             .flat_map(|body| body.steps())
         {
             step.each(&mut |step| {
-                is_named |= matches!(step, Step::Assign { variable: own, .. } if *own == variable)
+                is_named |=
+                    matches!(step, Step::Assign { variable: assigned, .. } if *assigned == variable)
             });
         }
         is_named
@@ -142,7 +143,7 @@ impl Program {
             .model
             .processes
             .iter()
-            .flat_map(|own| own.arguments.iter().zip(&own.mappings));
+            .flat_map(|process| process.arguments.iter().zip(&process.mappings));
         // For each binding of the variable, the number of indices that select a mailbox.
         let mut depths = bindings.filter_map(|(argument, mapping)| match argument {
             Argument::Ref(passed, count, _) if *passed == variable => {
@@ -152,7 +153,7 @@ impl Program {
                     standard,
                     Some(Standard::Broadcast | Standard::LossyBroadcast)
                 );
-                let is_link = standard.is_some_and(|own| LINKS.contains(&own));
+                let is_link = standard.is_some_and(|standard| LINKS.contains(&standard));
                 Some((is_link || is_broadcast).then(|| count + usize::from(is_broadcast)))
             }
             Argument::Ref(..) | Argument::Value(_) => None,
@@ -171,12 +172,14 @@ impl Program {
             .parameters
             .iter()
             .zip(&instance.arguments);
-        let mut bound = bindings
-            .filter(|(_, own)| matches!(own, Argument::Ref(passed, ..) if *passed == variable));
+        let mut bound = bindings.filter(
+            |(_, argument)| matches!(argument, Argument::Ref(passed, ..) if *passed == variable),
+        );
         bound.any(|(parameter, _)| {
             let mut writes = self.is_passed_on(archetype, *parameter);
             self.each_step_of(archetype, &mut |step| {
-                writes |= matches!(step, Step::Write { parameter: own, .. } if own == parameter);
+                writes |=
+                    matches!(step, Step::Write { parameter: written, .. } if written == parameter);
             });
             writes
         })
@@ -191,8 +194,7 @@ impl Program {
 
     /// Returns `true` if the archetype passes `variable` to a procedure by `ref`.
     fn is_passed_on(&self, archetype: usize, variable: VariableId) -> bool {
-        let is_variable =
-            |argument: &Argument| matches!(argument, Argument::Ref(own, ..) if *own == variable);
+        let is_variable = |argument: &Argument| matches!(argument, Argument::Ref(passed, ..) if *passed == variable);
         let mut is_passed = false;
         for section in &self.normal.archetypes[archetype].sections {
             section.block.each(&mut |block| {
@@ -205,10 +207,11 @@ impl Program {
     /// Returns `true` if a step of the model's crash could reset the local `variable`. That rules out only a variable
     /// whose every assignment applies an operator to its old value, as in `n := n + 1`.
     fn can_be_reset(&self, archetype: usize, variable: VariableId) -> bool {
-        let is_old_value = |e: &Expr| matches!(e.kind, ExprKind::Variable(own) if own == variable);
+        let is_old_value =
+            |e: &Expr| matches!(e.kind, ExprKind::Variable(read) if read == variable);
         let mut can_be_reset = self.is_passed_on(archetype, variable);
         self.each_step_of(archetype, &mut |step| match step {
-            Step::Assign { variable: own, path, value, .. } if *own == variable => {
+            Step::Assign { variable: assigned, path, value, .. } if *assigned == variable => {
                 let is_update =
                     matches!(&value.kind, ExprKind::Builtin(_, operands) if operands.iter().any(is_old_value));
                 can_be_reset |= !path.is_empty() || !is_update;
@@ -256,8 +259,8 @@ impl Program {
             .iter()
             .filter(|(id, value)| first.process.locals.get(*id) != Some(*value));
         let kept = kept.map(|(id, _)| self.model.variable(*id));
-        kept.filter(|own| own.kind == VariableKind::Local && !own.is_durable)
-            .map(|own| &*own.name)
+        kept.filter(|variable| variable.kind == VariableKind::Local && !variable.is_durable)
+            .map(|variable| &*variable.name)
             .collect()
     }
 

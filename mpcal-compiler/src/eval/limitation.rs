@@ -65,9 +65,9 @@ impl Program {
                 .flat_map(|clause| clause.exprs()),
         );
         roots.extend(
-            self.specification()
-                .iter()
-                .flat_map(|own| own.initially.iter().chain(&own.idle)),
+            self.specification().iter().flat_map(|specification| {
+                specification.initially.iter().chain(&specification.idle)
+            }),
         );
         let found = Transitive::new(&self.model, unsupported);
         let (at, name, why) = roots.into_iter().find_map(|e| found.of(e).pop_first())?;

@@ -145,8 +145,9 @@ impl<'p> Lowering<'p> {
     fn define_used(&mut self) {
         self.substitutions.clear();
         while let Some(id) = self.used.get(self.spec.definitions.len()).copied() {
-            let own = &self.program.model.operators[id.index()];
-            let mut definition = self.definition(own.name, &own.parameters, &own.body);
+            let operator = &self.program.model.operators[id.index()];
+            let mut definition =
+                self.definition(operator.name, &operator.parameters, &operator.body);
             definition.parameters.extend(
                 self.extra_parameters(id)
                     .into_iter()
@@ -226,10 +227,12 @@ impl<'p> Lowering<'p> {
             }
             ExprKind::OperatorRef(id) => {
                 let arity = model.operators[id.index()].parameters.len();
-                self.lambda(arity, span, |own, arguments| own.call(*id, arguments, span))
+                self.lambda(arity, span, |this, arguments| {
+                    this.call(*id, arguments, span)
+                })
             }
-            ExprKind::BuiltinRef(op) => self.lambda(op.arity(), span, |own, arguments| {
-                own.builtin(op, arguments)
+            ExprKind::BuiltinRef(op) => self.lambda(op.arity(), span, |this, arguments| {
+                this.builtin(op, arguments)
             }),
             ExprKind::Choose(binding, body) => {
                 let order = self

@@ -193,7 +193,7 @@ impl Program {
             let at = place(sources, guard.span());
             match guard {
                 // The text of a standard macro is not among the sources.
-                _ if definition.is_some_and(|own| own.standard.is_some()) => {
+                _ if definition.is_some_and(|mapping| mapping.standard.is_some()) => {
                     "blocks in this state".to_owned()
                 }
                 Guard::Await(_) => format!("blocks, because the guard {text} at {at} is false"),
@@ -204,7 +204,7 @@ impl Program {
         }));
         reasons.extend(in_macro.error.map(|error| format!("fails: {error}")));
         let subject = match definition {
-            Some(own) => format!("the mapping macro {}", own.name),
+            Some(mapping) => format!("the mapping macro {}", mapping.name),
             None => "the model".to_owned(),
         };
         let reason = if reasons.is_empty() {

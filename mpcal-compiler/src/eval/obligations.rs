@@ -84,7 +84,12 @@ impl Program {
     fn compile_properties(&self, processes: &[&Process]) -> Eval<Vec<ConfiguredProperty>> {
         let all = self.configured_properties().iter();
         let clauses: Vec<_> = all
-            .flat_map(|own| own.clauses.iter().map(move |clause| (own, clause)))
+            .flat_map(|property| {
+                property
+                    .clauses
+                    .iter()
+                    .map(move |clause| (property, clause))
+            })
             .collect();
         let expressions: Vec<_> = clauses
             .iter()
@@ -99,11 +104,11 @@ impl Program {
                 && (!self.has_real_values || matches!(clause.formula, Formula::Initially(_)))
         };
         let terms: Vec<_> = (clauses.iter())
-            .map(|(own, clause)| {
+            .map(|(property, clause)| {
                 lower(
                     &mut lowering,
-                    own.role,
-                    is_temporal(own.role, clause),
+                    property.role,
+                    is_temporal(property.role, clause),
                     clause,
                     0,
                 )
@@ -113,23 +118,28 @@ impl Program {
 
         let mut builder = variables.builder(&spec);
         let mut compiled = Vec::new();
-        for ((own, _), term) in clauses
+        for ((property, _), term) in clauses
             .iter()
             .zip(&terms)
-            .filter(|((own, _), _)| own.role == Role::Invariant)
+            .filter(|((property, _), _)| property.role == Role::Invariant)
         {
-            builder.probe_implications(&own.name, term);
+            builder.probe_implications(&property.name, term);
         }
         let truth = term(TermKind::Literal(Value::Bool(true)), Span::default());
         let truth = builder.expression(&truth);
-        for ((own, clause), term) in clauses.iter().zip(&terms) {
+        for ((property, clause), term) in clauses.iter().zip(&terms) {
             let mentioned: Arc<[_]> = mentioned_variables(&spec, vec![term]).into();
-            let clause = compile(&mut builder, is_temporal(own.role, clause), clause, term);
+            let clause = compile(
+                &mut builder,
+                is_temporal(property.role, clause),
+                clause,
+                term,
+            );
             compiled.push((clause.map_err(Fault::of_evaluator)?, mentioned));
         }
         let code = variables.finish(builder);
         let mut properties = Vec::new();
-        for ((own, clause), (compiled, variables)) in clauses.into_iter().zip(compiled) {
+        for ((property, clause), (compiled, variables)) in clauses.into_iter().zip(compiled) {
             let span = clause.formula.head().span;
             let predicate = |index| Predicate {
                 code: code.clone(),
@@ -154,8 +164,8 @@ impl Program {
                     .then(|| Obligation::Always(predicate(truth))),
             );
             properties.extend(claims.into_iter().map(|claim| ConfiguredProperty {
-                name: own.name,
-                role: own.role,
+                name: property.name,
+                role: property.role,
                 claim,
             }));
         }

@@ -72,10 +72,10 @@ impl Program {
             .processes
             .iter()
             .filter(|process| observation.involves(process));
-        let mut entries = owners.map(|own| {
+        let mut entries = owners.map(|process| {
             Some((
-                own.id.clone(),
-                self.observe_one(observation, own).ok()?.into_owned(),
+                process.id.clone(),
+                self.observe_one(observation, process).ok()?.into_owned(),
             ))
         });
         if self.is_indexed(observation) {

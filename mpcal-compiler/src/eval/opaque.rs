@@ -169,7 +169,7 @@ impl Narrowing<'_> {
         match &mut set.kind {
             ExprKind::Constant(id) => {
                 let id = *id;
-                if let Some(&(name, _)) = self.names.iter().find(|(_, own)| *own == id) {
+                if let Some(&(name, _)) = self.names.iter().find(|(_, constant)| *constant == id) {
                     set.kind = ExprKind::Bound(name);
                 }
             }
@@ -223,7 +223,7 @@ impl EvalContext<'_> {
             .program
             .narrowed_sets
             .iter()
-            .find(|(own, _)| *own == name)?;
+            .find(|(bound, _)| *bound == name)?;
         let constant = &self.program.model.constants[id.index()];
         let mut elements = match constant.given.as_ref() {
             Some(Literal::Set(samples)) => samples.iter().filter_map(sample).collect(),
@@ -243,8 +243,8 @@ fn sample(literal: &Literal) -> Option<Value> {
 
 /// Adds the elements of the opaque set `name` that occur inside `value` to `elements`.
 fn insert_elements(name: &str, value: &Value, elements: &mut Set<Value>) {
-    opaque::for_each(value, &mut |own, element| {
-        if own == name {
+    opaque::for_each(value, &mut |type_name, element| {
+        if type_name == name {
             elements.insert(element.clone());
         }
     });

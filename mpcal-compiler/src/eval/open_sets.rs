@@ -51,14 +51,17 @@ impl Program {
         id: &Value,
     ) -> Option<ConstantId> {
         let model = &self.model;
-        let is_listed = |own: &&Process| own.id == *id && self.archetype(own) == archetype;
+        let is_listed =
+            |process: &&Process| process.id == *id && self.archetype(process) == archetype;
         if let Some(listed) = configured.iter().find(is_listed) {
             return model.open_set_of(&model.processes[listed.declaration]);
         }
 
         let declarations = model.processes.iter();
         declarations
-            .filter(|own| *model.archetypes[own.archetype.index()].name == *archetype)
-            .find_map(|own| model.open_set_of(own))
+            .filter(|declaration| {
+                *model.archetypes[declaration.archetype.index()].name == *archetype
+            })
+            .find_map(|declaration| model.open_set_of(declaration))
     }
 }

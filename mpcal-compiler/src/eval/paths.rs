@@ -323,7 +323,7 @@ fn has_inner_label(statement: &Stmt) -> bool {
 /// Returns the end of the last statement of `list` that runs before the next label. If `is_start` is `true`, the label of
 /// the first statement does not count.
 fn section_end(list: &[Stmt], is_start: bool) -> Option<u32> {
-    let own = list
+    let in_section = list
         .iter()
         .enumerate()
         .take_while(|(at, statement)| statement.label.is_none() || is_start && *at == 0);
@@ -341,7 +341,7 @@ fn section_end(list: &[Stmt], is_start: bool) -> Option<u32> {
             .chain(header)
             .max()
     };
-    own.filter_map(end).max()
+    in_section.filter_map(end).max()
 }
 
 impl<'r> EvalContext<'r> {
@@ -402,7 +402,7 @@ impl<'r> EvalContext<'r> {
                 let handle = log
                     .names
                     .iter()
-                    .rfind(|(own, _)| *own == id)
+                    .rfind(|(bound, _)| *bound == id)
                     .map(|(_, handle)| *handle);
                 names.extend(
                     handle

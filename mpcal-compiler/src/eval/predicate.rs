@@ -112,8 +112,8 @@ impl Program {
     pub fn check_assumptions(&self) -> Result<Vec<Span>, Fault> {
         let run = EvalContext::new(self, Vec::new(), dummy_process());
         let mut skipped = Vec::new();
-        let own = self.model.assumes.iter().map(|assume| (assume, true));
-        for (assume, is_own) in own.chain(
+        let own_assumptions = self.model.assumes.iter().map(|assume| (assume, true));
+        for (assume, is_own) in own_assumptions.chain(
             self.model
                 .extended_assumes
                 .iter()
@@ -271,8 +271,15 @@ impl Program {
             indices.into_iter().zip(list).map(predicate).collect()
         };
         self.conditions.get_or_init(|| match self.specification() {
-            Some(own) if !own.initially.is_empty() || !own.idle.is_empty() => {
-                with_stack(|| [compile(&own.initially, false), compile(&own.idle, true)])
+            Some(specification)
+                if !specification.initially.is_empty() || !specification.idle.is_empty() =>
+            {
+                with_stack(|| {
+                    [
+                        compile(&specification.initially, false),
+                        compile(&specification.idle, true),
+                    ]
+                })
             }
             _ => Default::default(),
         })

@@ -312,7 +312,10 @@ impl Program {
         Ok(Self {
             names: names.clone(),
             imported_assumptions: compilation.imported_assumptions(),
-            opaque_sets: opaque.iter().map(|own| own.constant).collect(),
+            opaque_sets: opaque
+                .iter()
+                .map(|opaque_type| opaque_type.constant)
+                .collect(),
             ..program
         })
     }
@@ -369,9 +372,9 @@ impl Program {
     /// Returns the critical sections of a process's archetype, and of the procedures that it calls directly or
     /// indirectly.
     pub(super) fn sections(&self, process: &Process) -> impl Iterator<Item = &Section> {
-        let own =
+        let archetype =
             &self.normal.archetypes[self.model.processes[process.declaration].archetype.index()];
-        let mut bodies = vec![own];
+        let mut bodies = vec![archetype];
         let mut called = BTreeSet::new();
         let mut at = 0;
         while let Some(body) = bodies.get(at).copied() {
@@ -408,22 +411,22 @@ impl Program {
     /// custom specification.
     #[must_use]
     pub fn fairness(&self, process: &Process) -> Fairness {
-        let own = &self.model.processes[process.declaration];
+        let declaration = &self.model.processes[process.declaration];
         let declared = match (
-            own.fairness,
+            declaration.fairness,
             self.section(process).and_then(|section| section.modifier),
         ) {
             (Fairness::Unfair, _) | (_, Some('-')) => Fairness::Unfair,
             (_, Some('+')) => Fairness::Strong,
-            (own, _) => own,
+            (fairness, _) => fairness,
         };
         let Some(specification) = self.specification() else {
             return declared;
         };
         let steps = match process.stack.last() {
-            None => FairAction::Of(own.name),
+            None => FairAction::Of(declaration.name),
             Some(frame) => match self.copy_of(process, frame) {
-                Some(copy) => FairAction::Inside(own.name, self.names.copies[copy].name),
+                Some(copy) => FairAction::Inside(declaration.name, self.names.copies[copy].name),
                 None if specification.extends => return declared,
                 None => return Fairness::Unfair,
             },
@@ -462,9 +465,12 @@ impl Program {
     #[must_use]
     pub fn is_fair(&self) -> bool {
         match self.specification() {
-            Some(own) => {
-                own.extends && self.model.is_fair
-                    || own.fair.iter().any(|fair| fair.steps == FairAction::All)
+            Some(specification) => {
+                specification.extends && self.model.is_fair
+                    || specification
+                        .fair
+                        .iter()
+                        .any(|fair| fair.steps == FairAction::All)
             }
             None => self.model.is_fair,
         }

@@ -60,7 +60,7 @@ impl<'p> Variables<'p> {
     pub(super) fn new(program: &'p Program, processes: &[&Process], expressions: &[&Expr]) -> Self {
         let inputs = Inputs::new(&program.model, Input::of);
         let mentioned: BTreeSet<_> = expressions.iter().flat_map(|e| inputs.of(e)).collect();
-        let mut own = Self {
+        let mut this = Self {
             program,
             inputs,
             sources: Vec::new(),
@@ -68,16 +68,16 @@ impl<'p> Variables<'p> {
             terms: HashMap::new(),
         };
         for id in &program.observed_sets {
-            own.sources.push(Source::OpaqueSet(*id));
-            own.names
+            this.sources.push(Source::OpaqueSet(*id));
+            this.names
                 .push(program.model.constants[id.index()].name.to_string());
         }
         for input in mentioned {
             if let Input::Variable(id) = input {
-                own.add(id, processes);
+                this.add(id, processes);
             }
         }
-        own
+        this
     }
 
     fn add(&mut self, id: VariableId, processes: &[&Process]) -> TermKind {
@@ -360,8 +360,12 @@ impl PropertyCode {
             source.each_component(now, entry.filter(|_| !is_stale), &mut |at| {
                 touched.push((offset + at) as u16)
             });
-            if let Source::Processes { parts: own, .. } = source {
-                own.iter()
+            if let Source::Processes {
+                parts: observed, ..
+            } = source
+            {
+                observed
+                    .iter()
                     .for_each(|part| parts.extend((!parts.contains(part)).then_some(*part)));
             }
         });

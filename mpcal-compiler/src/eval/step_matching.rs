@@ -263,7 +263,7 @@ impl<'r> StepMatcher<'r> {
     fn is_exposed_to_macro(&self, model: &Model, variable: VariableId) -> bool {
         self.mapped
             .iter()
-            .any(|used| used.variables(model).any(|own| own == variable))
+            .any(|used| used.variables(model).any(|accessed| accessed == variable))
     }
 
     /// Returns `true` if the path has read or written the logged value of `used`, whose variable a macro may have changed.
@@ -272,7 +272,11 @@ impl<'r> StepMatcher<'r> {
         // variable of such a macro.
         let mut unknown = Vec::new();
         for (other, effect) in self.mapped.iter().zip(&self.effects.0) {
-            if effect.is_empty() || other.variables(model).any(|own| unknown.contains(&own)) {
+            if effect.is_empty()
+                || other
+                    .variables(model)
+                    .any(|accessed| unknown.contains(&accessed))
+            {
                 unknown.extend(other.variables(model));
             }
         }
@@ -347,7 +351,7 @@ impl<'r> StepMatcher<'r> {
                     .path
                     .written
                     .iter()
-                    .rfind(|((own, path), _)| used.overlaps(*own, path));
+                    .rfind(|((variable, path), _)| used.overlaps(*variable, path));
                 wrong = Some((
                     *access,
                     found,
@@ -633,7 +637,7 @@ impl<'r> EvalContext<'r> {
         let Some(matcher) = self
             .matcher
             .as_ref()
-            .filter(|own| own.is_explaining || own.is_isolated())
+            .filter(|matcher| matcher.is_explaining || matcher.is_isolated())
         else {
             return Ok(value);
         };
@@ -641,14 +645,15 @@ impl<'r> EvalContext<'r> {
         let mut written = matcher.path.written.iter().map(|(written, _)| written);
         let is_shared = matcher.variables.contains(&variable)
             || matches!(self.program.location(variable), VariableLocation::Global(_));
-        let is_written = written.clone().any(|own| covers(own, &location));
-        let is_unknown =
-            |known: &[Location]| !is_written && !known.iter().any(|own| covers(own, &location));
+        let is_written = written.clone().any(|write| covers(write, &location));
+        let is_unknown = |known: &[Location]| {
+            !is_written && !known.iter().any(|prefix| covers(prefix, &location))
+        };
         if is_shared && matcher.known.is_some_and(is_unknown) {
             return Ok(Err(self.unknown(variable)));
         }
         // The end of the path would reveal a wrong value too, but by then its consequences may have been blamed.
-        let is_initial = !written.any(|own| own.0 == variable)
+        let is_initial = !written.any(|write| write.0 == variable)
             && !matcher.is_exposed_to_macro(&self.program.model, variable);
         let logged = matcher.plain_accesses().find(|(used, logged)| {
             (used.variable, &used.indices) == (variable, &location.1) && logged.is_some()
@@ -731,7 +736,7 @@ impl<'r> EvalContext<'r> {
         let names = self.program.parameter_names(self.process(), target);
         let name = names
             .iter()
-            .find(|name| recorded.is_some_and(|own| *own.parameter == ***name))
+            .find(|name| recorded.is_some_and(|access| *access.parameter == ***name))
             .or(names.first());
         let index = if let [one] = indices {
             one.clone()

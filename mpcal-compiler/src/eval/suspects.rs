@@ -177,8 +177,9 @@ fn cleared(
                 .parameters
                 .iter()
                 .zip(&process.mappings);
-            mapped
-                .any(|(own, via)| own == parameter && via.is_some_and(|via| macros.contains(&via)))
+            mapped.any(|(candidate, via)| {
+                candidate == parameter && via.is_some_and(|via| macros.contains(&via))
+            })
         });
         of_instances
             || !macros.is_empty()

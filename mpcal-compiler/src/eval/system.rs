@@ -59,7 +59,7 @@ impl ProcessSystem {
         let idle = program
             .specification()
             .iter()
-            .flat_map(|own| &own.idle)
+            .flat_map(|specification| &specification.idle)
             .map(|e| lowering.expr(e))
             .collect::<Vec<_>>();
         let idle = (!idle.is_empty()).then(|| builtin(Builtin::Or, idle));
@@ -73,7 +73,11 @@ impl ProcessSystem {
         spec.variables.clone_from(&layout.names);
 
         // Symmetry reduction compares whole states, unless a view takes their place.
-        let has = |role| formulas.iter().any(|(own, _)| *own == role);
+        let has = |role| {
+            formulas
+                .iter()
+                .any(|(formula_role, _)| *formula_role == role)
+        };
         let observed = if has(Role::Symmetry) && !has(Role::View) {
             (0..spec.variables.len()).collect()
         } else {
@@ -98,7 +102,7 @@ impl ProcessSystem {
             instances: first
                 .processes
                 .iter()
-                .map(|own| (own.id.clone(), own.declaration))
+                .map(|process| (process.id.clone(), process.declaration))
                 .collect(),
             bodies,
             self_name: parameter(&program.model, Input::SelfId),

@@ -132,11 +132,11 @@ impl ArmTable {
             }
             End::Either(arms) if environment.is_added(arms) => {
                 // Environment steps count as steps of the label, so this branch shows whether its own code runs.
-                let own = Branch {
+                let written = Branch {
                     at: section.span,
                     arm: Arm::Either(0),
                 };
-                let arm = |at| (address(&arms[at]), (at == 0).then_some(own), true);
+                let arm = |at| (address(&arms[at]), (at == 0).then_some(written), true);
                 self.add(label, (0..arms.len()).map(arm).collect());
             }
             End::Either(arms) => {

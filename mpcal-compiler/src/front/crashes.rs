@@ -15,8 +15,8 @@ pub(crate) fn annotated_count(source: &Source, out: &mut Diagnostics) -> Option<
         // A translation copies the comments of its model.
         let is_copy = [PLUSCAL, TLA]
             .iter()
-            .filter_map(|own| find_region(source, *own))
-            .any(|own| own.contains(&start));
+            .filter_map(|markers| find_region(source, *markers))
+            .any(|region| region.contains(&start));
         let before = source.text[..start].rsplit('\n').next().unwrap_or_default();
         if is_copy || before.ends_with(|c: char| c.is_alphanumeric() || "`\"@".contains(c)) {
             continue;

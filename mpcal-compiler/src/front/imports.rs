@@ -53,9 +53,9 @@ struct Linker<'l> {
     out: &'l mut Diagnostics,
 }
 
-/// Links `block`, which belongs to the module `own`. Adds the built-in modules that its libraries need to `modules`.
+/// Links `block`, which belongs to `model_module`. Adds the built-in modules that its libraries need to `modules`.
 pub(crate) fn link(
-    own: &Module,
+    model_module: &Module,
     block: &mut Block,
     modules: &mut Vec<Module>,
     reader: &ModuleReader<'_>,
@@ -66,7 +66,7 @@ pub(crate) fn link(
         return Libraries::default();
     }
 
-    let mut importer = Importer::of_model(own, block, modules);
+    let mut importer = Importer::of_model(model_module, block, modules);
     let mut linker = Linker {
         reader,
         sources,

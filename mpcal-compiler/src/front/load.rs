@@ -33,9 +33,9 @@ pub(super) type FileParser<'p> = dyn FnMut(Source, bool, &mut Diagnostics) -> Op
 /// The maximum length of a chain of module dependencies.
 pub(crate) const MAX_CHAIN: usize = 100;
 
-/// Returns the modules that a model's module `own` depends on, and adds their files to `sources`.
+/// Returns the modules that `model_module` depends on, and adds their files to `sources`.
 pub(crate) fn load(
-    own: &Module,
+    model_module: &Module,
     loader: &ModuleReader<'_>,
     sources: &mut Sources,
     out: &mut Diagnostics,
@@ -49,7 +49,7 @@ pub(crate) fn load(
         Some(module)
     };
 
-    dependencies(own, Rules::Lenient, loader, &mut parse, out)
+    dependencies(model_module, Rules::Lenient, loader, &mut parse, out)
 }
 
 /// Returns the modules that `root` depends on, directly or indirectly, each after those that it needs.

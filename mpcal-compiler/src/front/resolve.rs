@@ -130,11 +130,12 @@ enum MappingSide {
 
 /// Resolves all names in `block`, and returns the resulting model.
 ///
-/// `own` is the module that contains the block, and `modules` are its dependencies. `configuration` may override
-/// operators, as far as `reach` says. If `properties` is given, the properties to check become part of the model.
+/// `model_module` is the module that contains the block, and `modules` are its dependencies. `configuration` may
+/// override operators, as far as `reach` says. If `properties` is given, the properties to check become part of the
+/// model.
 pub(crate) fn resolve(
     source: &Sources,
-    own: &Module,
+    model_module: &Module,
     modules: &[Module],
     block: &Block,
     (configuration, reach): (&Configuration, Reach),
@@ -142,7 +143,7 @@ pub(crate) fn resolve(
     out: &mut Diagnostics,
 ) -> Model {
     let end_is_deadlock = AlgorithmOptions::of(source.model()).no_done_disjunct;
-    let input = Input::of_model(source, own, modules, block);
+    let input = Input::of_model(source, model_module, modules, block);
     let modules = modules::Resolver::new(input, out);
 
     let mut cx = ModelBuilder {
@@ -161,7 +162,7 @@ pub(crate) fn resolve(
         operators: HashMap::new(),
         locals: Vec::new(),
         has_processes: !block.processes.is_empty(),
-        last_extended: own.extends.last().map(|name| name.span),
+        last_extended: model_module.extends.last().map(|name| name.span),
         instance_parameters: Vec::new(),
         old_values: Vec::new(),
         procedures: HashMap::new(),
@@ -551,8 +552,8 @@ impl<'a> ModelBuilder<'a, '_> {
         // The process accesses its own variables directly, so only the hidden parameters for globals are in scope.
         self.open(&parameters[..globals.len()], &locals);
         let mut body = self.stmts(body);
-        let own = self.process_captures(&mut body, &parameters, &locals, p.name.span);
-        self.extend_calls(&mut body, &own);
+        let captures = self.process_captures(&mut body, &parameters, &locals, p.name.span);
+        self.extend_calls(&mut body, &captures);
         self.scope.clear();
         self.replace_early();
         let used = self.captured_by(&body, &[], &parameters[..globals.len()]);

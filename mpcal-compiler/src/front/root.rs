@@ -99,12 +99,12 @@ impl ModelFinder<'_> {
 
 /// Merges wrapper modules, such as an `MC.tla` that extends the model, into the model's own module.
 ///
-/// `extensions` are the wrappers, and `own` is the model's module. A wrapper may also use `INSTANCE Model WITH C <- e`.
+/// `extensions` are the wrappers of `model_module`. A wrapper may also use `INSTANCE Model WITH C <- e`.
 /// Its substitutions then become overrides in `configuration`.
 ///
 /// Returns the name of the module to check. That is the last wrapper, or the model itself if there are no wrappers.
 pub(crate) fn append(
-    own: &mut Module,
+    model_module: &mut Module,
     block: Option<&Block>,
     extensions: Vec<Source>,
     configuration: &mut Configuration,
@@ -112,8 +112,8 @@ pub(crate) fn append(
     sources: &mut Sources,
     out: &mut Diagnostics,
 ) -> Option<Name> {
-    let mut checked = own.name.clone();
-    let mut merged: Vec<_> = own.name.iter().map(|name| name.text).collect();
+    let mut checked = model_module.name.clone();
+    let mut merged: Vec<_> = model_module.name.iter().map(|name| name.text).collect();
     for source in extensions {
         let Some(source) = sources.add(source) else {
             continue;
@@ -122,7 +122,7 @@ pub(crate) fn append(
         let is_translation = translation_mark(source).is_some();
         match instance::take(&mut module, &merged) {
             Some(instance) => {
-                let model = instance::units(own, block, loader, sources);
+                let model = instance::units(model_module, block, loader, sources);
                 instance::substitute(&mut module, &instance, &model, configuration, out);
             }
             None if is_translation => {}
@@ -133,7 +133,7 @@ pub(crate) fn append(
         }
         merged.extend(module.name.iter().map(|name| name.text));
         checked = module.name.or(checked);
-        own.extends.extend(
+        model_module.extends.extend(
             module
                 .extends
                 .into_iter()
@@ -141,30 +141,30 @@ pub(crate) fn append(
         );
         // The model's own translation is never used, even if it is in a separate module.
         if !is_translation {
-            own.units.extend(module.units);
-            own.instantiates.extend(module.instantiates);
+            model_module.units.extend(module.units);
+            model_module.instantiates.extend(module.instantiates);
         }
     }
     configuration.merged_modules = merged;
     checked
 }
 
-/// Loads the modules that `own` depends on. `own` is the model's module, after wrapper modules such as `MC.tla` have
+/// Loads the modules that `model_module` depends on, after wrapper modules such as `MC.tla` have
 /// been merged into it.
 ///
-/// A dependency of a wrapper may itself instantiate the model, which must not be reported as a cycle. `own` is
+/// A dependency of a wrapper may itself instantiate the model, which must not be reported as a cycle. `model_module` is
 /// therefore loaded under the outermost wrapper's name, `checked`, and such a dependency reads the model's file a
 /// second time. There is a real cycle only if the model itself also needs that dependency.
 pub(crate) fn load_dependencies(
-    own: &mut Module,
+    model_module: &mut Module,
     checked: Option<Name>,
     loader: &ModuleReader<'_>,
     sources: &mut Sources,
     out: &mut Diagnostics,
 ) -> Vec<Module> {
-    let name = std::mem::replace(&mut own.name, checked);
-    let modules = load(own, loader, sources, out);
-    own.name = name;
+    let name = std::mem::replace(&mut model_module.name, checked);
+    let modules = load(model_module, loader, sources, out);
+    model_module.name = name;
     modules
 }
 

@@ -149,7 +149,7 @@ impl<'m> ProcessStorage<'m> {
             Some(Backing::Memory | Backing::Standard(Standard::Lease)) => true,
             Some(Backing::Standard(Standard::Call)) => !self.recovers(),
             Some(Backing::Standard(standard)) => {
-                Delivery::of(standard).is_some_and(|own| own != Delivery::Durable)
+                Delivery::of(standard).is_some_and(|delivery| delivery != Delivery::Durable)
             }
             Some(Backing::Log | Backing::Custom) => false,
         }

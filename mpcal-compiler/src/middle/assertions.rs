@@ -38,7 +38,7 @@ pub(crate) fn insert(checkable: &mut CheckableModel, at: Span, out: &mut Diagnos
     let Some(properties) = model.questions.take() else {
         return;
     };
-    let (observed, own): (HashMap<_, _>, _) = (
+    let (observed, first_operator): (HashMap<_, _>, _) = (
         properties.observed.iter().copied().collect(),
         properties.own.index(),
     );
@@ -76,7 +76,7 @@ pub(crate) fn insert(checkable: &mut CheckableModel, at: Span, out: &mut Diagnos
     // These operators have been inlined into the assertions, so replace their definitions with `TRUE`.
     for operator in std::mem::take(&mut builder.stateful)
         .into_iter()
-        .filter(|n| *n >= own)
+        .filter(|n| *n >= first_operator)
     {
         let definition = &mut model.operators[operator];
         (definition.parameters, definition.body.kind) = (Vec::new(), ExprKind::Bool(true));
@@ -460,16 +460,16 @@ impl AssertionBuilder<'_> {
             None => matches!(e.kind, ExprKind::Bound(b) if Some(b) == self_name)
                 .then_some(ExprKind::SelfId),
         });
-        let own = &self.model.processes[process];
+        let declaration = &self.model.processes[process];
         let is_shared = self
             .model
             .processes
             .iter()
-            .filter(|other| other.archetype == own.archetype)
+            .filter(|other| other.archetype == declaration.archetype)
             .count()
             > 1;
         let mut conditions = Vec::new();
-        match own.selves.clone() {
+        match declaration.selves.clone() {
             Initial::Element(all) if is_shared => conditions.push((Op::In, all)),
             Initial::Value(id) if is_shared => conditions.push((Op::Equal, id)),
             _ => {}

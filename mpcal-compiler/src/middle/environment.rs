@@ -119,8 +119,8 @@ fn add_to_section(
             steps,
             end: End::Goto(Jump::Label(label)),
         };
-        let own = std::mem::replace(block, stay(Vec::new()));
-        let mut arms = vec![own];
+        let written = std::mem::replace(block, stay(Vec::new()));
+        let mut arms = vec![written];
         arms.extend(added.into_iter().map(stay));
         for variable in departable {
             arms.extend(departures::steps(builder, *variable, label));

@@ -167,8 +167,8 @@ fn copy(model: &mut Model, id: OperatorId) -> OperatorId {
         .collect();
     let mut body = fresh.copy(&definition.body);
     redirect_calls(&mut body, id, made);
-    let own = &mut model.operators[made.index()];
-    (own.parameters, own.body) = (parameters, body);
+    let operator = &mut model.operators[made.index()];
+    (operator.parameters, operator.body) = (parameters, body);
     made
 }
 

@@ -82,10 +82,13 @@ pub(crate) fn specialize(model: &mut Model, normal: &mut Normal) {
         }
         cx.model.processes[p] = process;
     }
-    let mut own = std::mem::take(&mut cx.model.assumes);
+    let mut assumes = std::mem::take(&mut cx.model.assumes);
     let mut extended = std::mem::take(&mut cx.model.extended_assumes);
-    own.iter_mut().chain(&mut extended).for_each(|e| cx.expr(e));
-    (cx.model.assumes, cx.model.extended_assumes) = (own, extended);
+    assumes
+        .iter_mut()
+        .chain(&mut extended)
+        .for_each(|e| cx.expr(e));
+    (cx.model.assumes, cx.model.extended_assumes) = (assumes, extended);
     let mut questions = cx.model.questions.take();
     questions
         .iter_mut()
@@ -342,8 +345,11 @@ impl Specializer<'_> {
             ExprKind::Lambda(names, body) => match &body.kind {
                 // This `LAMBDA` only supplies captured values to a top-level operator, so use that operator directly.
                 ExprKind::Call(id, args) if is_eta(names, args) => {
-                    let own = args.len() - names.len();
-                    Some((OperatorArgument::Operator(*id), args[..own].to_vec()))
+                    let captured_count = args.len() - names.len();
+                    Some((
+                        OperatorArgument::Operator(*id),
+                        args[..captured_count].to_vec(),
+                    ))
                 }
                 _ => {
                     let free = free_names(body, &names.iter().copied().collect());
@@ -382,8 +388,8 @@ impl Specializer<'_> {
         let mut all = fresh.capture(free, &mut taken, span);
         all.extend(parameters.iter().map(|p| fresh.rename(*p)));
         let body = fresh.copy(body);
-        let own = &mut self.model.operators[id.index()];
-        (own.parts, own.parameters, own.body) = (vec![all.len()], all, body);
+        let operator = &mut self.model.operators[id.index()];
+        (operator.parts, operator.parameters, operator.body) = (vec![all.len()], all, body);
         id
     }
 
@@ -427,7 +433,7 @@ impl Specializer<'_> {
                 OperatorArgument::Builtin(id) => Replacement::Builtin(id.row()),
                 OperatorArgument::Operator(target) => {
                     let first = fresh.model.operators[target.index()].parameters.clone();
-                    let own: Vec<_> = first
+                    let leading: Vec<_> = first
                         .iter()
                         .take(*count)
                         .map(|b| {
@@ -435,8 +441,8 @@ impl Specializer<'_> {
                             fresh.fresh_bound(&name, &mut taken, span)
                         })
                         .collect();
-                    parameters.extend(&own);
-                    let captured = own
+                    parameters.extend(&leading);
+                    let captured = leading
                         .iter()
                         .map(|b| fresh.model.expr(ExprKind::Bound(*b), span))
                         .collect();
@@ -451,8 +457,9 @@ impl Specializer<'_> {
             }
         }
         let body = fresh.copy(&definition.body);
-        let own = &mut self.model.operators[made.index()];
-        (own.parts, own.parameters, own.body) = (vec![parameters.len()], parameters, body);
+        let operator = &mut self.model.operators[made.index()];
+        (operator.parts, operator.parameters, operator.body) =
+            (vec![parameters.len()], parameters, body);
         made
     }
 
@@ -492,8 +499,8 @@ impl Specializer<'_> {
         let mut body = (**body).clone();
         let mut all: Vec<FreeName> = Vec::new();
         for d in &definitions {
-            let own: HashSet<_> = names.iter().chain(&d.parameters).copied().collect();
-            for f in free_names(&d.body, &own) {
+            let bound_inside: HashSet<_> = names.iter().chain(&d.parameters).copied().collect();
+            for f in free_names(&d.body, &bound_inside) {
                 if !all.contains(&f) {
                     all.push(f);
                 }
@@ -513,8 +520,8 @@ impl Specializer<'_> {
             .collect();
         // When the lifted operators call each other, they pass on their own capture parameters.
         for (id, d) in ids.iter().zip(&definitions) {
-            let own = self.model.operators[id.index()].parameters.clone();
-            let captured: Vec<_> = own
+            let parameters = self.model.operators[id.index()].parameters.clone();
+            let captured: Vec<_> = parameters
                 .iter()
                 .take(all.len())
                 .map(|b| ExprKind::Bound(*b))
@@ -536,7 +543,7 @@ impl Specializer<'_> {
     /// name to its operator. Each call passes the `captured` values before its own arguments.
     fn redirect(&mut self, e: &mut Expr, to: &[(BoundId, OperatorId)], captured: &[ExprKind]) {
         e.each_child_mut(&mut |child| self.redirect(child, to, captured));
-        let (bound, own) = match &mut e.kind {
+        let (bound, written_args) = match &mut e.kind {
             ExprKind::Bound(b) => (*b, Vec::new()),
             ExprKind::CallBound(b, args) => (*b, std::mem::take(args)),
             _ => return,
@@ -548,7 +555,7 @@ impl Specializer<'_> {
                     .map(|k| self.node(k.clone(), e.span))
                     .collect();
                 // An operator that is passed as an argument is eta-expanded, because it gets its arguments later.
-                let later = if own.is_empty() {
+                let later = if written_args.is_empty() {
                     self.model.bound(bound).arity
                 } else {
                     0
@@ -556,7 +563,7 @@ impl Specializer<'_> {
                 let names: Vec<_> = (1..=later)
                     .map(|n| self.model.new_bound(format!("item{n}"), e.span, 0))
                     .collect();
-                args.extend(own);
+                args.extend(written_args);
                 args.extend(
                     names
                         .iter()
@@ -571,7 +578,7 @@ impl Specializer<'_> {
             }
             None => {
                 if let ExprKind::CallBound(_, args) = &mut e.kind {
-                    *args = own;
+                    *args = written_args;
                 }
             }
         }
@@ -681,7 +688,7 @@ fn is_eta(names: &[BoundId], args: &[Expr]) -> bool {
     };
     let (captured, forwarded) = args.split_at(captured_count);
 
-    let is_name = |argument: &Expr, name: &BoundId| matches!(argument.kind, ExprKind::Bound(own) if own == *name);
+    let is_name = |argument: &Expr, name: &BoundId| matches!(argument.kind, ExprKind::Bound(bound) if bound == *name);
     let is_outer = |argument: &Expr| {
         FreeName::of(argument).is_some() && !names.iter().any(|name| is_name(argument, name))
     };

@@ -304,7 +304,7 @@ impl Block {
         written: impl Fn(Span) -> T,
         copied: impl Fn(&MappedText, u32) -> T,
     ) -> Vec<T> {
-        let own = self
+        let in_block = self
             .definition_spans
             .iter()
             .map(|span| (span.start, written(*span)));
@@ -314,7 +314,7 @@ impl Block {
             .iter()
             .map(|(at, text)| (*at, copied(text, *at)));
 
-        let mut all: Vec<_> = own.chain(imported).collect();
+        let mut all: Vec<_> = in_block.chain(imported).collect();
         all.sort_by_key(|(position, _)| *position);
         all.into_iter().map(|(_, text)| text).collect()
     }

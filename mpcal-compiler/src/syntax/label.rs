@@ -30,7 +30,7 @@ pub(crate) fn add(block: &mut Block, labelling: Labelling) {
     if !block.archetypes.is_empty() || !(labelling.is_forced || is_uniprocess && taken.is_empty()) {
         return;
     }
-    let own: Assigned = block
+    let procedure_variables: Assigned = block
         .procedures
         .iter()
         .flat_map(|p| {
@@ -46,7 +46,7 @@ pub(crate) fn add(block: &mut Block, labelling: Labelling) {
         count: 0,
         root,
         taken,
-        own,
+        procedure_variables,
         procedure: None,
     };
     let mut all: Vec<_> = block
@@ -141,7 +141,7 @@ struct Adder {
     taken: HashSet<Symbol>,
     /// The parameters and local variables of all procedures. When labels are placed, a `return` counts as an assignment
     /// to all of them.
-    own: Assigned,
+    procedure_variables: Assigned,
     procedure: Option<Symbol>,
 }
 
@@ -303,9 +303,9 @@ impl Adder {
             StmtKind::Call(callee, _) if Some(&callee.text) != self.procedure.as_ref() => {
                 stack().collect()
             }
-            StmtKind::Call(..) | StmtKind::Return => {
-                stack().chain(self.own.iter().copied()).collect()
-            }
+            StmtKind::Call(..) | StmtKind::Return => stack()
+                .chain(self.procedure_variables.iter().copied())
+                .collect(),
             StmtKind::If(..) | StmtKind::While(..) | StmtKind::Either(_) | StmtKind::With(..) => {
                 Assigned::new()
             }

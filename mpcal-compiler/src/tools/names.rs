@@ -193,17 +193,17 @@ pub struct Names {
 }
 
 impl Names {
-    /// Builds the name index for a model. `own` is the TLA+ module in the model's file, and `block` is the MPCal block
-    /// inside it. `modules` holds the other modules that the model depends on.
+    /// Builds the name index for a model. `model_module` is the TLA+ module in the model's file, and `block` is the
+    /// MPCal block inside it. `modules` holds the other modules that the model depends on.
     pub(crate) fn build(
         sources: &Sources,
-        own: &Module,
+        model_module: &Module,
         block: Option<&Block>,
         modules: &[Module],
         libraries: &Libraries,
     ) -> Self {
         let mut names = Self::default();
-        declare::collect_declarations(&mut names, sources, own, block, modules, libraries);
+        declare::collect_declarations(&mut names, sources, model_module, block, modules, libraries);
         mention::collect_mentions(&mut names, sources, &libraries.references);
         names
     }

@@ -102,10 +102,10 @@ impl<'p> BodyBuilder<'p> {
         after: Option<&'p str>,
         depth: usize,
     ) -> Vec<PlusCalStatement> {
-        let own = self.sections_by_loop.remove(&label).unwrap_or_default();
+        let sections = self.sections_by_loop.remove(&label).unwrap_or_default();
         let mut list = Vec::new();
-        for (n, section) in own.iter().enumerate() {
-            let next = own.get(n + 1).map(|s| &*s.label).or(after);
+        for (n, section) in sections.iter().enumerate() {
+            let next = sections.get(n + 1).map(|s| &*s.label).or(after);
             list.extend(self.section(section, next, depth));
         }
         list
@@ -167,7 +167,7 @@ impl<'p> BodyBuilder<'p> {
 pub(crate) fn comments(sources: &Sources, at: Span) -> Vec<String> {
     let file = sources.file(at);
     let before = &file.text[..file.range(at).start];
-    let (above, own) = before.rsplit_once('\n').unwrap_or(("", before));
+    let (above, line_prefix) = before.rsplit_once('\n').unwrap_or(("", before));
     let is_comment = |line: &&str| {
         let one_line = line.starts_with("(*") && line.find("*)") == Some(line.len() - 2);
         // `pcal.trans` searches the text for these markers, so they must not appear inside the algorithm.
@@ -176,7 +176,7 @@ pub(crate) fn comments(sources: &Sources, at: Span) -> Vec<String> {
             .any(|m| line.contains(m));
         (line.starts_with("\\*") || one_line) && !marker
     };
-    if !own.trim().is_empty() {
+    if !line_prefix.trim().is_empty() {
         return Vec::new();
     }
     let mut lines: Vec<_> = above

@@ -156,8 +156,8 @@ impl ExprPrinter<'_> {
     fn qualified(&self, name: &str, parts: &[usize], mut args: &[Expr]) -> ExprText {
         let mut list = Vec::new();
         for (part, count) in name.split('!').zip(parts) {
-            let (own, rest) = args.split_at((*count).min(args.len()));
-            list.push(self.call(part, own).text.to_string());
+            let (part_args, rest) = args.split_at((*count).min(args.len()));
+            list.push(self.call(part, part_args).text.to_string());
             args = rest;
         }
         ExprText::atom(list.join("!"))

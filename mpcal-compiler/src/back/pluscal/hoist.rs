@@ -77,8 +77,8 @@ pub(super) fn declare(
             }
             Initial::None => None,
         };
-        let own = |v: &VariableId| lowered.names.variables.get(v).copied().unwrap_or_default();
-        let bare: Vec<(VariableId, Symbol)> = hoisted.iter().map(|v| (*v, own(v))).collect();
+        let name_of = |v: &VariableId| lowered.names.variables.get(v).copied().unwrap_or_default();
+        let bare: Vec<(VariableId, Symbol)> = hoisted.iter().map(|v| (*v, name_of(v))).collect();
         if set.is_some() {
             names.variables.extend(
                 bare.iter()
@@ -166,12 +166,12 @@ fn escaping(
 }
 
 /// Finds the local variables that must become global together with `variable`, and adds them to `hoisted`. These are
-/// the variables that its initializer reads, directly or through other initializers. `own` lists all local variables of
-/// the process.
+/// the variables that its initializer reads, directly or through other initializers. `locals` lists all local variables
+/// of the process.
 fn add_dependencies(
     lowered: &LoweredAlgorithm,
     variable: VariableId,
-    own: &[VariableId],
+    locals: &[VariableId],
     hoisted: &mut HashSet<VariableId>,
 ) {
     let (Initial::Value(e) | Initial::Element(e)) = &lowered.model.variable(variable).initial
@@ -181,8 +181,8 @@ fn add_dependencies(
     let mut found = HashSet::new();
     collect_variables(e, &mut found);
     for v in found {
-        if own.contains(&v) && hoisted.insert(v) {
-            add_dependencies(lowered, v, own, hoisted);
+        if locals.contains(&v) && hoisted.insert(v) {
+            add_dependencies(lowered, v, locals, hoisted);
         }
     }
 }

@@ -79,19 +79,19 @@ impl Stager<'_> {
             }
             // A step evaluates its own expressions before it assigns anything, so those uses still see the old values.
             // Uses in nested steps may not.
-            let mut own = 0;
-            step.each_expr(&mut |e| own += uses(e));
+            let mut direct = 0;
+            step.each_expr(&mut |e| direct += uses(e));
             let mut all = 0;
             step.each(&mut |s| s.each_expr(&mut |e| all += uses(e)));
             let changes = mentioned.iter().any(|v| assigns(step, *v));
-            if all > 0 && (changed || (changes && all > own)) {
+            if all > 0 && (changed || (changes && all > direct)) {
                 return None;
             }
             total += all;
             changed |= changes;
         }
         if let Some(end) = rest.end.filter(|_| total < all_uses) {
-            let mut own = 0;
+            let mut direct = 0;
             let mut all = 0;
             let block = Block {
                 steps: Vec::new(),
@@ -100,10 +100,10 @@ impl Stager<'_> {
             block.each_expr(&mut |e| all += uses(e));
             // The condition is evaluated before either branch assigns anything.
             if let End::If(c, ..) = end {
-                own = uses(c);
+                direct = uses(c);
             }
             let changes = mentioned.iter().any(|v| end_assigns(end, *v));
-            if all > 0 && (changed || (changes && all > own)) {
+            if all > 0 && (changed || (changes && all > direct)) {
                 return None;
             }
             total += all;

@@ -360,9 +360,9 @@ impl Lowerer<'_, '_> {
         for argument in arguments {
             match argument {
                 Argument::Ref(passed, _, span) => {
-                    let own = frame.variables.get(passed).unwrap_or(passed);
+                    let variable = frame.variables.get(passed).unwrap_or(passed);
                     let bound = frame.refs.get(passed).copied().unwrap_or(RefBinding {
-                        variable: *own,
+                        variable: *variable,
                         mapping: None,
                     });
                     if self.procedure_variables.contains(&bound.variable) {
@@ -517,9 +517,9 @@ impl Lowerer<'_, '_> {
             variables.push(fresh);
         }
         // Every call sets the parameters, so a parameter's initializer is only its value before the first call.
-        for own in procedure.parameters.iter().chain(&procedure.locals) {
-            let initial = self.initial(&frame, *own);
-            if let Some(fresh) = frame.copy_of(*own) {
+        for variable in procedure.parameters.iter().chain(&procedure.locals) {
+            let initial = self.initial(&frame, *variable);
+            if let Some(fresh) = frame.copy_of(*variable) {
                 self.lowered.model.variables[fresh.index()].initial = initial;
             }
         }

@@ -95,8 +95,8 @@ impl Stager<'_> {
         let mut comments = Vec::new();
         for (n, branch) in step.inner().into_iter().enumerate() {
             for inner in branch {
-                let own = self.lowered.marks.of_step(inner).iter().map(Mark::lines);
-                for mut lines in own.chain(self.branch_comments(inner)) {
+                let step_comments = self.lowered.marks.of_step(inner).iter().map(Mark::lines);
+                for mut lines in step_comments.chain(self.branch_comments(inner)) {
                     let Some(first) = lines.first_mut() else {
                         continue;
                     };
@@ -346,8 +346,8 @@ fn split_assignments(step: &Step, is_needed: &dyn Fn(VariableId) -> bool) -> Opt
         })
     };
     let part = |needed: bool| {
-        let own = |s: &&Step| matches!(s, Step::Assign { variable, .. } if is_needed(*variable) == needed);
-        let pick = |list: &[Step]| list.iter().filter(own).cloned().collect();
+        let is_in_part = |s: &&Step| matches!(s, Step::Assign { variable, .. } if is_needed(*variable) == needed);
+        let pick = |list: &[Step]| list.iter().filter(is_in_part).cloned().collect();
         Step::If(condition.clone(), pick(a), pick(b))
     };
     let needed = part(true);

@@ -47,7 +47,7 @@ pub(crate) fn observe(
     };
     let mut names = TranslatedNames::default();
     // Maps each lowered process variable to the index of its process and the original variable.
-    let mut own = HashMap::new();
+    let mut origins = HashMap::new();
     for (n, (process, of)) in lowered.processes.iter().zip(&model.processes).enumerate() {
         let archetype = &model.archetypes[of.archetype.index()];
         let arguments = archetype.parameters.iter().zip(&of.arguments);
@@ -55,7 +55,7 @@ pub(crate) fn observe(
             .filter(|(_, a)| matches!(a, Argument::Value(_)))
             .map(|(parameter, _)| parameter);
         for (variable, fresh) in values.chain(&archetype.locals).zip(&process.variables) {
-            own.insert(*fresh, (n, *variable));
+            origins.insert(*fresh, (n, *variable));
             names.observed.push(ObservedName {
                 name: name(*fresh),
                 what: Observation::OfProcess(n, *variable),
@@ -82,7 +82,7 @@ pub(crate) fn observe(
                 what: Observation::OfProcedure(n, *variable),
             });
         }
-        let passed = |bound: &RefBinding| match own.get(&bound.variable) {
+        let passed = |bound: &RefBinding| match origins.get(&bound.variable) {
             Some((process, variable)) => RefArgument {
                 process: Some(*process),
                 variable: *variable,

@@ -94,9 +94,14 @@ const EXTRA_STANDARD_OPERATORS: &[(&str, &[&str])] = &[
 
 impl FileScope {
     /// Collects the names that are already in use in the TLA+ file, so that the translation can avoid clashing with
-    /// them. `block` is the MPCal algorithm, `own` is the module that contains it, and `modules` are the dependencies
-    /// of that module.
-    pub(crate) fn new(sources: &Sources, own: &Module, modules: &[Module], block: &Block) -> Self {
+    /// them. `block` is the MPCal algorithm, `model_module` is the module that contains it, and `modules` are the
+    /// dependencies of that module.
+    pub(crate) fn new(
+        sources: &Sources,
+        model_module: &Module,
+        modules: &[Module],
+        block: &Block,
+    ) -> Self {
         let source = sources.model();
         let mut scope = Self::default();
         scope.read_words(source);
@@ -106,7 +111,7 @@ impl FileScope {
         let at = source
             .span(translation_offset(source, block)..source.text.len())
             .start;
-        for name in &own.extends {
+        for name in &model_module.extends {
             collect_exported(
                 &name.text,
                 modules,
@@ -115,12 +120,12 @@ impl FileScope {
                 &mut scope.before,
             );
         }
-        if own.extends.is_empty() && own.name.is_none() {
+        if model_module.extends.is_empty() && model_module.name.is_none() {
             STANDARD_MODULES
                 .iter()
                 .for_each(|m| collect_standard(m, &mut scope.before));
         }
-        for unit in &own.units {
+        for unit in &model_module.units {
             scope.unit(unit, at, modules);
         }
         for unit in &block.definitions {

@@ -128,11 +128,13 @@ fn stager<'l>(
 ) -> Stager<'l> {
     let position = lowered.position(&section.label);
     let block = &section.block;
-    let (own, procedure) = owner
+    let (frame_variables, procedure) = owner
         .procedure
-        .map_or((Vec::new(), None), |(n, own)| (own.to_vec(), Some(n)));
+        .map_or((Vec::new(), None), |(n, variables)| {
+            (variables.to_vec(), Some(n))
+        });
     let restored = if returns_or_recurses(block, procedure) {
-        own
+        frame_variables
     } else {
         Vec::new()
     };

@@ -110,15 +110,15 @@ fn match_group(steps: &[Step]) -> Option<AssignmentGroup<'_>> {
         return None;
     };
     let mut found = Vec::new();
-    while let Some((part, Some(own), count)) = match_assignment(&steps[at..]) {
-        if own != group {
+    while let Some((part, Some(step_group), count)) = match_assignment(&steps[at..]) {
+        if step_group != group {
             break;
         }
         found.push(part);
         at += count;
     }
     // Give up if other steps, such as an expanded mapping macro, separate the assignments of this group.
-    let is_rest = |s: &Step| matches!(s, Step::Assign { group: Some(own), .. } if *own == group);
+    let is_rest = |s: &Step| matches!(s, Step::Assign { group: Some(step_group), .. } if *step_group == group);
     (!steps[at..].iter().any(is_rest)).then_some((read, found, at))
 }
 

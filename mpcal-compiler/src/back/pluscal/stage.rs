@@ -332,24 +332,25 @@ impl Stager<'_> {
         out
     }
 
-    /// Translates a tail call from the parameterless procedure `own` to itself. The output resets the procedure's
+    /// Translates a tail call from the parameterless `procedure` to itself. The output resets the procedure's
     /// variables and jumps to its first label.
     ///
     /// An ordinary `call` is avoided here, because `pcal.trans` would generate an empty conjunct for it.
     fn restart_procedure(
         &self,
-        own: &LoweredProcedure,
+        procedure: &LoweredProcedure,
         mut env: StagingEnv,
     ) -> Vec<PlusCalStatement> {
         self.discard_restored(&mut env);
         let mut out: Vec<_> = self.flush(&mut env, None).into_iter().collect();
         out.extend(
-            self.initialize_locals(own, &mut env)
+            self.initialize_locals(procedure, &mut env)
                 .into_iter()
                 .map(|initial| PlusCalStatement::Assign(vec![initial])),
         );
         out.extend(
-            own.sections
+            procedure
+                .sections
                 .first()
                 .map(|s| PlusCalStatement::Exit(SectionExit::Goto(s.label))),
         );

@@ -259,8 +259,8 @@ fn build_table(lowered: &LoweredAlgorithm) -> Vec<NameEntry> {
             p.span,
             NamedItem::Procedure(n),
         );
-        let own = p.variables.iter().map(|v| (v, NameKind::ProcedureVariable));
-        for (v, kind) in own.chain(p.parameters.iter().map(|v| (v, NameKind::Parameter))) {
+        let locals = p.variables.iter().map(|v| (v, NameKind::ProcedureVariable));
+        for (v, kind) in locals.chain(p.parameters.iter().map(|v| (v, NameKind::Parameter))) {
             let (name, span) = variable(v);
             add(kind, &name, &p.name, span, NamedItem::Variable(*v));
         }

@@ -22,15 +22,15 @@ pub(super) fn fix_parameter_restoration(procedures: &mut [LoweredProcedure]) {
         .filter(|n| needs_return_label(procedures, *n))
         .collect();
     for n in affected {
-        let own = &mut procedures[n];
-        let label = fresh_label(&own.sections);
-        let mut span = own.span;
-        for section in &mut own.sections {
+        let procedure = &mut procedures[n];
+        let label = fresh_label(&procedure.sections);
+        let mut span = procedure.span;
+        for section in &mut procedure.sections {
             if redirect_tail_calls(&mut section.block, n, &label) {
                 span = section.span;
             }
         }
-        own.sections.push(Section {
+        procedure.sections.push(Section {
             label,
             modifier: None,
             // A counterexample attributes the new label to the section that makes the call.
@@ -45,12 +45,12 @@ pub(super) fn fix_parameter_restoration(procedures: &mut [LoweredProcedure]) {
     }
 }
 
-/// Returns `true` if the tail calls of the procedure with index `own` must become ordinary calls.
+/// Returns `true` if the tail calls of the procedure with index `caller` must become ordinary calls.
 ///
 /// `pcal.trans` does not restore a procedure's parameters when it tail-calls another procedure. This matters only if
 /// the procedure has parameters, makes such a call, and can be on the call stack twice.
-fn needs_return_label(procedures: &[LoweredProcedure], own: usize) -> bool {
-    let procedure = &procedures[own];
+fn needs_return_label(procedures: &[LoweredProcedure], caller: usize) -> bool {
+    let procedure = &procedures[caller];
     let non_tail_callees = calls(procedure)
         .into_iter()
         .filter(|(_, is_tail)| !is_tail)
@@ -58,8 +58,8 @@ fn needs_return_label(procedures: &[LoweredProcedure], own: usize) -> bool {
     !procedure.parameters.is_empty()
         && calls(procedure)
             .into_iter()
-            .any(|(callee, is_tail)| is_tail && callee != own)
-        && reaches(procedures, non_tail_callees.collect(), own)
+            .any(|(callee, is_tail)| is_tail && callee != caller)
+        && reaches(procedures, non_tail_callees.collect(), caller)
 }
 
 /// Returns `true` if `target` is reachable in the call graph from one of the procedures in `todo`.
@@ -90,11 +90,11 @@ fn calls(procedure: &LoweredProcedure) -> Vec<(usize, bool)> {
 
 /// Turns the tail calls in `block` into ordinary calls that return to `label`. Returns `true` if any call was changed.
 ///
-/// `own` is the index of the procedure that contains `block`. Its tail calls to itself are left unchanged.
-fn redirect_tail_calls(block: &mut Block, own: usize, label: &Symbol) -> bool {
+/// `caller` is the index of the procedure that contains `block`. Its tail calls to itself are left unchanged.
+fn redirect_tail_calls(block: &mut Block, caller: usize, label: &Symbol) -> bool {
     let mut found = false;
     block.each_mut(&mut |b| match &mut b.end {
-        End::Call(callee, _, to @ None) if callee.index() != own => {
+        End::Call(callee, _, to @ None) if callee.index() != caller => {
             *to = Some(Jump::Label(*label));
             found = true;
         }

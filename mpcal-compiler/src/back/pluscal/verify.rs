@@ -15,13 +15,13 @@ use crate::syntax::ast::{Block, Module, Name};
 /// as an internal error. `at` is the span for that error: the name of the model's MPCal block.
 pub(crate) fn verify(
     text: &str,
-    own: &Module,
+    model_module: &Module,
     modules: &[Module],
     at: Span,
     out: &mut Diagnostics,
 ) {
     let sources = Sources::new(Source::new("translation", text));
-    let problems = problems(&sources, own, modules);
+    let problems = problems(&sources, model_module, modules);
     let errors = problems.errors();
     // The translation may nest slightly deeper than the model and exceed the parser's limit. It cannot be checked then.
     if errors.iter().any(|d| d.code == "nesting-too-deep") {
@@ -46,7 +46,7 @@ pub(crate) fn verify(
 }
 
 /// Parses, resolves and checks the translation, and returns all diagnostics.
-fn problems(sources: &Sources, own: &Module, modules: &[Module]) -> Diagnostics {
+fn problems(sources: &Sources, model_module: &Module, modules: &[Module]) -> Diagnostics {
     let mut out = Diagnostics::default();
     let Some(mut block) = crate::syntax::parse_algorithm(sources.model(), &mut out) else {
         return out;
@@ -55,17 +55,17 @@ fn problems(sources: &Sources, own: &Module, modules: &[Module]) -> Diagnostics 
     if out.has_errors() || !crate::syntax::expand::expand(&mut block, &mut out) {
         return out;
     }
-    let mut own = own.clone();
-    if !own.extends.is_empty() {
+    let mut model_module = model_module.clone();
+    if !model_module.extends.is_empty() {
         // `assert` and `print` need the module `TLC`, but `pcal.trans` generates those uses itself.
-        own.extends.push(Name {
+        model_module.extends.push(Name {
             text: "TLC".into(),
             span: Span::default(),
         });
     }
     let model = crate::front::resolve::resolve(
         sources,
-        &own,
+        &model_module,
         modules,
         &block,
         (&Configuration::default(), Reach::Tlc),

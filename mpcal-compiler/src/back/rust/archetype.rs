@@ -436,7 +436,7 @@ impl<'m> Emitter<'m> {
         let variables = (!variables.is_empty()).then(|| quote!((#(#variables),*)));
         let frames = scope.instances.iter().map(|instance| {
             let variant = &instance.name;
-            let own = self.with_spellings(&self.frame_variables(instance));
+            let variables = self.with_spellings(&self.frame_variables(instance));
             let spelling = self::spelling(
                 variant,
                 &self.model.procedures[instance.procedure.index()].name,
@@ -444,7 +444,7 @@ impl<'m> Emitter<'m> {
             let stored_name = self.stored_name(instance);
             let first = &instance.labels
                 [&self.normal.procedures[instance.procedure.index()].sections[0].label];
-            quote!(#variant #spelling { #(#own),* } as #stored_name from #first)
+            quote!(#variant #spelling { #(#variables),* } as #stored_name from #first)
         });
         let calls = (!scope.instances.is_empty()).then(|| quote!(; calls { #(#frames),* }));
         let refs = self.model.archetypes[n]

@@ -211,7 +211,7 @@ impl<'m> Emitter<'m> {
         let used = self.production_fields();
         let (used_fields, checker_only): (Vec<_>, Vec<_>) = fields
             .iter()
-            .partition(|field| used.iter().any(|own| own.id == field.id));
+            .partition(|field| used.iter().any(|used_field| used_field.id == field.id));
         let (names, types): (Vec<_>, Vec<_>) =
             used_fields.iter().map(|f| (&f.name, &f.rust_type)).unzip();
         let defaults = checker_only.iter().map(|field| {
@@ -298,7 +298,7 @@ impl<'m> Emitter<'m> {
     /// Generates an expression of type `ty` for a literal from the TLC configuration.
     pub(super) fn literal(&self, value: &Literal, ty: &Type) -> TokenStream {
         let untyped = *ty == Type::Value;
-        let (tokens, own) = match value {
+        let (tokens, literal_type) = match value {
             Literal::Bool(b) => (quote!(#b), Type::Bool),
             Literal::Int(n) => {
                 let n = proc_macro2::Literal::i64_unsuffixed(*n);
@@ -334,11 +334,11 @@ impl<'m> Emitter<'m> {
                 (quote!(rt::Set::from([#(#items),*])), ty.clone())
             }
         };
-        match (untyped, own) {
+        match (untyped, literal_type) {
             (true, Type::Value) => quote!(rt::Value::Set(#tokens)),
-            (true, own) => {
-                let own = self.rust_type(&own);
-                quote!(<#own as rt::Data>::to_value(&#tokens))
+            (true, literal_type) => {
+                let rust_type = self.rust_type(&literal_type);
+                quote!(<#rust_type as rt::Data>::to_value(&#tokens))
             }
             (false, literal_type) if !ty.is_of_one_kind() => {
                 let value = self

@@ -175,7 +175,7 @@ impl Emitter<'_> {
         {
             let is_branch = |id: &RegionId| matches!(regions.get(*id).kind, RegionKind::Branch);
             let span = regions.get(id).span;
-            let own = if is_branch(&id) {
+            let comment = if is_branch(&id) {
                 of_branch(id)
             } else {
                 comments::above(self.source, span)
@@ -185,9 +185,9 @@ impl Emitter<'_> {
                 .ancestors(id)
                 .nth(1)
                 .filter(is_branch)
-                .is_some_and(|branch| of_branch(branch).ends_with(&own))
+                .is_some_and(|branch| of_branch(branch).ends_with(&comment))
             {
-                lines.extend(own);
+                lines.extend(comment);
             }
             if let (RegionKind::Macro(call), true) =
                 (&regions.get(id).kind, names_last || id != region)

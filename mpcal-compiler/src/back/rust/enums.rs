@@ -23,10 +23,10 @@ impl Emitter<'_> {
     }
 
     /// Generates the string or model value `tag`, as an enum variant if possible and otherwise as a literal. The
-    /// variant is looked for first in `want`, the type that the caller prefers, and then in the parameter `own`, the
+    /// variant is looked for first in `want`, the type that the caller prefers, and then in `inferred`, the
     /// expression's inferred type.
-    pub(super) fn tag(&self, tag: &Tag, own: &Type, want: Option<&Type>) -> Code {
-        for ty in want.into_iter().chain([own]) {
+    pub(super) fn tag(&self, tag: &Tag, inferred: &Type, want: Option<&Type>) -> Code {
+        for ty in want.into_iter().chain([inferred]) {
             match ty {
                 Type::Optional(id, payload) if self.options.contains(id) && *tag == Tag::nil() => {
                     // The context may not determine the payload's type.
@@ -45,7 +45,7 @@ impl Emitter<'_> {
             }
         }
         let text = &**tag.text();
-        match (tag, own) {
+        match (tag, inferred) {
             (Tag::Str(_), Type::Value) => {
                 Code::owned(rust!(rt::Value::Str(rt::Str::literal(#text))), Type::Value)
             }
@@ -65,8 +65,8 @@ impl Emitter<'_> {
     /// code refers to by the operator's name.
     pub(super) fn named_tag(&self, id: OperatorId, e: &Expr, want: Option<&Type>) -> Option<Code> {
         let tag = self.model.tag_of(id)?;
-        let own = self.type_of(e);
-        let code = self.tag(&tag, &own, want);
+        let inferred = self.type_of(e);
+        let code = self.tag(&tag, &inferred, want);
         (code.ty != Type::Str).then_some(code)
     }
 

@@ -74,11 +74,11 @@ impl Emitter<'_> {
             return quote!();
         }
         let globals = self.globals();
-        let own = self.own_variables();
+        let own_variables = self.own_variables();
         let (names, types): (Vec<_>, Vec<_>) = globals.iter().map(|v| (&v.name, &v.value)).unzip();
         let (own_names, own_types): (Vec<_>, Vec<_>) =
-            own.iter().map(|v| (&v.name, &v.value)).unzip();
-        let all = || globals.iter().chain(&own);
+            own_variables.iter().map(|v| (&v.name, &v.value)).unzip();
+        let all = || globals.iter().chain(&own_variables);
         let fields = all().map(
             |VariableField {
                  name,
@@ -90,7 +90,7 @@ impl Emitter<'_> {
         let initials =
             all().map(|VariableField { name, initial, .. }| quote!(let #name = #initial;));
         let field_inits = all().map(|v| v.initializer());
-        let own_fields = if own.is_empty() {
+        let own_fields = if own_variables.is_empty() {
             quote!()
         } else {
             quote!(; #(#own_names),*)
@@ -276,8 +276,8 @@ impl Emitter<'_> {
                 }
             }
             Initial::Value(e) => {
-                let own = self.owned(e, &self_type, &constants);
-                let initial = rust!({ let #id = #own; #initial });
+                let self_id = self.owned(e, &self_type, &constants);
+                let initial = rust!({ let #id = #self_id; #initial });
                 VariableField {
                     name,
                     doc,
@@ -314,12 +314,12 @@ impl Emitter<'_> {
                 quote!(for #id in (#set).iter().cloned() { #start })
             }
             Initial::Value(e) => {
-                let own = self.owned(e, &self_type, &Scope::of_constants(rust!(constants)));
-                if self_type.is_copy() && !own.fails() {
-                    return self.start(n, p, own);
+                let self_id = self.owned(e, &self_type, &Scope::of_constants(rust!(constants)));
+                if self_type.is_copy() && !self_id.fails() {
+                    return self.start(n, p, self_id);
                 }
                 let start = self.start(n, p, named);
-                quote!({ let #id = #own; #start })
+                quote!({ let #id = #self_id; #start })
             }
             Initial::None => {
                 let start = self.start(n, p, named);

@@ -135,15 +135,15 @@ impl Emitter<'_> {
     /// Some expressions can be built directly as `want`, which saves a conversion. For example, `<<1, 2>>` can be built
     /// as a sequence instead of a tuple. All other expressions keep their inferred type.
     fn target_type(&self, e: &Expr, want: Option<&Type>) -> Type {
-        let own = self.type_of(e);
-        let Some(want) = want else { return own };
-        let can_build = match (&e.kind, &own, want) {
+        let inferred = self.type_of(e);
+        let Some(want) = want else { return inferred };
+        let can_build = match (&e.kind, &inferred, want) {
             (ExprKind::If(..) | ExprKind::Case(..) | ExprKind::Let(..), ..) => true,
             (ExprKind::Set(_) | ExprKind::Map(..), Type::Set(_), Type::Set(_)) => true,
             (ExprKind::Tuple(_), Type::Tuple(_) | Type::Seq(_), Type::Seq(_)) => true,
             (ExprKind::Tuple(a), Type::Tuple(_), Type::Tuple(b)) => a.len() == b.len(),
             (ExprKind::Function(..), Type::Function(..), Type::Function(k, _)) => {
-                matches!(&own, Type::Function(l, _) if l == k)
+                matches!(&inferred, Type::Function(l, _) if l == k)
             }
             (ExprKind::Function(..), Type::Seq(_), Type::Seq(_)) => true,
             _ => false,
@@ -151,7 +151,7 @@ impl Emitter<'_> {
         if can_build {
             want.clone()
         } else {
-            own
+            inferred
         }
     }
 

@@ -194,9 +194,10 @@ impl<'m> Layouts<'m> {
             let sections = &normal.procedures[instance.procedure.index()].sections;
             labels(&format!("{}.", self.cx.stored_name(instance)), sections)
         });
-        let own = labels("", &normal.archetypes[n].sections);
+        let archetype_labels = labels("", &normal.archetypes[n].sections);
         let pc = Layout::one_of(
-            own.into_iter()
+            archetype_labels
+                .into_iter()
                 .chain(of_procedures)
                 .chain([text("Done", None)]),
         );
@@ -305,7 +306,8 @@ impl<'m> Layouts<'m> {
             let default = self.defaults.tag_of(name, t, self.cx.types);
             let default =
                 default.map(|tag| tag.map_or_else(|| layout.clone(), |tag| self.constant(tag)));
-            let value = literal.and_then(|(fields, _)| fields.iter().find(|(own, _)| own == name));
+            let value = literal
+                .and_then(|(fields, _)| fields.iter().find(|(field_name, _)| field_name == name));
             let written = self
                 .written_tags(record, shape, *name)
                 .filter(|_| !layout.is_tag() || shape.tag.is_none());
@@ -341,7 +343,7 @@ impl<'m> Layouts<'m> {
             .literals
             .iter()
             .flat_map(|(fields, _)| *fields)
-            .filter(|(own, _)| *own == name);
+            .filter(|(field_name, _)| *field_name == name);
         values
             .map(|(_, e)| self.cx.tag_of(e))
             .collect::<Option<BTreeSet<_>>>()

@@ -510,12 +510,12 @@ fn own_variables(model: &Model, names: &RustNames) -> HashMap<(usize, VariableId
                 (Argument::Value(_), VariableKind::Ref(_))
             ) {
                 let name = names.value(&variable.name);
-                let own = if taken.contains(&name) {
+                let preferred = if taken.contains(&name) {
                     format!("{}_{name}", snake(&process.name))
                 } else {
                     name
                 };
-                allocated.insert((n, *parameter), taken.take_snake(&own));
+                allocated.insert((n, *parameter), taken.take_snake(&preferred));
             }
         }
     }

@@ -229,9 +229,9 @@ impl Emitter<'_> {
             } else {
                 last.map_or(0, |(n, _)| n + 1)
             };
-            let (own, rest) = steps.split_at(step_count);
+            let (region_steps, rest) = steps.split_at(step_count);
             if !has_end
-                && own
+                && region_steps
                     .iter()
                     .filter_map(bound_of)
                     .any(|bound| is_mentioned(bound, rest, end))
@@ -241,7 +241,7 @@ impl Emitter<'_> {
             if let Some(tokens) = self.call_of(
                 id,
                 call,
-                &Fragment::new(own, end.filter(|_| has_end)),
+                &Fragment::new(region_steps, end.filter(|_| has_end)),
                 scope,
             ) {
                 return Some(MacroCall {

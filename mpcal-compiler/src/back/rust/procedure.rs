@@ -194,13 +194,13 @@ impl Emitter<'_> {
     /// variables, and each `ref` parameter whose argument is an expression rather than a variable.
     pub(super) fn frame_variables(&self, instance: &ProcedureInstance) -> Vec<VariableId> {
         let procedure = &self.model.procedures[instance.procedure.index()];
-        let own = procedure
+        let by_value = procedure
             .parameters
             .iter()
             .zip(&instance.targets)
             .filter(|(_, t)| matches!(t, RefTarget::Own(_)))
             .map(|(p, _)| *p);
-        own.chain(procedure.locals.iter().copied()).collect()
+        by_value.chain(procedure.locals.iter().copied()).collect()
     }
 
     /// Returns the name that identifies a specialized procedure in the write-ahead log. It consists of the procedure's

@@ -182,10 +182,10 @@ impl Emitter<'_> {
         let t = self.rust_type(t);
         if record.tag.as_ref() == Some(field) {
             let arms = record.shapes.iter().zip(variants).map(|(s, variant)| {
-                let own = record.fields.get(field).unwrap_or(&Type::Value);
+                let field_type = record.fields.get(field).unwrap_or(&Type::Value);
                 match &s.tag {
                     Some(tag) => {
-                        let value = self.tag(tag, own, None).rust;
+                        let value = self.tag(tag, field_type, None).rust;
                         quote!(Self::#variant { .. } => #value)
                     }
                     None => quote!(Self::#variant { #getter, .. } => *#getter),

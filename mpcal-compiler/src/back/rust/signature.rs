@@ -93,7 +93,7 @@ fn bind_variables<'s>(shape: &TypePattern<'s>, t: &Type, bindings: &mut HashMap<
 
 /// Returns `true` if `payload` is an opaque type and `optional` holds either such a value or a placeholder.
 fn is_optional_opaque(optional: &Type, payload: &Type) -> bool {
-    matches!((optional, payload), (Type::Optional(_, own), Type::Opaque(_)) if **own == *payload)
+    matches!((optional, payload), (Type::Optional(_, inner), Type::Opaque(_)) if **inner == *payload)
 }
 
 impl TypePattern<'_> {
@@ -101,7 +101,7 @@ impl TypePattern<'_> {
     /// example, a set pattern matches every set type, whatever its element type.
     fn fits(&self, t: &Type) -> bool {
         match self {
-            TypePattern::Type(own) => own == t,
+            TypePattern::Type(expected) => expected == t,
             TypePattern::Name(_) => true,
             TypePattern::Set(_) => matches!(t, Type::Set(_)),
             TypePattern::Seq(_) | TypePattern::Function(..) => {

@@ -133,7 +133,7 @@ impl TemporaryNames {
         let stem = name.trim_end_matches(|c: char| c.is_ascii_digit());
         let is_numbered = [&self.argument, &self.item, &self.set]
             .iter()
-            .any(|own| *own == stem.trim_end_matches('_'));
+            .any(|reserved| *reserved == stem.trim_end_matches('_'));
         [
             &self.changed,
             &self.old,
@@ -142,7 +142,7 @@ impl TemporaryNames {
             &self.all,
         ]
         .iter()
-        .any(|own| *own == name)
+        .any(|reserved| *reserved == name)
             || is_numbered && stem != name
     }
 

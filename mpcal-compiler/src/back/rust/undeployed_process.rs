@@ -29,9 +29,9 @@ pub(super) fn warn(model: &Model, normal: &Normal, out: &mut Diagnostics) {
         let dependency = plain
             .parameters
             .iter()
-            .filter(|own| is_written(own))
-            .find_map(|own| {
-                let global = own.global?;
+            .filter(|parameter| is_written(parameter))
+            .find_map(|written| {
+                let global = written.global?;
                 let users = users_of(&instances, global);
                 let is_only_writer = !users.iter().any(|(_, parameter)| is_written(parameter));
 
@@ -40,7 +40,7 @@ pub(super) fn warn(model: &Model, normal: &Normal, out: &mut Diagnostics) {
                     if parameter.delivery().is_some() {
                         return is_fair
                             || is_only_writer
-                            || reads_own_entry(sections(&plain), own.parameter);
+                            || reads_own_entry(sections(&plain), written.parameter);
                     }
 
                     let name = model.variable(parameter.parameter).name;
@@ -87,9 +87,12 @@ fn users_of<'s, 'm>(
     instances: &'s [ProcessStorage<'m>],
     global: VariableId,
 ) -> Vec<(&'s ProcessStorage<'m>, &'s ParameterStorage<'m>)> {
-    let all = instances
-        .iter()
-        .flat_map(|instance| instance.parameters.iter().map(move |own| (instance, own)));
+    let all = instances.iter().flat_map(|instance| {
+        instance
+            .parameters
+            .iter()
+            .map(move |parameter| (instance, parameter))
+    });
     all.filter(|(_, parameter)| parameter.global == Some(global) && !parameter.accesses.is_empty())
         .collect()
 }

@@ -36,7 +36,7 @@ impl Translator<'_> {
                 Some(id) => format!("({})", id.text),
                 None => "(self)".to_owned(),
             };
-            let own = self.fairness_conditions(
+            let of_process = self.fairness_conditions(
                 process.fairness,
                 &format!("{}{}", process.name, actor.parameter),
                 &process.sections,
@@ -53,7 +53,7 @@ impl Translator<'_> {
                     &actor,
                 )
             });
-            let fair: Vec<_> = own.into_iter().chain(called).collect();
+            let fair: Vec<_> = of_process.into_iter().chain(called).collect();
             match &process.selves {
                 _ if fair.is_empty() => {}
                 Initial::Element(set) => {

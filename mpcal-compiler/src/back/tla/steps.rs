@@ -294,9 +294,9 @@ impl Translator<'_> {
         };
         let is_tail = !matches!(exit, Some(SectionExit::Goto(_)));
         if !(is_tail && actor.procedure == Some(call.procedure)) {
-            let own = callee.parameters.iter().chain(&callee.variables);
-            let saved =
-                own.map(|v| format!(", {} |-> {}", self.variables[v].0, actor.names.variables[v]));
+            let frame_variables = callee.parameters.iter().chain(&callee.variables);
+            let saved = frame_variables
+                .map(|v| format!(", {} |-> {}", self.variables[v].0, actor.names.variables[v]));
             let frame = format!(
                 "[procedure |-> \"{}\", pc |-> {return_label}{}]",
                 callee.name,

@@ -179,7 +179,7 @@ impl Source {
                 .get(line)
                 .map_or(end, |start| start + at - old_starts[line])
         };
-        let own = |at: u32| {
+        let shifted = |at: u32| {
             let at = (at - original.base) as usize;
             (if at > start {
                 (at + self.text.len()).saturating_sub(original.text.len())
@@ -201,8 +201,8 @@ impl Source {
 
         let mut mappings = mappings_into(original);
         for Mapping { origin, .. } in &mut mappings {
-            origin.start = own(origin.start);
-            origin.end = own(origin.end);
+            origin.start = shifted(origin.start);
+            origin.end = shifted(origin.end);
         }
         self.mappings = mappings;
 

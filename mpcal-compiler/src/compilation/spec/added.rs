@@ -188,7 +188,7 @@ impl<'s> Completer<'s> {
         reaches(
             self.definitions,
             term,
-            |kind| matches!(kind, TermKind::Variable(own) if *own == self.variable),
+            |kind| matches!(kind, TermKind::Variable(variable) if *variable == self.variable),
         )
     }
 

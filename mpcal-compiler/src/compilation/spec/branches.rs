@@ -99,14 +99,14 @@ impl Finder<'_> {
     }
 
     fn is_standard(&self, term: &Term) -> bool {
-        let own = span(term);
-        let origin = self.sources.file(own).origin(own);
-        origin != own && self.text_before(origin).split_whitespace().next_back() == Some("via")
+        let generated = span(term);
+        let origin = self.sources.file(generated).origin(generated);
+        origin != generated
+            && self.text_before(origin).split_whitespace().next_back() == Some("via")
     }
 
     fn uses_added(&self, term: &Term) -> bool {
-        let is_added =
-            |kind: &TermKind| matches!(kind, TermKind::Variable(own) if self.added.contains(own));
+        let is_added = |kind: &TermKind| matches!(kind, TermKind::Variable(variable) if self.added.contains(variable));
         reaches(&self.spec.definitions, term, is_added)
     }
 

@@ -85,7 +85,9 @@ pub(super) fn union(a: Set<Value>, b: Set<Value>) -> Set<Value> {
     }
     // Two versions of one set hold the same elements at the same addresses, which saves most comparisons.
     let order = |a: &Value, b: &Value| {
-        let is_same = std::ptr::eq(a, b) || a.address().is_some_and(|own| Some(own) == b.address());
+        let is_same = std::ptr::eq(a, b)
+            || a.address()
+                .is_some_and(|address| Some(address) == b.address());
         if is_same {
             Ordering::Equal
         } else {
@@ -227,7 +229,13 @@ impl<'e> Direct<'e> {
             .map(|(_, factor)| self.set(factor))
             .collect::<Outcome<Vec<_>>>()?;
         combinations(&factors, &|items| {
-            Value::function(fields.iter().map(|own| own.0.value()).zip(items).collect())
+            Value::function(
+                fields
+                    .iter()
+                    .map(|field| field.0.value())
+                    .zip(items)
+                    .collect(),
+            )
         })
     }
 
@@ -312,7 +320,7 @@ impl<'e> Direct<'e> {
                     Ok((self.integer(first)?..=self.integer(last)?).contains(number))
                 }
                 (Op::Domain, [function], _) => {
-                    self.inspect(function, |own| Ok(rt::in_domain(element, own)?))
+                    self.inspect(function, |value| Ok(rt::in_domain(element, value)?))
                 }
                 (Op::Union, [a, b], _) => {
                     Ok(self.has_element(a, element)? || self.has_element(b, element)?)

@@ -15,7 +15,7 @@ use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind};
 const MIN_LEN: usize = 8;
 
 pub(in crate::eval) fn is_name(e: &Expr, name: BoundId) -> bool {
-    matches!(e.kind, ExprKind::Bound(own) if own == name)
+    matches!(e.kind, ExprKind::Bound(bound) if bound == name)
 }
 
 pub(in crate::eval) fn mentions(e: &Expr, name: BoundId) -> bool {
@@ -90,10 +90,10 @@ impl<'e> Direct<'e> {
     fn domain_with(&mut self, set: &'e Expr, original: &Value, key: &Value) -> Outcome<bool> {
         match &set.kind {
             ExprKind::Builtin(op, operands) => match (op.id, &operands[..]) {
-                (Op::Domain, [own])
+                (Op::Domain, [function])
                     if self
-                        .stored(own)
-                        .is_some_and(|own| own.address() == original.address()) =>
+                        .stored(function)
+                        .is_some_and(|stored| stored.address() == original.address()) =>
                 {
                     Ok(rt::in_domain(key, original)?)
                 }

@@ -24,7 +24,7 @@ impl Scope for GuardScope<'_, '_> {
         self.context.name_value(id).or_else(|| {
             self.names
                 .iter()
-                .find(|(own, _)| *own == id)
+                .find(|(bound, _)| *bound == id)
                 .map(|(_, value)| value)
         })
     }

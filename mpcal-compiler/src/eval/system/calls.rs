@@ -61,7 +61,7 @@ impl SectionLowering<'_, '_> {
 
     fn frame_and_stack(&self) -> [Part; 2] {
         let variables = self.layout.calls.expect("the model has a call");
-        variables.map(|own| own.part(self.program))
+        variables.map(|variable| variable.part(self.program))
     }
 
     pub(super) fn return_to_caller(&mut self) {

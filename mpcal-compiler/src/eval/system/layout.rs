@@ -276,12 +276,12 @@ impl StateLayout {
     #[must_use]
     pub fn entries(&self, program: &Program, process: &Process) -> Vec<(ProcessPart, Entry)> {
         let mut entries = Vec::new();
-        let mut add = |part, own: ProcessVariable, value| {
-            let key = own.key(process).cloned();
+        let mut add = |part, stored: ProcessVariable, value| {
+            let key = stored.key(process).cloned();
             entries.push((
                 part,
                 Entry {
-                    variable: own.variable,
+                    variable: stored.variable,
                     key,
                     value,
                 },
@@ -300,10 +300,10 @@ impl StateLayout {
                 value.clone(),
             );
         }
-        for (id, own) in &self.leftovers {
+        for (id, leftover) in &self.leftovers {
             add(
                 ProcessPart::Control,
-                *own,
+                *leftover,
                 tuple(process.leftovers.get(id).cloned()),
             );
         }
@@ -336,7 +336,7 @@ impl StateLayout {
         let callee = self
             .callees
             .iter()
-            .position(|own| own.procedure == frame.procedure)?;
+            .position(|callee| callee.procedure == frame.procedure)?;
         let variables = self.callees[callee].locals.iter();
         let values = variables.map(|(id, unset)| frame.locals.get(id).unwrap_or(unset).clone());
         let header = [Value::Int(callee as i64), program.program_counter(&caller)];
@@ -357,15 +357,16 @@ impl StateLayout {
             .collect();
         let mut processes = self.processes.clone();
         for (process, first) in processes.iter_mut().zip(&self.processes) {
-            let mut read = |own: ProcessVariable, depth| read(own.variable, own.key(first), depth);
+            let mut read =
+                |stored: ProcessVariable, depth| read(stored.variable, stored.key(first), depth);
             process.pc = self.decode_label(program, first, &read(self.counter, 0));
             for (id, value) in &mut process.locals {
                 *value = read(self.locals[&(first.declaration, *id)], 0);
             }
-            for (id, own) in &self.leftovers {
+            for (id, leftover) in &self.leftovers {
                 process
                     .leftovers
-                    .extend(items(&read(*own, 1)).pop().map(|value| (*id, value)));
+                    .extend(items(&read(*leftover, 1)).pop().map(|value| (*id, value)));
             }
             if let Some([frame, stack]) = self.calls {
                 let frames = items(&read(stack, 2)).into_iter().chain([read(frame, 1)]);
@@ -379,8 +380,8 @@ impl StateLayout {
 
     fn decode_label(&self, program: &Program, process: &Process, label: &Value) -> Pc {
         let mut positions = self.positions(process).iter();
-        let position = positions.find(|own| program.program_counter(own) == *label);
-        position.map_or(Pc::Done, |own| own.pc)
+        let position = positions.find(|position| program.program_counter(position) == *label);
+        position.map_or(Pc::Done, |position| position.pc)
     }
 
     fn decode_frame(
@@ -394,8 +395,8 @@ impl StateLayout {
         };
         let mut frame = self.callees.get(*callee as usize)?.clone();
         frame.return_to = self.decode_label(program, process, label);
-        for (own, value) in frame.locals.values_mut().zip(values) {
-            own.clone_from(value);
+        for (local, value) in frame.locals.values_mut().zip(values) {
+            local.clone_from(value);
         }
         Some(frame)
     }
@@ -412,10 +413,10 @@ pub(super) fn left_behind<'p>(
         .stack
         .last()
         .map(|frame| frame.procedure)
-        .filter(|own| *own != callee.0);
+        .filter(|procedure| *procedure != callee.0);
     let parameters = left
         .into_iter()
-        .flat_map(|own| &model.procedures[own as usize].parameters);
+        .flat_map(|procedure| &model.procedures[procedure as usize].parameters);
     parameters
         .copied()
         .filter(|id| model.variable(*id).kind == VariableKind::Value)

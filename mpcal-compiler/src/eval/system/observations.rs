@@ -66,7 +66,11 @@ impl Observer<'_> {
         let layout = self.layout;
         let ids = || {
             literal(Value::Set(
-                layout.processes.iter().map(|own| own.id.clone()).collect(),
+                layout
+                    .processes
+                    .iter()
+                    .map(|process| process.id.clone())
+                    .collect(),
             ))
         };
         match observation {
@@ -84,7 +88,7 @@ impl Observer<'_> {
             }
             Observation::OfProcess(declaration, id) => {
                 match layout.locals.get(&(declaration, id)) {
-                    Some(own) => TermKind::Variable(own.variable),
+                    Some(local) => TermKind::Variable(local.variable),
                     // The declaration has no processes, so the function is empty.
                     None => TermKind::Builtin(Builtin::Tuple, Vec::new()),
                 }
@@ -159,7 +163,9 @@ impl Observer<'_> {
             .flatten()
             .filter(runs_copy)
             .collect();
-        let key = positions.first().and_then(|own| own.stack[0].position(id));
+        let key = positions
+            .first()
+            .and_then(|position| position.stack[0].position(id));
         let (Some(key), Some([frame, stack])) = (key, layout.calls) else {
             return otherwise;
         };
@@ -168,19 +174,21 @@ impl Observer<'_> {
         let is_caller = |process: &&Process| {
             positions
                 .iter()
-                .any(|own| own.declaration == process.declaration)
+                .any(|position| position.declaration == process.declaration)
         };
         let can_call = layout
             .processes
             .iter()
-            .map(|own| (own.id.clone(), Value::Bool(is_caller(&own))));
+            .map(|process| (process.id.clone(), Value::Bool(is_caller(&process))));
         let can_call = apply(
             literal(Value::function(can_call.collect())),
             name(self.process),
         );
-        let callees = (0..)
-            .zip(&layout.callees)
-            .filter(|(_, callee)| positions.iter().any(|own| own.stack[0] == **callee));
+        let callees = (0..).zip(&layout.callees).filter(|(_, callee)| {
+            positions
+                .iter()
+                .any(|position| position.stack[0] == **callee)
+        });
         let callees = literal(Value::Set(
             callees.map(|(index, _)| Value::Int(index)).collect(),
         ));

@@ -64,7 +64,7 @@ impl<'l, 'p> SectionLowering<'l, 'p> {
         position: &Process,
     ) -> (Value, Vec<Statement>) {
         lowering.substitutions.clear();
-        let mut own = Self {
+        let mut this = Self {
             program,
             layout,
             inputs,
@@ -75,13 +75,13 @@ impl<'l, 'p> SectionLowering<'l, 'p> {
             access: None,
             yielded: None,
         };
-        own.block(
+        this.block(
             &program
                 .section(position)
                 .expect("a position is at a label")
                 .block,
         );
-        (program.program_counter(position), own.statements)
+        (program.program_counter(position), this.statements)
     }
 
     /// Appends the statement that binds a fresh name, and returns the name.
@@ -189,9 +189,9 @@ impl<'l, 'p> SectionLowering<'l, 'p> {
     /// Returns `true` if `term` is known to be the whole value that `variable` has at this point.
     fn is_current_value(&self, term: &Term, variable: usize) -> bool {
         match (&term.kind, self.statements.last()) {
-            (TermKind::Variable(own), _) => *own == variable && !self.written.contains(own),
-            (TermKind::Local(own, _), Some(Statement::Load(loaded, part))) => {
-                own == loaded && part.variable == variable && part.keys.is_empty()
+            (TermKind::Variable(read), _) => *read == variable && !self.written.contains(read),
+            (TermKind::Local(local, _), Some(Statement::Load(loaded, part))) => {
+                local == loaded && part.variable == variable && part.keys.is_empty()
             }
             _ => false,
         }
@@ -266,18 +266,18 @@ impl<'l, 'p> SectionLowering<'l, 'p> {
     fn join_results(&mut self, arms: &mut [Vec<Statement>], results: &[Option<Yielded>]) {
         let is_certain = results
             .iter()
-            .all(|result| result.is_some_and(|own| own.condition.is_none()));
+            .all(|result| result.is_some_and(|result| result.condition.is_none()));
         let value = self.lowering.fresh();
         let condition = (!is_certain).then(|| self.lowering.fresh());
         for (arm, result) in arms.iter_mut().zip(results) {
             let has_yielded = literal(Value::Bool(result.is_some()));
             let has_yielded = result
-                .and_then(|own| own.condition)
+                .and_then(|result| result.condition)
                 .map_or(has_yielded, name);
             arm.extend(condition.map(|id| Statement::Let(id, has_yielded)));
 
-            let own = result.map_or(literal(Value::DEFAULT_INIT), |own| name(own.value));
-            arm.push(Statement::Let(value, own));
+            let yielded = result.map_or(literal(Value::DEFAULT_INIT), |result| name(result.value));
+            arm.push(Statement::Let(value, yielded));
         }
         self.yielded = Some(Yielded { value, condition });
     }
@@ -383,9 +383,9 @@ impl<'l, 'p> SectionLowering<'l, 'p> {
             }
             Step::Print(e) => drop(self.evaluate(e)),
             Step::If(condition, then, otherwise) => {
-                self.branch(condition, [then, otherwise], |own, arm| own.steps(arm))
+                self.branch(condition, [then, otherwise], |this, arm| this.steps(arm))
             }
-            Step::Either(arms) => self.either(arms, |own, arm| own.steps(arm)),
+            Step::Either(arms) => self.either(arms, |this, arm| this.steps(arm)),
         }
     }
 
@@ -411,7 +411,10 @@ impl<'l, 'p> SectionLowering<'l, 'p> {
         let substitute = program
             .model
             .substitute(bound, target.variable, target.mapping);
-        let Some(mapping) = substitute.map(|own| own.mapping).or(target.mapping) else {
+        let Some(mapping) = substitute
+            .map(|substitute| substitute.mapping)
+            .or(target.mapping)
+        else {
             let indices = indices.iter().map(|index| self.expr(index)).collect();
             return self.variable(target.variable, indices);
         };

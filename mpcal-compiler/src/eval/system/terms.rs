@@ -18,7 +18,8 @@ pub(super) fn builtin(operator: Builtin, operands: impl Into<Vec<Term>>) -> Term
 
 /// Returns a call of an operator of the module `Sequences`.
 pub(super) fn sequences(name: &str, operands: impl Into<Vec<Term>>) -> Term {
-    let operator = library::operators().find(|own| (own.module, own.name) == ("Sequences", name));
+    let operator = library::operators()
+        .find(|operator| (operator.module, operator.name) == ("Sequences", name));
     builtin(
         operator
             .expect("the library has the standard modules")

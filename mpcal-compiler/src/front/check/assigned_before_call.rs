@@ -17,7 +17,7 @@ pub(super) fn check(model: &Model, out: &mut Diagnostics) {
     for n in 0..model.procedures.len() {
         let mut cx = ProcedureChecker {
             model,
-            own: ProcedureId(n as u32),
+            procedure: ProcedureId(n as u32),
             out,
         };
         cx.list(&model.procedures[n].body, &mut Written::new());
@@ -25,10 +25,10 @@ pub(super) fn check(model: &Model, out: &mut Diagnostics) {
 }
 
 /// A checker that finds variables that are assigned and then overwritten by a `call` or `return` in the same step. It
-/// follows each path through one procedure, whose id is in the field `own`.
+/// follows each path through one procedure, whose id is in `procedure`.
 struct ProcedureChecker<'m, 'd> {
     model: &'m Model,
-    own: ProcedureId,
+    procedure: ProcedureId,
     out: &'d mut Diagnostics,
 }
 
@@ -53,11 +53,11 @@ impl ProcedureChecker<'_, '_> {
                         Target::Write(..) | Target::Part(..) | Target::Mapped(_) => None,
                     }))
                 }
-                StmtKind::Return => self.check_overwrite(self.own, s, written),
+                StmtKind::Return => self.check_overwrite(self.procedure, s, written),
                 StmtKind::Call(callee, _) => {
                     self.check_overwrite(*callee, s, written);
                     if returns {
-                        self.check_overwrite(self.own, s, written);
+                        self.check_overwrite(self.procedure, s, written);
                         self.check_tail_call(*callee, s);
                     }
                 }
@@ -101,7 +101,7 @@ impl ProcedureChecker<'_, '_> {
         // Global variables are passed as hidden `ref` parameters, which do not count.
         let is_value =
             |v: &&VariableId| !matches!(self.model.variable(**v).kind, VariableKind::Ref(_));
-        if callee == self.own
+        if callee == self.procedure
             && self.model.procedures[callee.index()]
                 .parameters
                 .iter()

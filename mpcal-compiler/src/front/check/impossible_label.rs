@@ -67,8 +67,9 @@ pub(crate) fn warn_impossible_labels(
         }
         false
     };
-    let own = model.operators.iter().map(|operator| &operator.body);
-    own.chain(questions.exprs_mut().into_iter().map(|e| &*e))
+    let bodies = model.operators.iter().map(|operator| &operator.body);
+    bodies
+        .chain(questions.exprs_mut().into_iter().map(|e| &*e))
         .for_each(|e| _ = e.any(&mut check));
 }
 
@@ -81,8 +82,8 @@ pub(crate) fn warn_renamed_labels(
     out: &mut Diagnostics,
 ) {
     let mut renamed = Vec::new();
-    for (process, own) in model.processes.iter().zip(labels) {
-        let changed = own.iter().filter(|(label, name)| label != name);
+    for (process, process_labels) in model.processes.iter().zip(labels) {
+        let changed = process_labels.iter().filter(|(label, name)| label != name);
         renamed.extend(changed.map(|(label, name)| (format!("\"{label}\""), process.name, name)));
     }
     if renamed.is_empty() {
@@ -100,10 +101,14 @@ pub(crate) fn warn_renamed_labels(
         .into_iter()
         .map(|id| model.mapping_macros[id.index()].span)
     {
-        let own = tokens
+        let clause_tokens = tokens
             .iter()
             .filter(|token| (clause.start..clause.end).contains(&token.span.start));
-        let find = |text: &str| own.clone().find(|token| file.slice(token.span) == text);
+        let find = |text: &str| {
+            clause_tokens
+                .clone()
+                .find(|token| file.slice(token.span) == text)
+        };
         if find("pc").is_none() {
             continue;
         }

@@ -50,8 +50,9 @@ pub(crate) fn warn_repeated_messages(model: &Model, normal: &Normal, out: &mut D
         .iter()
         .filter(|storage| first_restart(model, storage.process).is_none());
     let parameters = unreported.flat_map(|storage| &storage.parameters);
-    let inboxes =
-        parameters.filter(|own| own.delivery() == Some(Delivery::Reliable) && own.is_read());
+    let inboxes = parameters.filter(|parameter| {
+        parameter.delivery() == Some(Delivery::Reliable) && parameter.is_read()
+    });
 
     for link in inboxes
         .filter_map(|inbox| inbox.mapping)

@@ -47,7 +47,7 @@ pub(crate) fn check_open_sets(
     }
 
     let mut globals: BTreeMap<VariableId, Vec<Use<'_>>> = BTreeMap::new();
-    for usage in instances.iter().flat_map(|own| uses(model, own)) {
+    for usage in instances.iter().flat_map(|instance| uses(model, instance)) {
         match (usage.parameter.backing, usage.parameter.global) {
             (Backing::Standard(standard), _) => check_resource(model, &usage, standard, out),
             (Backing::Memory | Backing::Log, Some(global)) => {
@@ -124,7 +124,11 @@ impl Use<'_> {
             is_self(e)
                 || matches!(&e.kind, ExprKind::Tuple(parts) if parts.first().is_some_and(is_self))
         };
-        let reads = self.parameter.accesses.iter().filter(|own| !own.is_write);
+        let reads = self
+            .parameter
+            .accesses
+            .iter()
+            .filter(|access| !access.is_write);
         reads
             .filter_map(|access| access.indices.first().copied())
             .find(|index| !is_own(index))
@@ -145,8 +149,10 @@ fn check_declaration(
     let constant = &model.constants[set.index()];
     let name = constant.name;
     let count = |wanted| {
-        let sets = instances.iter().map(|own| model.open_set_of(own.process));
-        sets.filter(|own| *own == wanted).count()
+        let sets = instances
+            .iter()
+            .map(|instance| model.open_set_of(instance.process));
+        sets.filter(|open_set| *open_set == wanted).count()
     };
     let mut report = |problem: &str, help: String| {
         let message = format!("the open set `{name}` {problem}");
@@ -186,8 +192,8 @@ fn check_resource(model: &Model, usage: &Use<'_>, standard: Standard, out: &mut 
         return;
     }
     let delivery = Delivery::of(standard);
-    let is_lossless =
-        standard == Standard::Broadcast || delivery.is_some_and(|own| own != Delivery::Relaxed);
+    let is_lossless = standard == Standard::Broadcast
+        || delivery.is_some_and(|delivery| delivery != Delivery::Relaxed);
 
     if standard == Standard::FailureDetector {
         out.push(
@@ -224,7 +230,7 @@ fn check_domain(model: &Model, usage: &Use<'_>, out: &mut Diagnostics) {
         return;
     };
     let found = mentions(model, Vec::from_iter(usage.initial));
-    if found.iter().any(|(own, _)| *own == set) {
+    if found.iter().any(|(mentioned, _)| *mentioned == set) {
         return;
     }
 
@@ -268,7 +274,7 @@ fn check_enumeration(
     let is_declaration = |e: &Expr| {
         let mut all = model.processes.iter();
         model.named_open_set(e).is_some()
-            && all.any(|own| matches!(&own.selves, Initial::Element(ids) if ids.id == e.id))
+            && all.any(|process| matches!(&process.selves, Initial::Element(ids) if ids.id == e.id))
     };
 
     let mut roots = Vec::new();
@@ -305,7 +311,7 @@ fn mentions<'m>(model: &'m Model, exprs: Vec<&'m Expr>) -> Vec<(ConstantId, Span
 
         if let ExprKind::Constant(id) | ExprKind::CallConstant(id, _) = e.kind {
             let replacement = model.constants[id.index()].replaced;
-            if let Some(operator) = replacement.filter(|own| overrides.insert(*own)) {
+            if let Some(operator) = replacement.filter(|operator| overrides.insert(*operator)) {
                 pending.push(&model.operators[operator.index()].body);
             }
         }

@@ -22,11 +22,13 @@ impl Linker<'_> {
     pub(super) fn warn_unshared_modules(&mut self, importer: &Importer<'_>, first: usize) {
         let files = &self.libraries.files[first..];
         for header in files.iter().flat_map(|(module, _)| &module.name) {
-            let own = importer.extended.get(&header.text);
-            if let Some(own) = own.filter(|own| !self.is_same_module(**own, header.span)) {
+            let extended = importer.extended.get(&header.text);
+            if let Some(extended) =
+                extended.filter(|extended| !self.is_same_module(**extended, header.span))
+            {
                 let message = format!("two different modules are named `{}`", header.text);
                 self.out.push(
-                    Diagnostic::warning("duplicate-name", *own, message)
+                    Diagnostic::warning("duplicate-name", *extended, message)
                         .and(header.span, "a library uses this one")
                         .help("make the files equal to share the module, or rename one"),
                 );

@@ -61,17 +61,21 @@ impl<'b> Importer<'b> {
         }
     }
 
-    /// Describes the model in the module `own`, whose dependencies are `modules`.
-    pub(super) fn of_model(own: &Module, block: &'b mut Block, modules: &[Module]) -> Self {
-        let units = own.units.iter().cloned();
+    /// Describes the model in `model_module`, whose dependencies are `modules`.
+    pub(super) fn of_model(
+        model_module: &Module,
+        block: &'b mut Block,
+        modules: &[Module],
+    ) -> Self {
+        let units = model_module.units.iter().cloned();
         let (above, below) = units.partition(|unit| position(unit) < block.span.start);
         let mut importer = Self {
             below,
             ..Self::of_library(above, block)
         };
 
-        let extended = crate::front::load::extended(own, modules);
-        importer.inherit(own, true);
+        let extended = crate::front::load::extended(model_module, modules);
+        importer.inherit(model_module, true);
         for module in modules.iter().rev() {
             let header = module.name.as_ref();
             let Some(header) = header.filter(|name| importer.visible.contains(&name.text)) else {
@@ -196,19 +200,19 @@ impl<'b> Importer<'b> {
 
         // The items take the place of the `import`, because generated code follows the order of declaration.
         let rest = import.start..self.block.span.end;
-        let own = &mut *self.block;
+        let target = &mut *self.block;
         let follows = |whole: Span| rest.contains(&whole.start);
-        insert(&mut own.archetypes, block.archetypes, |it| {
+        insert(&mut target.archetypes, block.archetypes, |it| {
             follows(it.whole)
         });
-        insert(&mut own.procedures, block.procedures, |it| {
+        insert(&mut target.procedures, block.procedures, |it| {
             follows(it.whole)
         });
-        insert(&mut own.mapping_macros, block.mapping_macros, |it| {
+        insert(&mut target.mapping_macros, block.mapping_macros, |it| {
             follows(it.whole)
         });
-        own.macros.extend(block.macros);
-        own.linkage.parameters.extend(block.linkage.parameters);
+        target.macros.extend(block.macros);
+        target.linkage.parameters.extend(block.linkage.parameters);
     }
 
     /// Imports a standard statement for a library's items, without making it available to the importer's own.
@@ -223,7 +227,12 @@ impl<'b> Importer<'b> {
             return;
         }
 
-        if self.block.macros.iter().any(|own| own.name.text == name) {
+        if self
+            .block
+            .macros
+            .iter()
+            .any(|existing| existing.name.text == name)
+        {
             let fresh = fresh_name(&name, |new| !scope.names.items.contains_key(new));
             self.block
                 .rename_items(&Renaming::from([(name, fresh.into())]));
@@ -252,8 +261,8 @@ impl<'b> Importer<'b> {
     /// Removes the block's definitions, and returns them in order with the copied ones.
     pub(super) fn into_definitions(self) -> impl Iterator<Item = Unit> {
         let mut all = self.copies;
-        let own = self.block.definitions.drain(..);
-        all.extend(own.map(|unit| (position(&unit), unit)));
+        let written = self.block.definitions.drain(..);
+        all.extend(written.map(|unit| (position(&unit), unit)));
         all.sort_by_key(|(position, _)| *position);
         all.into_iter().map(|(_, unit)| unit)
     }

@@ -174,8 +174,8 @@ impl Linker<'_> {
             let is_defined = uses.0.contains_key(name)
                 || supplied.contains(name)
                 || library.shared.contains_key(name);
-            let own = scope.names.globals.get(name);
-            let is_foreign = own
+            let in_importer = scope.names.globals.get(name);
+            let is_foreign = in_importer
                 .is_some_and(|span| community::built_in_name(self.sources.file(*span)).is_none());
             !is_defined
                 && (is_foreign

@@ -178,19 +178,25 @@ pub(super) fn apply(
     arguments: Vec<Argument>,
     scope: &Scope,
 ) -> Renaming {
-    let mut own = Occurrences::of(&mut library.block);
-    own.add(&mut library.units);
+    let mut library_names = Occurrences::of(&mut library.block);
+    library_names.add(&mut library.units);
 
     let mut chosen = HashSet::new();
     let mut fresh = |wanted: String| {
         let is_free = |name: &str| {
-            !own.declares(name) && !scope.names.declares(name) && chosen.insert(name.to_owned())
+            !library_names.declares(name)
+                && !scope.names.declares(name)
+                && chosen.insert(name.to_owned())
         };
         Symbol::from(fresh_name(&wanted, is_free))
     };
 
     let mut renaming = Renaming::new();
-    for name in own.globals.keys().filter(|name| is_identifier(name)) {
+    for name in library_names
+        .globals
+        .keys()
+        .filter(|name| is_identifier(name))
+    {
         if scope.names.declares(name) || scope.names.labels.contains_key(name) || is_reserved(name)
         {
             renaming.insert(*name, fresh(format!("{}_{name}", library.name)));
@@ -198,8 +204,9 @@ pub(super) fn apply(
     }
 
     let prefixed = renaming.clone();
-    let is_local =
-        |name: &Symbol| own.locals.contains_key(name) || scope.names.locals.contains_key(name);
+    let is_local = |name: &Symbol| {
+        library_names.locals.contains_key(name) || scope.names.locals.contains_key(name)
+    };
     let mut definitions = Vec::new();
     let mut targets = Renaming::new();
     for argument in arguments {
@@ -215,7 +222,7 @@ pub(super) fn apply(
             definitions.push(argument.into_definition(name));
             name
         });
-        if own.locals.contains_key(&name) {
+        if library_names.locals.contains_key(&name) {
             renaming
                 .entry(name)
                 .or_insert_with(|| fresh(format!("{name}_")));
@@ -232,7 +239,11 @@ pub(super) fn apply(
     }
 
     // TLA+ forbids shadowing in definitions. The back ends already rename the bound names of statements.
-    for name in own.locals.keys().filter(|name| is_identifier(name)) {
+    for name in library_names
+        .locals
+        .keys()
+        .filter(|name| is_identifier(name))
+    {
         if scope.names.globals.contains_key(name) || is_reserved(name) {
             renaming
                 .entry(*name)
@@ -247,13 +258,14 @@ pub(super) fn apply(
         .units
         .sort_by_key(|unit| !matches!(unit, Unit::Instance(_)));
 
-    rename_items(library, import, &own.items, scope);
+    rename_items(library, import, &library_names.items, scope);
     prefixed
 }
 
 /// Gives the named items their local names, and hides the others from the importer.
-fn rename_items(library: &mut Library, import: &Import, own: &NameSet, scope: &Scope) {
-    let is_free = |name: &str| !own.contains_key(name) && !scope.names.items.contains_key(name);
+fn rename_items(library: &mut Library, import: &Import, library_items: &NameSet, scope: &Scope) {
+    let is_free =
+        |name: &str| !library_items.contains_key(name) && !scope.names.items.contains_key(name);
 
     let mut renaming = Renaming::new();
     for (Name { text, .. }, _) in items(&mut library.block) {

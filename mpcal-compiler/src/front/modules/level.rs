@@ -287,13 +287,13 @@ impl Checker<'_> {
             return self.call(&signature, parameters, arguments);
         };
 
-        let own = Bound {
+        let of_parameter = Bound {
             level: Level::Constant,
             parameters: bit(at),
         };
-        arguments
-            .iter()
-            .fold(own, |bound, argument| bound.join(self.term(argument)))
+        arguments.iter().fold(of_parameter, |bound, argument| {
+            bound.join(self.term(argument))
+        })
     }
 
     fn quantifier(&mut self, binders: &[Binding], body: &Expr) -> Bound {

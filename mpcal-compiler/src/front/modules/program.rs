@@ -371,8 +371,10 @@ impl<'a> Program<'a> {
 
         let through = &self.instances[instance];
         let entity = self.entity(inner);
-        let own = self.arities(&through.parameters).into_iter();
-        let parameters = own.chain(entity.parameters.iter().copied()).collect();
+        let instance_arities = self.arities(&through.parameters).into_iter();
+        let parameters = instance_arities
+            .chain(entity.parameters.iter().copied())
+            .collect();
         let signature = entity.signature.after(through.passed.len());
 
         let original = entity.original;

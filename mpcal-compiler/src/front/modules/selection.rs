@@ -171,8 +171,9 @@ impl<'t> Cursor<'t> {
 
         // The `LET` that shares the arguments of an instance is not in the source.
         if let ExprKind::Let(definitions, body) = &self.term.kind {
-            let is_unnamed =
-                |own: &LetDefinition| program.locals[own.bound.index()].name.is_empty();
+            let is_unnamed = |definition: &LetDefinition| {
+                program.locals[definition.bound.index()].name.is_empty()
+            };
             if definitions.iter().any(is_unnamed) {
                 self.lets.push(definitions);
                 self.term = body;

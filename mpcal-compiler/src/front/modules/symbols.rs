@@ -51,18 +51,18 @@ impl Resolver<'_> {
         }
 
         // A module that is extended along several paths contributes only once.
-        let Ok([own, from]) = self
+        let Ok([into, from]) = self
             .program
             .modules
             .get_disjoint_mut([self.site.module, extended])
         else {
             return;
         };
-        append_new(&mut own.declarations, &from.declarations, |id| *id);
-        append_new(&mut own.assumptions, &from.assumptions, |(_, e)| e.span);
-        append_new(&mut own.extended, &from.extended, |id| *id);
-        append_new(&mut own.extended, &[extended], |id| *id);
-        own.submodules.extend(&from.submodules);
+        append_new(&mut into.declarations, &from.declarations, |id| *id);
+        append_new(&mut into.assumptions, &from.assumptions, |(_, e)| e.span);
+        append_new(&mut into.extended, &from.extended, |id| *id);
+        append_new(&mut into.extended, &[extended], |id| *id);
+        into.submodules.extend(&from.submodules);
     }
 
     /// Adds the definitions of an instance without a name to the current module.
@@ -78,13 +78,13 @@ impl Resolver<'_> {
             }
 
             // Under the lenient rules, a nested module may hide the names of the enclosing one.
-            let own = self.program.modules[self.site.module]
+            let in_module = self.program.modules[self.site.module]
                 .names
                 .get(&name)
                 .copied();
             if let Some(known) = self
                 .global(name)
-                .filter(|_| own.is_some() || self.is_strict())
+                .filter(|_| in_module.is_some() || self.is_strict())
             {
                 // A `LOCAL INSTANCE` must not hide a standard operator that the module already exports.
                 if text.local && known == inner {
@@ -121,7 +121,8 @@ impl Resolver<'_> {
             };
 
             // A `LOCAL INSTANCE` does not withdraw a definition that the module already exports.
-            let is_exported = own.is_some_and(|own| !own.is_local && !self.gives_way(own.entity));
+            let is_exported =
+                in_module.is_some_and(|member| !member.is_local && !self.gives_way(member.entity));
             self.insert(name, entity, text.local && !is_exported);
         }
     }

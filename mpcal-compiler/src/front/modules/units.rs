@@ -180,8 +180,8 @@ impl<'a> Resolver<'a> {
         }
 
         if self.is_strict() {
-            let own = self.program.entities[first_entity..].iter();
-            let pending = own.filter(|entity| matches!(entity.kind, EntityKind::Pending));
+            let declared = self.program.entities[first_entity..].iter();
+            let pending = declared.filter(|entity| matches!(entity.kind, EntityKind::Pending));
             let errors: Vec<_> = pending
                 .map(|entity| never_defined(entity.name, entity.span))
                 .collect();
@@ -320,12 +320,12 @@ impl<'a> Resolver<'a> {
         let name = declared(text.name.text, text.parameters.len());
         self.defining = name;
 
-        let own = self.program.modules[self.site.module]
+        let declared = self.program.modules[self.site.module]
             .names
             .get(&name)
             .map(|member| member.entity);
         let mut entity =
-            own.filter(|own| matches!(self.program.entity(*own).kind, EntityKind::Pending));
+            declared.filter(|id| matches!(self.program.entity(*id).kind, EntityKind::Pending));
         if let Some(entity) = entity {
             let declaration = self.program.entity(entity);
             if declaration.parameters != arities(&text.parameters) {

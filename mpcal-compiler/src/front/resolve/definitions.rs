@@ -154,12 +154,12 @@ impl ModelBuilder<'_, '_> {
         span: Span,
     ) -> ExprKind {
         let entity = self.program().entity(entity);
-        let own = entity.syntax.map_or(&[][..], |text| &text.parameters);
+        let parameters = entity.syntax.map_or(&[][..], |text| &text.parameters);
 
-        if own.is_empty() || !call.arguments.is_empty() {
+        if parameters.is_empty() || !call.arguments.is_empty() {
             // The resolver does not check the arity of an operator that `WITH` substitutes.
-            if own.len() != call.arguments.len() {
-                let error = wrong_arity(entity.name, own.len(), call.arguments.len(), span);
+            if parameters.len() != call.arguments.len() {
+                let error = wrong_arity(entity.name, parameters.len(), call.arguments.len(), span);
                 self.out.push(error);
             }
             call.leading.append(&mut call.arguments);
@@ -170,7 +170,7 @@ impl ModelBuilder<'_, '_> {
         }
 
         // The operator takes the instance's arguments first, so it is wrapped: `LAMBDA x : I(a)!Op(x)`.
-        let names: Vec<_> = own
+        let names: Vec<_> = parameters
             .iter()
             .map(|(name, arity)| self.new_bound(name.text, span, *arity))
             .collect();
@@ -275,14 +275,14 @@ impl ModelBuilder<'_, '_> {
             let parameter = self.adopt_local(local);
             self.instance_parameters.push(parameter);
         }
-        let mut own = definition.parameters.clone();
-        self.adopt_locals(&mut own);
+        let mut declared = definition.parameters.clone();
+        self.adopt_locals(&mut declared);
 
         let placeholder = self.node(ExprKind::DefaultInit, span);
         self.model.operators.push(Definition {
             name: Symbol::from(name),
-            parts: [context.parts, vec![own.len()]].concat(),
-            parameters: [&self.instance_parameters[..], &own].concat(),
+            parts: [context.parts, vec![declared.len()]].concat(),
+            parameters: [&self.instance_parameters[..], &declared].concat(),
             body: placeholder,
             recursive,
             span,
@@ -291,11 +291,13 @@ impl ModelBuilder<'_, '_> {
         let body = match syntax {
             // An override reaches the instances of a module through the model's own copy of the definition.
             Some(_) if let Some(home) = home => {
-                let call =
-                    ExprKind::Call(self.copy_definition(home, entry), self.operands(own, span));
+                let call = ExprKind::Call(
+                    self.copy_definition(home, entry),
+                    self.operands(declared, span),
+                );
                 self.node(call, span)
             }
-            Some(text) if own.is_empty() && is_fresh_value_idiom(&text.body) => {
+            Some(text) if declared.is_empty() && is_fresh_value_idiom(&text.body) => {
                 self.node(ExprKind::ModelValue(text.name.text), text.body.span)
             }
             Some(_) | None => {

@@ -141,28 +141,28 @@ impl ModelBuilder<'_, '_> {
                 list
             })
             .collect();
-        for (n, own) in hidden.iter().enumerate() {
+        for (n, aliases) in hidden.iter().enumerate() {
             let mut body = std::mem::take(&mut self.model.procedures[n].body);
-            self.extend_calls(&mut body, own);
+            self.extend_calls(&mut body, aliases);
             let procedure = &mut self.model.procedures[n];
             procedure.body = body;
             procedure
                 .parameters
-                .extend(self.captures[n].iter().map(|g| own[*g]));
+                .extend(self.captures[n].iter().map(|g| aliases[*g]));
         }
     }
 
     /// Adds implicit arguments to each procedure call in `body`. The arguments pass the global and process variables
     /// that the callee uses without declaring them.
     ///
-    /// `own` has one entry for each variable in `capturable`: the variable or parameter through which the caller
+    /// `aliases` has one entry for each variable in `capturable`: the variable or parameter through which the caller
     /// reaches it.
-    pub(super) fn extend_calls(&self, body: &mut [Stmt], own: &[VariableId]) {
+    pub(super) fn extend_calls(&self, body: &mut [Stmt], aliases: &[VariableId]) {
         each_call(body, &mut |callee, arguments| {
             arguments.extend(
                 self.captures[callee]
                     .iter()
-                    .map(|g| Argument::Ref(own[*g], 0, Span::default())),
+                    .map(|g| Argument::Ref(aliases[*g], 0, Span::default())),
             );
         });
     }
@@ -184,7 +184,7 @@ impl ModelBuilder<'_, '_> {
         each_call(body, &mut |callee, _| {
             required.extend(self.captures[callee].iter().map(|n| (*n, callee)))
         });
-        let mut own = hidden.to_vec();
+        let mut aliases = hidden.to_vec();
         for (n, outer) in self
             .capturable
             .clone()
@@ -196,7 +196,7 @@ impl ModelBuilder<'_, '_> {
                 .iter()
                 .find(|v| self.model.variable(**v).name == outer.name.text)
             {
-                Some(local) => own[n] = *local,
+                Some(local) => aliases[n] = *local,
                 None => {
                     if let Some((_, callee)) = required.iter().find(|(m, _)| *m == n) {
                         self.report_missing_variable(&outer.name, *callee, at);
@@ -204,7 +204,7 @@ impl ModelBuilder<'_, '_> {
                 }
             }
         }
-        own
+        aliases
     }
 
     fn report_missing_variable(&mut self, variable: &Name, callee: usize, at: Span) {

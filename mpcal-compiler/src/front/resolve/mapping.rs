@@ -330,13 +330,13 @@ impl ModelBuilder<'_, '_> {
                     via.text
                 ));
         }
-        let own = self.macros.declarations.iter().map(|m| &*m.name.text);
+        let declared = self.macros.declarations.iter().map(|m| &*m.name.text);
         error
             .suggest(
                 &via.text,
                 Standard::ALL.iter().map(|standard| standard.name()),
             )
-            .suggest(&via.text, own)
+            .suggest(&via.text, declared)
     }
 
     /// Matches the arguments of a `via` clause with the parameters of `m`. Returns `None` if an error was reported.
@@ -398,7 +398,7 @@ impl ModelBuilder<'_, '_> {
                 )),
                 (Some(_), ast::Argument::Ref(name, 0)) => {
                     match (self.globals.get(&name.text), mapped) {
-                        (Some(_), ast::Argument::Ref(own, _)) if own.text == name.text => {
+                        (Some(_), ast::Argument::Ref(passed, _)) if passed.text == name.text => {
                             let help =
                                 "pass another variable: the macro reaches this one as `$variable`"
                                     .to_owned();

@@ -89,11 +89,11 @@ impl ModelBuilder<'_, '_> {
             .iter()
             .filter(|d| d.local.name == name)
             .collect();
-        let own = named.iter().find(|d| d.local.process == variables.process);
-        let declaration = **own.or(named.first())?;
+        let of_process = named.iter().find(|d| d.local.process == variables.process);
+        let declaration = **of_process.or(named.first())?;
         variables.depends_on_process |= named.len() > 1;
 
-        if let (None, [first, second, ..]) = (own, &named[..]) {
+        if let (None, [first, second, ..]) = (of_process, &named[..]) {
             self.out.push(
                 Diagnostic::error("unknown-name", span, format!("several processes have a variable `{name}`"))
                     .and(first.process_span, "this process has one")

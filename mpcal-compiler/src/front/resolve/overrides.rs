@@ -330,8 +330,8 @@ impl<'a> ModelBuilder<'a, '_> {
             // The replacement does not take the parameters of the enclosing instances, which come first.
             let old = &self.model.operators[id.index()];
             let span = old.span;
-            let own = old.parameters[old.parameters.len() - arity..].to_vec();
-            let arguments = self.operands(own, span);
+            let parameters = old.parameters[old.parameters.len() - arity..].to_vec();
+            let arguments = self.operands(parameters, span);
             self.model.operators[id.index()].body = self.node(ExprKind::Call(new, arguments), span);
         }
         Ok(())

@@ -46,7 +46,7 @@ struct PropertyParts {
 impl<'a> ModelBuilder<'a, '_> {
     /// Resolves the operators that the configuration checks, and stores them in the model.
     pub(super) fn resolve_properties(&mut self, properties: &PropertyScope<'_>) {
-        let own = OperatorId(self.model.operators.len() as u32);
+        let first_operator = OperatorId(self.model.operators.len() as u32);
         let mut observed = Vec::new();
         let mut all = Vec::new();
         let mut specification = None;
@@ -71,7 +71,8 @@ impl<'a> ModelBuilder<'a, '_> {
         observed.push((has_ended, Observation::HasEnded));
         self.has_ended = Some(has_ended);
         for (role, name, at) in properties.operators {
-            let is_of_translation = |own: &str| &**name == own && !self.is_definition(name);
+            let is_of_translation =
+                |generated: &str| &**name == generated && !self.is_definition(name);
             match role {
                 // The translation's `Spec` is exactly what the block describes, so nothing needs recording.
                 Role::Specification if is_of_translation("Spec") => continue,
@@ -139,7 +140,7 @@ impl<'a> ModelBuilder<'a, '_> {
             all,
             observed,
             specification,
-            own,
+            own: first_operator,
         });
     }
 
@@ -295,7 +296,7 @@ impl<'a> ModelBuilder<'a, '_> {
     /// Returns `true` if `e` refers to the name `name` that the model's TLA+ translation generates, such as `Next` or
     /// `pc`. Returns `false` if the user has defined that name, or if `e` is inside an instantiated module.
     pub(super) fn is_of_translation(&self, e: &ast::Expr, name: &str) -> bool {
-        matches!(&e.kind, A::Name(own) if **own == *name)
+        matches!(&e.kind, A::Name(written) if **written == *name)
             && !self.is_definition(name)
             && !self.is_instantiated()
     }

@@ -182,11 +182,14 @@ impl<'a> ModelBuilder<'a, '_> {
                     .collect()
             }
             A::Apply(name, args) if args.len() == 1 => {
-                let own = processes().filter(|p| is_own(self, &p.selves, &args[0]));
+                let selected = processes().filter(|p| is_own(self, &p.selves, &args[0]));
                 if parts.properties.procedures.contains(&name.text) {
-                    own.map(|p| FairAction::Inside(p.name, name.text)).collect()
+                    selected
+                        .map(|p| FairAction::Inside(p.name, name.text))
+                        .collect()
                 } else {
-                    own.filter(|p| p.name == name.text)
+                    selected
+                        .filter(|p| p.name == name.text)
                         .map(|p| FairAction::Of(p.name))
                         .collect()
                 }
@@ -314,5 +317,5 @@ fn has_fairness(e: &ast::Expr) -> bool {
 }
 
 fn is_named(e: &ast::Expr, name: &str) -> bool {
-    matches!(&e.kind, A::Name(own) if **own == *name)
+    matches!(&e.kind, A::Name(written) if **written == *name)
 }

@@ -43,21 +43,21 @@ pub(super) fn take(module: &mut Module, model: &[Symbol]) -> Option<ModuleInstan
     Some(instance)
 }
 
-/// Returns all top-level declarations and definitions of the model. They come from its module `own`, from the `define`
+/// Returns all top-level declarations and definitions of the model. They come from `model_module`, from the `define`
 /// sections of its MPCal block, and from the modules that it extends.
 pub(super) fn units(
-    own: &Module,
+    model_module: &Module,
     block: Option<&Block>,
     loader: &ModuleReader<'_>,
     sources: &Sources,
 ) -> Vec<Unit> {
     let mut others = load(
-        own,
+        model_module,
         loader,
         &mut sources.clone(),
         &mut Diagnostics::default(),
     );
-    let mut open = vec![own.clone()];
+    let mut open = vec![model_module.clone()];
     let mut found = block
         .map(|block| block.definitions.clone())
         .unwrap_or_default();
@@ -107,7 +107,7 @@ pub(super) fn substitute(
     }
     for (name, e) in &instance.with {
         let is_taken = is_configured(configuration, name.text)
-            || defined(&module.units).any(|own| own.text == name.text);
+            || defined(&module.units).any(|existing| existing.text == name.text);
         match arities.get(&name.text) {
             _ if matches!(e.kind, ExprKind::Name(same) if same == name.text) => {}
             None => refuse(

@@ -100,7 +100,7 @@ impl<'p> Instantiator<'p> {
         let mut definitions = Vec::new();
         while let Some(next) = self.queue.pop_front() {
             // The substitution of an operator is a lambda.
-            let (own, body) = match &next.definition.body.kind {
+            let (declared, body) = match &next.definition.body.kind {
                 ExprKind::Lambda(names, body) => (names, &**body),
                 _ => (&next.definition.parameters, &next.definition.body),
             };
@@ -110,7 +110,7 @@ impl<'p> Instantiator<'p> {
                 context.prefix,
                 self.program.entity(next.entity).name
             );
-            let parameters = [&context.parameters[..], own].concat();
+            let parameters = [&context.parameters[..], declared].concat();
 
             self.context = next.written;
             definitions.push(self.definition(name.into(), &parameters, body));

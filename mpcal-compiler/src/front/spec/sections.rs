@@ -93,8 +93,8 @@ pub(super) fn build(
             .map(|id| &program.modules[*id])
             .chain([module]);
         for axiom in modules
-            .filter(|own| !own.declarations.is_empty())
-            .flat_map(|own| &own.axioms)
+            .filter(|module| !module.declarations.is_empty())
+            .flat_map(|module| &module.axioms)
         {
             spec.assumptions.push(NamedTerm {
                 name: "".into(),

@@ -83,7 +83,7 @@ fn is_infinite_term(program: &Program<'_>, set: &Expr, depth: usize) -> bool {
         ExprKind::Builtin(op, operands) => {
             let is_set_operator = [Op::Difference, Op::Union]
                 .iter()
-                .any(|own| own.row().name == op.name);
+                .any(|candidate| candidate.row().name == op.name);
             is_set_operator && is_infinite_term(program, &operands[0], depth)
         }
         _ => false,

@@ -41,10 +41,10 @@ impl FreeName {
     }
 }
 
-/// Returns the names that `e` uses but does not bind, in order of first occurrence. The names in the set `own` are
+/// Returns the names that `e` uses but does not bind, in order of first occurrence. The names in `already_bound` are
 /// treated as bound, and so are left out too.
-pub(crate) fn free_names(e: &Expr, own: &HashSet<BoundId>) -> Vec<FreeName> {
-    let mut inside = own.clone();
+pub(crate) fn free_names(e: &Expr, already_bound: &HashSet<BoundId>) -> Vec<FreeName> {
+    let mut inside = already_bound.clone();
     e.any(&mut |e| {
         inside.extend(bound_by(e));
         false

@@ -12,11 +12,11 @@ impl Model {
             .iter()
             .map(|o| referenced_operators(&o.body))
             .collect();
-        for (own, o) in found.iter_mut().zip(&self.operators) {
+        for (globals, o) in found.iter_mut().zip(&self.operators) {
             o.body.any(&mut |e| {
                 if let ExprKind::Variable(v) = e.kind {
-                    if self.variable(v).kind == VariableKind::Global && !own.contains(&v) {
-                        own.push(v);
+                    if self.variable(v).kind == VariableKind::Global && !globals.contains(&v) {
+                        globals.push(v);
                     }
                 }
                 false

@@ -64,14 +64,16 @@ impl PropertySet {
 
     /// Returns mutable references to all expressions of the properties and of the specification.
     pub fn exprs_mut(&mut self) -> Vec<&mut Expr> {
-        let own = self
-            .specification
-            .iter_mut()
-            .flat_map(|own| own.idle.iter_mut().chain(&mut own.initially));
+        let of_specification = self.specification.iter_mut().flat_map(|specification| {
+            specification
+                .idle
+                .iter_mut()
+                .chain(&mut specification.initially)
+        });
         self.all
             .iter_mut()
             .flat_map(ResolvedProperty::exprs_mut)
-            .chain(own)
+            .chain(of_specification)
             .collect()
     }
 }

@@ -63,14 +63,14 @@ impl<'m> ProcessStorage<'m> {
                     .count()
                     == 1;
 
-                let own = Part::OwnInboxes {
+                let own_inboxes = Part::OwnInboxes {
                     index_count: parameter.index_count,
                     has_tuple_keys,
                     is_only_reader,
                 };
                 claims.push(Claim {
                     global,
-                    part: entries.unwrap_or(own),
+                    part: entries.unwrap_or(own_inboxes),
                     is_written: true,
                 });
             } else if parameter.is_plain() && users.any(|user| user.is_plain() && user.is_written())

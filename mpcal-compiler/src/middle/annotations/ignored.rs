@@ -407,11 +407,12 @@ impl Context<'_> {
         match mention.form.keyword {
             // The warning `unchecked-crash` covers this.
             Keyword::Crashes if self.is_library(file) => true,
-            Keyword::Specialize if self.is_library(file) => {
-                mentions(self.sources.model()).iter().any(|(own, target)| {
-                    own.form.keyword == Keyword::Specialize && self.is_in_effect(own, *target)
-                })
-            }
+            Keyword::Specialize if self.is_library(file) => mentions(self.sources.model())
+                .iter()
+                .any(|(in_model, target)| {
+                    in_model.form.keyword == Keyword::Specialize
+                        && self.is_in_effect(in_model, *target)
+                }),
             Keyword::Open if let Some(parameter) = self.open_parameter(mention) => {
                 let arguments = self.block.linkage.parameters.iter();
                 arguments

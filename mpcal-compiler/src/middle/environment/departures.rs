@@ -90,8 +90,8 @@ fn step(
 
 /// Returns `departable \ {self}`.
 fn other_members(builder: &mut Builder<'_>, departable: VariableId) -> ExprKind {
-    let own = builder.expr(ExprKind::SelfId);
-    let operands = [ExprKind::Variable(departable), ExprKind::Set(vec![own])];
+    let self_id = builder.expr(ExprKind::SelfId);
+    let operands = [ExprKind::Variable(departable), ExprKind::Set(vec![self_id])];
     let operands = operands.map(|kind| builder.expr(kind));
     ExprKind::Builtin(Op::Difference.row(), operands.into())
 }

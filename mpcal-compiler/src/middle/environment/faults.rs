@@ -52,10 +52,10 @@ pub(super) fn guard_faults(builder: &mut Builder<'_>) {
         insert_guards(builder, flag, &mut body.read);
         insert_guards(builder, flag, &mut body.write);
 
-        let own = &mut builder.macros[id.index()];
-        own.clone_from(body);
-        builder.model.environment.strip(&mut own.read);
-        builder.model.environment.strip(&mut own.write);
+        let mapping = &mut builder.macros[id.index()];
+        mapping.clone_from(body);
+        builder.model.environment.strip(&mut mapping.read);
+        builder.model.environment.strip(&mut mapping.write);
     }
 
     builder.model.environment.marked = marked;

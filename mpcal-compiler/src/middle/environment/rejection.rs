@@ -346,7 +346,7 @@ pub(super) fn may_miss(
         resources
             .mapped(site.parameter)
             .iter()
-            .any(|own| own.is_timer(model))
+            .any(|resource| resource.is_timer(model))
     };
     let outcome = site.outcome(model, resources, Some(true));
     let is_partner = |other: &ReadSite<'_>| {

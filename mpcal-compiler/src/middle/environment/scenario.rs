@@ -60,8 +60,8 @@ fn expansions<'s, 'm: 's>(
 ) -> BTreeSet<MappingMacroId> {
     let parameters = processes.flat_map(|process| &process.parameters);
     parameters
-        .filter(|own| own.backing == Backing::Standard(standard))
-        .filter_map(|own| own.mapping)
+        .filter(|parameter| parameter.backing == Backing::Standard(standard))
+        .filter_map(|parameter| parameter.mapping)
         .collect()
 }
 

@@ -51,8 +51,11 @@ pub(super) fn split_block<'s>(
     block: &'s Block,
     is_wanted: &dyn Fn(&Step) -> bool,
 ) -> Vec<(Split<'s>, &'s End)> {
-    let own = split_steps(&block.steps, is_wanted);
-    let mut splits: Vec<_> = own.into_iter().map(|split| (split, &block.end)).collect();
+    let in_steps = split_steps(&block.steps, is_wanted);
+    let mut splits: Vec<_> = in_steps
+        .into_iter()
+        .map(|split| (split, &block.end))
+        .collect();
 
     let condition = if let End::If(condition, ..) = &block.end {
         Some(condition)

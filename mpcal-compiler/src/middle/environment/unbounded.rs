@@ -24,7 +24,7 @@ impl BoundRemover<'_> {
     /// Generalizes budgets and requests. Environment steps copy the macros, so they must be added afterwards.
     pub(crate) fn widen_choices(&mut self, trees: &mut Trees) {
         let macros = trees.model.mapping_macros.iter();
-        let budgets: BTreeSet<_> = macros.filter_map(|own| own.budget).collect();
+        let budgets: BTreeSet<_> = macros.filter_map(|mapping| mapping.budget).collect();
         for budget in budgets {
             if !self.widen_counter(&mut trees.model, budget) {
                 self.keep_counter(&trees.model, budget);
@@ -39,8 +39,8 @@ impl BoundRemover<'_> {
             let is_pinned = self.is_pinned(&trees.model, variable);
 
             let mut marked = std::mem::take(&mut trees.model.environment.marked);
-            let own = &mut trees.normal.mapping_macros[id.index()];
-            for body in marked.get_mut(&id).into_iter().chain([own]) {
+            let current = &mut trees.normal.mapping_macros[id.index()];
+            for body in marked.get_mut(&id).into_iter().chain([current]) {
                 if !is_widened {
                     relax_guard(&mut trees.model, &mut body.read);
                 }
@@ -168,10 +168,13 @@ fn is_free_constant(model: &Model, value: &Expr) -> bool {
         return false;
     };
 
-    let ids = model.processes.iter().filter_map(|own| match &own.selves {
-        Initial::Value(ids) | Initial::Element(ids) => Some(ids),
-        Initial::None => None,
-    });
+    let ids = model
+        .processes
+        .iter()
+        .filter_map(|process| match &process.selves {
+            Initial::Value(ids) | Initial::Element(ids) => Some(ids),
+            Initial::None => None,
+        });
     let mut pending: Vec<_> = ids.collect();
     let mut visited = BTreeSet::new();
 
@@ -184,7 +187,7 @@ fn is_free_constant(model: &Model, value: &Expr) -> bool {
                         .then(|| &model.operators[id.index()].body),
                 );
             }
-            matches!(part.kind, ExprKind::Constant(own) if own == constant)
+            matches!(part.kind, ExprKind::Constant(id) if id == constant)
         });
         if is_mentioned {
             return false;

@@ -315,7 +315,7 @@ impl<'c, 'm> Finalizer<'c, 'm> {
             .find_map(|(field, _)| {
                 let mut shapes = Vec::new();
                 for fields in &source.shapes {
-                    let own: Vec<_> = literals
+                    let of_shape: Vec<_> = literals
                         .iter()
                         .filter(|l| l.shape == *fields)
                         .copied()
@@ -323,7 +323,7 @@ impl<'c, 'm> Finalizer<'c, 'm> {
                     shapes.extend(tagged_shapes(
                         *field,
                         fields,
-                        &own,
+                        &of_shape,
                         source.discriminant.is_some(),
                     )?);
                 }
@@ -364,7 +364,7 @@ impl<'c, 'm> Finalizer<'c, 'm> {
             }
         }
         let name = |(n, fields): (usize, &Vec<Symbol>)| {
-            let own: Vec<_> = match &tags[n] {
+            let distinctive: Vec<_> = match &tags[n] {
                 names if (1..=MAX_NAMES).contains(&names.len()) => {
                     return names
                         .iter()
@@ -377,10 +377,10 @@ impl<'c, 'm> Finalizer<'c, 'm> {
                     .filter(|f| shapes.iter().filter(|s| s.contains(f)).count() == 1)
                     .collect(),
             };
-            let fields = if own.is_empty() {
+            let fields = if distinctive.is_empty() {
                 fields.iter().collect()
             } else {
-                own
+                distinctive
             };
             fields
                 .iter()

@@ -47,11 +47,11 @@ impl Generator<'_> {
             }
 
             for callee in callees {
-                let own = self.procedure_selves[callee.index()];
+                let callee_self = self.procedure_selves[callee.index()];
                 if self.solver.uses_graph {
-                    self.solver.flow(own, caller);
-                } else if !self.solver.unifiable(own, caller, 0) {
-                    self.solver.flow(own, caller);
+                    self.solver.flow(callee_self, caller);
+                } else if !self.solver.unifiable(callee_self, caller, 0) {
+                    self.solver.flow(callee_self, caller);
                     is_widened = true;
                 }
             }

@@ -124,7 +124,8 @@ fn self_nesting_parameters(model: &Model) -> DynamicLocations {
                     return false;
                 };
                 let argument = arguments.get(position);
-                callee.index() == index && argument.is_some_and(|own| nests(own, *parameter))
+                callee.index() == index
+                    && argument.is_some_and(|argument| nests(argument, *parameter))
             };
 
             if operator.body.any(&mut is_nesting_call) {

@@ -126,10 +126,12 @@ impl<'t> Conflicts<'t> {
 
 /// Returns `true` if `record` has a variant with the fields of each variant of `other`.
 fn covers(record: &Record, other: &Record) -> bool {
-    other
-        .shapes
-        .iter()
-        .all(|shape| record.shapes.iter().any(|own| own.fields == shape.fields))
+    other.shapes.iter().all(|shape| {
+        record
+            .shapes
+            .iter()
+            .any(|candidate| candidate.fields == shape.fields)
+    })
 }
 
 fn nominal_type(t: &Type) -> Option<NominalType> {

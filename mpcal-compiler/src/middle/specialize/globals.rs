@@ -119,8 +119,9 @@ impl GlobalPasser<'_> {
         let mut body = fresh.copy(&definition.body);
         self.pass(&mut body, &bindings);
         parameters.extend(definition.parameters);
-        let own = &mut self.model.operators[id.index()];
-        (own.parts, own.parameters, own.body) = (vec![parameters.len()], parameters, body);
+        let operator = &mut self.model.operators[id.index()];
+        (operator.parts, operator.parameters, operator.body) =
+            (vec![parameters.len()], parameters, body);
     }
 
     /// Passes global variables to the operator calls in the properties to be checked, such as invariants. Also rewrites

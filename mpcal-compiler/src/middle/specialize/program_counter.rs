@@ -190,14 +190,15 @@ fn initial(model: &mut Model, normal: &Normal, multiprocess: bool) -> Option<Exp
     let process = model.new_bound("process", span, 0);
     let mut arms = Vec::new();
     for p in model.processes.clone() {
-        let own = model.expr(ExprKind::Bound(process), span);
+        let process_id = model.expr(ExprKind::Bound(process), span);
         let test = match p.selves {
-            Initial::Element(set) => {
-                ExprKind::Builtin(Op::In.row(), vec![own, AlphaRenamer::new(model).copy(&set)])
-            }
+            Initial::Element(set) => ExprKind::Builtin(
+                Op::In.row(),
+                vec![process_id, AlphaRenamer::new(model).copy(&set)],
+            ),
             Initial::Value(id) => ExprKind::Builtin(
                 Op::Equal.row(),
-                vec![own, AlphaRenamer::new(model).copy(&id)],
+                vec![process_id, AlphaRenamer::new(model).copy(&id)],
             ),
             Initial::None => return None,
         };
@@ -233,13 +234,13 @@ fn write(model: &mut Model, block: &mut Block, parameter: VariableId, multiproce
             span,
         });
         let base = Box::new(model.expr(ExprKind::Bound(bound), span));
-        let own = PathStep::Index(model.expr(ExprKind::SelfId, span));
+        let self_index = PathStep::Index(model.expr(ExprKind::SelfId, span));
         let at = model.new_bound("@", span, 0);
         model.expr(
             ExprKind::Except(
                 base,
                 vec![Update {
-                    path: vec![own],
+                    path: vec![self_index],
                     at,
                     value: label,
                 }],

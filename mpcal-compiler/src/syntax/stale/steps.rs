@@ -112,7 +112,7 @@ impl<'b> Divider<'b, '_> {
         for (at, &(label, s)) in list.iter().enumerate() {
             let rest = &list[at + 1..];
             let after = next.filter(|_| rest.is_empty());
-            let (own, is_end) = match &s.kind {
+            let (statement_effects, is_end) = match &s.kind {
                 StmtKind::If(condition, then, otherwise) => {
                     let then = self.branch(then, after);
                     let otherwise = self.list(
@@ -186,7 +186,7 @@ impl<'b> Divider<'b, '_> {
                     (Vec::new(), false)
                 }
             };
-            effects.extend(own);
+            effects.extend(statement_effects);
             if is_end {
                 return effects;
             }

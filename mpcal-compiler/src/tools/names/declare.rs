@@ -16,7 +16,7 @@ use crate::syntax::expand::children;
 pub(super) fn collect_declarations(
     names: &mut Names,
     sources: &Sources,
-    own: &Module,
+    model_module: &Module,
     block: Option<&Block>,
     modules: &[Module],
     libraries: &Libraries,
@@ -28,7 +28,7 @@ pub(super) fn collect_declarations(
         extends: HashMap::new(),
     };
     let model = sources.model();
-    cx.module(own, model.span(0..model.text.len()), |cx| {
+    cx.module(model_module, model.span(0..model.text.len()), |cx| {
         block.into_iter().for_each(|block| cx.block(block))
     });
     let plain = modules.iter().map(|module| (module, None));

@@ -146,17 +146,17 @@ impl Folder<'_, '_> {
         steps: &mut [Step],
         env: &StagingEnv,
     ) -> Vec<Parameter> {
-        let mut own: HashSet<_> = assigned_variables(&[steps])
+        let mut internal: HashSet<_> = assigned_variables(&[steps])
             .into_iter()
             .map(FreeName::Variable)
             .collect();
         each_expr(steps, &mut |e| {
-            own.extend(bound_by(e).into_iter().map(FreeName::Bound))
+            internal.extend(bound_by(e).into_iter().map(FreeName::Bound))
         });
         for step in steps.iter() {
             step.each(&mut |step| {
                 if let Step::Let { bound, .. } | Step::Pick { bound, .. } = step {
-                    own.insert(FreeName::Bound(*bound));
+                    internal.insert(FreeName::Bound(*bound));
                 }
             });
         }
@@ -176,7 +176,7 @@ impl Folder<'_, '_> {
             if is_operator
                 || free_names(e, &HashSet::new())
                     .iter()
-                    .any(|name| own.contains(name))
+                    .any(|name| internal.contains(name))
             {
                 return None;
             }
@@ -209,7 +209,7 @@ impl Folder<'_, '_> {
             else {
                 return;
             };
-            if own.insert(FreeName::Bound(bound)) {
+            if internal.insert(FreeName::Bound(bound)) {
                 let stem = match bound.index().checked_sub(model.bounds.len()) {
                     Some(outer_parameter) => self.names.stem(Name(outer_parameter)),
                     None => model.bound(bound).name,

@@ -108,12 +108,13 @@ impl Folder<'_, '_> {
                 .skip(std::mem::take(&mut skipped))
             {
                 if let Mark::Expansion(expansion) = mark {
-                    let (own, after) = rest.split_at(expansion.step_count.clamp(1, rest.len()));
-                    if self.is_operator(expansion, own) {
+                    let (expanded, after) =
+                        rest.split_at(expansion.step_count.clamp(1, rest.len()));
+                    if self.is_operator(expansion, expanded) {
                         self.flush(&mut list);
                         list.inlined.clear();
-                        let call = self.call(expansion, own, n + 1, &list.env, list.state);
-                        self.push_state(&mut list, call, own);
+                        let call = self.call(expansion, expanded, n + 1, &list.env, list.state);
+                        self.push_state(&mut list, call, expanded);
                         rest = after;
                         continue 'steps;
                     }

@@ -88,14 +88,14 @@ impl Lowerer<'_, '_> {
             (Some(wanted), ..) => YieldTarget::Await(wanted),
             (
                 _,
-                Some(ExprKind::Bound(own)),
+                Some(ExprKind::Bound(yielded)),
                 Some(Step::Let {
                     bound,
                     value,
                     author: true,
                 }),
             ) if is_read(value) => {
-                renamed.insert(*own, *bound);
+                renamed.insert(*yielded, *bound);
                 YieldTarget::None
             }
             (_, Some(_), _) => YieldTarget::Bind(bound),

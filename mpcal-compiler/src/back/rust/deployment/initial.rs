@@ -220,7 +220,7 @@ impl Emitter<'_> {
         let runs_macro = |slot: &Slot<'_>| is_in_memory && slot.may_run_in_memory();
         let mut globals = HashSet::new();
         let mut exprs = Vec::new();
-        let mut own = Vec::new();
+        let mut process_fields = Vec::new();
         for Instance {
             position,
             process,
@@ -243,7 +243,7 @@ impl Emitter<'_> {
                 if let Argument::Value(e) = slot.argument {
                     let field =
                         self.own_variable(*position, process, slot.parameter, slot.mapping, e);
-                    own.extend(field.map(|field| (slot.parameter, field)));
+                    process_fields.extend(field.map(|field| (slot.parameter, field)));
                 }
             }
 
@@ -269,7 +269,7 @@ impl Emitter<'_> {
         let all = self.model.globals.iter().zip(self.globals());
         all.filter(|(id, _)| globals.contains(*id))
             .map(|(id, field)| (*id, field))
-            .chain(own)
+            .chain(process_fields)
             .collect()
     }
 

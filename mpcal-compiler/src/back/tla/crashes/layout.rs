@@ -101,15 +101,15 @@ impl CrashPrinter<'_> {
         let mut sets = Vec::new();
         for instance in self.instances {
             let claims = instance.storage.claims(&self.crashes.storage);
-            let own: Vec<_> = claims
+            let claimed: Vec<_> = claims
                 .into_iter()
                 .filter(is_wanted)
                 .map(|claim| self.parts(instance, &claim))
                 .collect();
 
-            if !own.is_empty() {
+            if !claimed.is_empty() {
                 sets.push(union_over(
-                    &union(own),
+                    &union(claimed),
                     &format!("self \\in {}", self.on_node([instance])),
                 ));
             }

@@ -31,7 +31,7 @@ impl CrashPrinter<'_> {
         let procedures = &self.translator.lowered.procedures;
         for variable in procedures
             .iter()
-            .flat_map(|own| own.parameters.iter().chain(&own.variables))
+            .flat_map(|procedure| procedure.parameters.iter().chain(&procedure.variables))
         {
             self.reset_entries(*variable, &restarted);
         }

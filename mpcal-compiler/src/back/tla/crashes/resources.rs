@@ -165,13 +165,14 @@ impl<'a> CrashPrinter<'a> {
 
     /// Ends the timers of the node's holders, and starts those of its grantors again.
     fn restart_lease_timers(&mut self, global: VariableId, index_count: usize) {
-        let is_grant = |own: &ParameterStorage<'_>| {
-            own.global == Some(global) && own.backing == Backing::Standard(Standard::LeaseGrant)
+        let is_grant = |parameter: &ParameterStorage<'_>| {
+            parameter.global == Some(global)
+                && parameter.backing == Backing::Standard(Standard::LeaseGrant)
         };
         let grantors = self.on_node(
             self.instances
                 .iter()
-                .filter(|own| own.storage.parameters.iter().any(is_grant)),
+                .filter(|instance| instance.storage.parameters.iter().any(is_grant)),
         );
 
         let name = self.variable(global);
@@ -230,7 +231,7 @@ impl<'a> CrashPrinter<'a> {
                 .storage
                 .parameters
                 .iter()
-                .filter(|own| own.backing == Backing::Standard(Standard::Call));
+                .filter(|parameter| parameter.backing == Backing::Standard(Standard::Call));
             sets.extend(calls.map(|parameter| self.pending_calls(instance, parameter)));
         }
         self.assign(ended, &union(sets));
@@ -280,14 +281,14 @@ impl<'a> CrashPrinter<'a> {
     /// Withdraws the suspicion of the `restarted` processes. If their node has a detector, it has forgotten which nodes
     /// have finished, and suspects those that have exited.
     fn rejoin(&mut self, global: VariableId, restarted: &str) {
-        let is_detector = |own: &ParameterStorage<'_>| {
-            own.global == Some(global)
-                && own.backing == Backing::Standard(Standard::FailureDetector)
+        let is_detector = |parameter: &ParameterStorage<'_>| {
+            parameter.global == Some(global)
+                && parameter.backing == Backing::Standard(Standard::FailureDetector)
         };
         let watchers = self.on_node(
             self.instances
                 .iter()
-                .filter(|own| own.storage.parameters.iter().any(is_detector)),
+                .filter(|instance| instance.storage.parameters.iter().any(is_detector)),
         );
         let [other, exited, layout] =
             ["other", "exited", "NodeLayout"].map(|wanted| self.name(wanted));

@@ -60,11 +60,11 @@ fn imported_actions(translator: &Translator<'_>, instance: &str) -> MappedText {
     let procedures = lowered
         .procedures
         .iter()
-        .map(|own| (own.name, &own.sections, None));
+        .map(|procedure| (procedure.name, &procedure.sections, None));
     let processes = lowered
         .processes
         .iter()
-        .map(|own| (own.name, &own.sections, Some(own)));
+        .map(|process| (process.name, &process.sections, Some(process)));
 
     let mut text = MappedText::default();
     for (name, sections, process) in procedures.chain(processes) {

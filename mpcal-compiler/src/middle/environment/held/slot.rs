@@ -185,8 +185,8 @@ impl Slot<'_> {
     /// Returns the assignment that stores `answer`, or that removes the entry if it is `None`. It avoids `@@`, because
     /// the module need not extend TLC.
     fn update(self, builder: &mut Builder<'_>, answer: Option<Expr>) -> Step {
-        let own = vec![self.key(builder)];
-        let operands = vec![self.keys(builder), builder.expr(ExprKind::Set(own))];
+        let own_key = vec![self.key(builder)];
+        let operands = vec![self.keys(builder), builder.expr(ExprKind::Set(own_key))];
         let keys = builder.apply(
             if answer.is_some() {
                 Op::Union
