@@ -281,9 +281,9 @@ impl Details {
         report: &Report,
         decode: impl Fn(&[u32]) -> Vec<Component>,
     ) -> Vec<State> {
-        let state = |(shown, own): (&State, &Vec<u32>)| State {
+        let state = |(shown, vector): (&State, &Vec<u32>)| State {
             step: shown.step.clone(),
-            components: decode(own),
+            components: decode(vector),
         };
         report
             .verdict
@@ -470,10 +470,10 @@ where
             dump: None,
             ..search.clone()
         };
-        let on_progress = |own: Progress| {
+        let on_progress = |progress: Progress| {
             // The milestones of a search are reported only once.
-            if own.depth > 0 && own.left > 0 {
-                on_progress(counts(distinct.saturating_sub(own.distinct)));
+            if progress.depth > 0 && progress.left > 0 {
+                on_progress(counts(distinct.saturating_sub(progress.distinct)));
             }
         };
         let second = monitored_breadth_first(

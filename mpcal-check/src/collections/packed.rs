@@ -56,13 +56,13 @@ impl Column {
         let field = |at: usize| {
             u32::from_le_bytes([header[at], header[at + 1], header[at + 2], header[at + 3]])
         };
-        let own = Self {
+        let column = Self {
             data: start + HEADER_BYTES,
             len: field(0),
             base: field(4),
             bits: field(8),
         };
-        (own.bits <= u32::BITS && own.end() <= bytes.len()).then_some(own)
+        (column.bits <= u32::BITS && column.end() <= bytes.len()).then_some(column)
     }
 
     /// Returns the offset of the first byte after the column.

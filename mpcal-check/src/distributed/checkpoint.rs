@@ -128,7 +128,7 @@ impl Manifest {
         }
         let manifest = postcard::from_bytes::<Self>(&input.block()?)
             .ok()
-            .filter(|own| own.part_count <= MAX_PROCESSES);
+            .filter(|manifest| manifest.part_count <= MAX_PROCESSES);
         let manifest = manifest.ok_or_else(corrupt)?;
         if manifest.model != model {
             return Err(io::Error::other(
@@ -345,7 +345,7 @@ where
         }
         self.total.counts = summary.counts;
         if process == 0 {
-            self.own = Summary {
+            self.own_summary = Summary {
                 counts: summary.counts,
                 taken: summary.taken,
                 ..Summary::default()

@@ -211,13 +211,13 @@ impl Exchange {
             .send(packet);
     }
 
-    /// Sends `own` to all processes, and waits for the end of the round. Returns what each process has passed to this
+    /// Sends `value` to all processes, and waits for the end of the round. Returns what each process has passed to this
     /// method, and the other packets of the round.
     pub(super) fn end_round<T: Serialize + DeserializeOwned>(
         &mut self,
-        own: &T,
+        value: &T,
     ) -> Result<(Vec<T>, Vec<Packet>), Error> {
-        let bytes = postcard::to_allocvec(own).expect("serializing to memory cannot fail");
+        let bytes = postcard::to_allocvec(value).expect("serializing to memory cannot fail");
         (0..self.process_count()).for_each(|to| self.send(to, Kind::Broadcast, bytes.clone()));
         let time = self.time();
         let round = self.round;
@@ -257,12 +257,12 @@ impl Exchange {
         ))
     }
 
-    /// Broadcasts `own` in a round of its own, and returns the value of each process.
+    /// Broadcasts `value` in a round of its own, and returns the value of each process.
     pub(super) fn gather<T: Serialize + DeserializeOwned>(
         &mut self,
-        own: &T,
+        value: &T,
     ) -> Result<Vec<T>, Error> {
-        self.end_round(own).map(|(all, _)| all)
+        self.end_round(value).map(|(all, _)| all)
     }
 
     /// Ends the dataflow after the last round. A peer that is lost now has already delivered its results.
@@ -292,7 +292,7 @@ impl Exchange {
     pub(super) fn abort(&mut self, error: &Error) {
         match error {
             Error::Peer(reason) => self.give_up(reason),
-            own => self.give_up(&format!("{} has failed: {own}", self.names[self.process])),
+            error => self.give_up(&format!("{} has failed: {error}", self.names[self.process])),
         }
     }
 

@@ -142,7 +142,7 @@ impl Hello {
 /// The state of a process while it connects to its peers.
 struct Handshake<'m> {
     cluster: &'m Cluster,
-    own: &'m Hello,
+    own_hello: &'m Hello,
     interrupt: Option<&'m AtomicBool>,
     start: Instant,
     sockets: Vec<Option<TcpStream>>,
@@ -152,7 +152,7 @@ struct Handshake<'m> {
 /// Connects to all other processes. Returns a socket for each process except this one.
 pub(super) fn connect(
     cluster: &Cluster,
-    own: &Hello,
+    own_hello: &Hello,
     interrupt: Option<&AtomicBool>,
 ) -> Result<Vec<Option<TcpStream>>, Error> {
     let process = cluster.process;
@@ -170,7 +170,7 @@ pub(super) fn connect(
     let sockets = (0..count).map(|_| None).collect();
     let mut handshake = Handshake {
         cluster,
-        own,
+        own_hello,
         interrupt,
         start: Instant::now(),
         sockets,
@@ -203,7 +203,10 @@ impl Handshake<'_> {
             let hello = self
                 .answer(peer)
                 .map_err(|error| format!("{} did not join: {error}", cluster.name(peer)))?;
-            self.mismatch = self.mismatch.take().or_else(|| self.own.mismatch(&hello));
+            self.mismatch = self
+                .mismatch
+                .take()
+                .or_else(|| self.own_hello.mismatch(&hello));
             if hello.process != peer {
                 let address = &cluster.addresses[peer];
                 let other = hello.process;
@@ -284,7 +287,7 @@ impl Handshake<'_> {
             |error| self.cluster.listener.is_some() || is_malformed(error),
             attempt,
         )?;
-        self.own.write(&socket)?;
+        self.own_hello.write(&socket)?;
         Ok(socket)
     }
 
@@ -297,16 +300,19 @@ impl Handshake<'_> {
                 let (socket, _) = listener.accept()?;
                 socket.set_nonblocking(false)?;
                 socket.set_read_timeout(Some(ATTEMPT_TIMEOUT))?;
-                let hello = self.own.read(&socket)?;
-                self.own.write(&socket)?;
+                let hello = self.own_hello.read(&socket)?;
+                self.own_hello.write(&socket)?;
                 Ok((socket, hello))
             };
             let accepted = self.retry(|_| false, attempt);
             let (socket, hello) = accepted
                 .map_err(|error| format!("{} did not join: {error}", self.cluster.name(missing)))?;
-            self.mismatch = self.mismatch.take().or_else(|| self.own.mismatch(&hello));
+            self.mismatch = self
+                .mismatch
+                .take()
+                .or_else(|| self.own_hello.mismatch(&hello));
             match self.sockets[..self.cluster.process].get_mut(hello.process) {
-                Some(slot @ None) if hello.process_count == self.own.process_count => {
+                Some(slot @ None) if hello.process_count == self.own_hello.process_count => {
                     *slot = Some(socket)
                 }
                 _ => {
@@ -328,10 +334,12 @@ impl Handshake<'_> {
         socket.set_read_timeout(Some(MAX_PAUSE))?;
         self.retry(|error| !is_waiting(error), || socket.peek(&mut [0]))?;
         socket.set_read_timeout(Some(ATTEMPT_TIMEOUT))?;
-        self.own.read(socket).map_err(|error| match error.kind() {
-            ErrorKind::UnexpectedEof => io::Error::other("its connection was closed"),
-            _ => error,
-        })
+        self.own_hello
+            .read(socket)
+            .map_err(|error| match error.kind() {
+                ErrorKind::UnexpectedEof => io::Error::other("its connection was closed"),
+                _ => error,
+            })
     }
 }
 

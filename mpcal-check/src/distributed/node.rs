@@ -84,7 +84,7 @@ pub(super) struct Node<'n, 'm, S: Distributable> {
     graph: Option<(&'n mut LivenessMonitor<'m, S>, Recorder)>,
     pub(super) position: Position,
     /// This process's counts. Process 0 also carries the counts and the coverage from before a resumption.
-    pub(super) own: Summary,
+    pub(super) own_summary: Summary,
     /// The status of all processes after the last round.
     pub(super) total: Status,
     /// The largest number of states that all processes together have added in one round.
@@ -140,7 +140,7 @@ where
             graph_format: None,
             graph: None,
             position: Position::default(),
-            own: Summary::default(),
+            own_summary: Summary::default(),
             total: Status::default(),
             max_growth: 0,
             last_report: deadline.elapsed(),
@@ -448,9 +448,9 @@ where
             .iter_mut()
             .map(|lane| std::mem::take(&mut lane.router.tally))
         {
-            self.own.counts.generated += tally.generated;
-            self.own.counts.excluded += tally.excluded;
-            self.own.sent_states += tally.sent_states;
+            self.own_summary.counts.generated += tally.generated;
+            self.own_summary.counts.excluded += tally.excluded;
+            self.own_summary.sent_states += tally.sent_states;
             status.queued += tally.sent_states;
             status.has_admitted |= tally.has_admitted;
             status.violation = Violation::least(status.violation, tally.violation);
@@ -458,7 +458,7 @@ where
         Status {
             counts: Counts {
                 visited: self.visited.len(),
-                ..self.own.counts
+                ..self.own_summary.counts
             },
             ..status
         }
@@ -474,8 +474,8 @@ where
                 .resolve_pending()
                 .map_err(|error| self.spill_error(error))?;
         }
-        let own = self.status(is_listing, stop);
-        let (all, packets) = self.exchange.end_round(&own)?;
+        let status = self.status(is_listing, stop);
+        let (all, packets) = self.exchange.end_round(&status)?;
         self.total = all.into_iter().fold(Status::default(), Status::plus);
         self.max_growth = self
             .max_growth
@@ -652,19 +652,19 @@ where
             .lanes
             .iter()
             .map(|lane| lane.worker.taken())
-            .chain([self.own.taken.clone()]);
-        let own = Summary {
+            .chain([self.own_summary.taken.clone()]);
+        let summary = Summary {
             counts: Counts {
                 visited: self.visited.len(),
-                ..self.own.counts
+                ..self.own_summary.counts
             },
             taken: merge_coverage(taken),
             findings: self.system.findings(),
-            sent_states: self.own.sent_states,
+            sent_states: self.own_summary.sent_states,
             sent_bytes: self.exchange.sent_bytes(),
             visited_bytes: self.visited.bytes(),
         };
-        let all = self.exchange.gather(&own)?;
+        let all = self.exchange.gather(&summary)?;
         let mut total = Summary::default();
         for (process, summary) in all.iter().enumerate() {
             self.system

@@ -38,7 +38,7 @@ where
         let mut layers = Vec::new();
         let mut ranges = BTreeSet::from([(last.high_bits(), last.high_bits())]);
         for _ in 0..self.position.level.max(1) {
-            let mut own = Vec::new();
+            let mut local_entries = Vec::new();
             for range in ranges {
                 let found = self
                     .visited
@@ -47,9 +47,9 @@ where
                 let found = found
                     .into_iter()
                     .filter(|entry| !layers.is_empty() || entry.is_same_state(last));
-                own.extend(found.map(|VisitedEntry(bits)| bits));
+                local_entries.extend(found.map(|VisitedEntry(bits)| bits));
             }
-            let all = self.exchange.gather(&own)?;
+            let all = self.exchange.gather(&local_entries)?;
             let layer: Layer = all
                 .into_iter()
                 .flatten()

@@ -69,10 +69,11 @@ pub(super) fn read_entries<'b>(
     entries: &mut Vec<VisitedEntry>,
 ) -> Option<&'b [u8]> {
     let count = read_varint(&mut batch)? as usize;
-    let (own, rows) = batch.split_at_checked(count.checked_mul(ENTRY_BYTES)?)?;
+    let (entry_bytes, rows) = batch.split_at_checked(count.checked_mul(ENTRY_BYTES)?)?;
     entries.clear();
     entries.extend(
-        own.as_chunks()
+        entry_bytes
+            .as_chunks()
             .0
             .iter()
             .map(|bytes| VisitedEntry::from_checkpoint(u128::from_le_bytes(*bytes))),

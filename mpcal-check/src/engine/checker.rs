@@ -155,9 +155,10 @@ impl<M: Model> Checker<M> {
     ) -> Self {
         let name = Arc::<str>::from(name);
         let numbers = std::array::from_fn(|n| self.predicates.len() + n);
-        let own = name.clone();
+        let property_name = name.clone();
         self.predicates.extend(
-            predicates.map(|p| -> Predicate<_> { (own.clone(), Box::new(move |v| Ok(p(v)))) }),
+            predicates
+                .map(|p| -> Predicate<_> { (property_name.clone(), Box::new(move |v| Ok(p(v)))) }),
         );
         self.properties.push(Property {
             name,

@@ -234,11 +234,13 @@ impl MemoClient {
         fingerprints_of(&self.rows, first.len(), &mut out.keys, &mut self.changed);
         self.successors
             .resize(states.len() * self.processes.len(), SuccessorsId::MISSING);
-        let own = self
+        let per_process = self
             .successors
             .chunks_exact_mut(states.len())
             .zip(&mut self.taken);
-        for (LockedCache(cache), (successors, taken)) in self.generation.caches.iter().zip(own) {
+        for (LockedCache(cache), (successors, taken)) in
+            self.generation.caches.iter().zip(per_process)
+        {
             let cache = cache.read();
             cache.find_all(states, &self.changed, &mut self.lookups, successors);
             taken.resize(taken.len().max(cache.states()), 0);

@@ -325,29 +325,36 @@ impl Specification {
         } = options.clone();
         let recorder = host.map(|host| Arc::new(RecordingHost::new(host, &spec.names)));
         let host = recorder.clone().map(|host| host as Arc<dyn Host>);
-        let mut own = mpcal_eval::Options::default();
-        (own.seed, own.memory, own.host, own.is_simulation) = (seed, memory, host, is_simulation);
-        (own.deadline, own.interrupt) = (
+        let mut eval_options = mpcal_eval::Options::default();
+        (
+            eval_options.seed,
+            eval_options.memory,
+            eval_options.host,
+            eval_options.is_simulation,
+        ) = (seed, memory, host, is_simulation);
+        (eval_options.deadline, eval_options.interrupt) = (
             limits
                 .time
                 .and_then(|time| Instant::now().checked_add(time)),
             limits.interrupt,
         );
-        own.has_probes = finds_vacuity;
-        own.mutes_setup = options.mutes_setup;
+        eval_options.has_probes = finds_vacuity;
+        eval_options.mutes_setup = options.mutes_setup;
         let mut named_properties = options.system_properties.clone();
         named_properties.retain(|key, _| {
             spec.names
                 .iter()
                 .any(|name| name.strip_prefix("-D").unwrap_or(name) == key)
         });
-        own.properties.clone_from(&options.system_properties);
-        own.model_values = compilation
+        eval_options
+            .properties
+            .clone_from(&options.system_properties);
+        eval_options.model_values = compilation
             .configuration()
             .map(|parsed| parsed.model_values())
             .unwrap_or_default();
         let sources = compilation.sources();
-        let program = Program::new(&spec, own).map_err(|error| {
+        let program = Program::new(&spec, eval_options).map_err(|error| {
             let convert =
                 |error: mpcal_eval::Error, class: fn(String) -> SetupError| match error.kind {
                     ErrorKind::Stopped => SetupError::Stopped(error.message),
@@ -402,15 +409,16 @@ impl Specification {
         );
 
         let checks = program.checks();
-        let property = |(name, own): &(Arc<str>, Temporal)| Property {
+        let property = |(name, temporal): &(Arc<str>, Temporal)| Property {
             name: name.clone(),
-            formula: formula(own),
+            formula: formula(temporal),
         };
         let properties: Vec<Property> = checks.liveness.iter().map(property).collect();
 
         // The evaluator can drop an excluded successor cheaply, before the search stores it.
-        let may_defer_constraints =
-            |own: &Archetypes| own.runs_generated_code() || checks.constraints.is_empty();
+        let may_defer_constraints = |archetypes: &Archetypes| {
+            archetypes.runs_generated_code() || checks.constraints.is_empty()
+        };
         let is_batched = archetypes.as_ref().is_some_and(may_defer_constraints)
             && !program.identifies_states()
             && [&checks.initial, &checks.action_constraints, &checks.steps]
@@ -671,7 +679,10 @@ impl Specification {
     pub fn is_safety_property(&self, name: &str) -> bool {
         let program = &self.context.program;
         let checks = self.context.program.checks();
-        let mut conjuncts = checks.liveness.iter().filter(|(own, _)| **own == *name);
+        let mut conjuncts = checks
+            .liveness
+            .iter()
+            .filter(|(property, _)| **property == *name);
         checks.fairness.is_empty()
             && conjuncts.all(|(_, conjunct)| is_safety(program, conjunct, true))
     }

@@ -84,7 +84,7 @@ impl Vacuity {
     }
 
     pub(crate) fn add(&mut self, kind: VacuityKind, name: &str, excerpt: Excerpt, message: String) {
-        let order = |own: &VacuityFinding| (own.kind, own.excerpt.span.start);
+        let order = |finding: &VacuityFinding| (finding.kind, finding.excerpt.span.start);
         let at = self
             .findings
             .partition_point(|other| order(other) <= (kind, excerpt.span.start));

@@ -72,13 +72,13 @@ pub(crate) fn find_action(
     fair: &[u16],
 ) -> Result<Action, Failure> {
     let mut all = Vec::new();
-    let mut own = Vec::new();
+    let mut action_fair = Vec::new();
     worker.steps(state, &mut |action, next| all.push((action, next.to_vec())))?;
     let key = worker.key(successor);
     all.retain(|(action, next)| {
-        own.clear();
-        worker.fair(state, *action, &mut own);
-        own == fair && worker.key(next).is_same_state(key)
+        action_fair.clear();
+        worker.fair(state, *action, &mut action_fair);
+        action_fair == fair && worker.key(next).is_same_state(key)
     });
     let unknown = || {
         let why =

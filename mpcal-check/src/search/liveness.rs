@@ -265,7 +265,7 @@ impl LivenessChecker {
             fairness.extend(
                 self.fairness
                     .get(usize::from(n))
-                    .map(|own| self.formulas.fairness(n, own.is_strong)),
+                    .map(|condition| self.formulas.fairness(n, condition.is_strong)),
             );
         }
         let fairness = self.formulas.junction(All, &fairness);

@@ -36,12 +36,13 @@ fn room(status: &str) -> Option<u64> {
     let below =
         |limit, used| Some(field(&limits, limit)?.saturating_sub(field(status, used)? << 10));
     let free = field(&read("/proc/meminfo"), "MemAvailable:").map(|kibibytes| kibibytes << 10);
-    let own = [
+    let headrooms = [
         free,
         below("Max address space", "VmSize:"),
         below("Max data size", "VmData:"),
     ];
-    own.into_iter()
+    headrooms
+        .into_iter()
         .chain(groups.iter().map(ControlGroup::room))
         .flatten()
         .min()

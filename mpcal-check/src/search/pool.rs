@@ -47,9 +47,9 @@ impl WorkerPool {
                 .into_iter()
                 .zip(&mut results)
                 .map(|(item, result)| || *result = Some(work(item)));
-            let own = jobs.next();
+            let inline_job = jobs.next();
             jobs.for_each(|job| scope.spawn(|_| job()));
-            own.into_iter().for_each(|job| job());
+            inline_job.into_iter().for_each(|job| job());
         });
         results.into_iter().flatten().collect()
     }

@@ -223,8 +223,8 @@ impl Frontier {
     /// those states. After that it steals work from the back of the longest queue.
     pub(crate) fn take(&mut self, thread: usize) -> io::Result<Option<(usize, FrontierBlock)>> {
         self.close()?;
-        let own = self.parts.get_mut(thread).and_then(VecDeque::pop_front);
-        let Some(block) = own.or_else(|| {
+        let own_block = self.parts.get_mut(thread).and_then(VecDeque::pop_front);
+        let Some(block) = own_block.or_else(|| {
             self.parts
                 .iter_mut()
                 .max_by_key(|part| part.len())?

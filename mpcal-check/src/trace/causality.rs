@@ -53,7 +53,7 @@ impl<'m> Causality<'m> {
                     };
                     match causes
                         .iter()
-                        .find(|cause| matches!(cause, Cause::Replica(own, _) if *own == position))
+                        .find(|cause| matches!(cause, Cause::Replica(at, _) if *at == position))
                     {
                         Some(Cause::Replica(_, state)) => {
                             replicas.add(event, location, *state, access.is_write)
@@ -82,7 +82,7 @@ impl<'m> Causality<'m> {
         let dependencies = self
             .dependencies
             .iter()
-            .filter(|own| order == Order::Arrival || !own.is_preference);
+            .filter(|dependency| order == Order::Arrival || !dependency.is_preference);
         ranks(&self.times, dependencies.copied().collect())
     }
 }

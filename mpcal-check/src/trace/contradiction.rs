@@ -55,7 +55,7 @@ pub(super) fn find(
     let all = unsent_message(model, logs, messages, initial)
         .into_iter()
         .chain((0..logs.steps.len()).filter_map(of_process));
-    all.min_by_key(|own| logs.step(own.step).time)
+    all.min_by_key(|contradiction| logs.step(contradiction.step).time)
 }
 
 /// Returns the earliest read from a standard link that no process can have supplied with its message.
@@ -89,7 +89,7 @@ fn unsent_message(
         .accesses()
         .into_iter()
         .nth(access)
-        .filter(|own| !matches!(own.value, Some(Value::Bool(_))))?;
+        .filter(|access| !matches!(access.value, Some(Value::Bool(_))))?;
     let why = format!("{access} was recorded, but no recorded step sends that message");
     Some(Contradiction {
         step,

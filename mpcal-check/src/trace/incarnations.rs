@@ -153,7 +153,7 @@ impl<'m> CrashAnalysis<'m> {
         }
         let mut reads: Vec<Access> = Vec::new();
         let steps = self.steps[n]
-            .and_then(|own| own.get(first..))
+            .and_then(|steps| steps.get(first..))
             .unwrap_or_default();
         for access in steps.iter().take(RECOVERY_STEPS).flat_map(Step::accesses) {
             // Only the first access to each variable shows the recovered value.

@@ -73,7 +73,7 @@ impl<'m> Logs<'m> {
             .processes
             .iter()
             .filter(is_client)
-            .map(|own| &*own.archetype)
+            .map(|process| &*process.archetype)
             .collect();
         for (n, log) in steps.iter_mut().enumerate() {
             if log.is_none() && clients.contains(model.program().archetype(model.process(n))) {

@@ -156,9 +156,10 @@ impl<'m> Messages<'m> {
                 .map(|to| Some(Value::Int(to)))
                 .zip(items.iter())
                 .collect(),
-            Value::Function(function) if is_broadcast => {
-                function.iter().map(|(to, own)| (Some(to), own)).collect()
-            }
+            Value::Function(function) if is_broadcast => function
+                .iter()
+                .map(|(to, message)| (Some(to), message))
+                .collect(),
             _ => vec![(None, value)],
         };
         let start = self.sends.len() as u32;
@@ -262,9 +263,9 @@ impl<'m> Messages<'m> {
         needs_value: bool,
     ) -> Option<usize> {
         let id = id.map(|id| (id.stream, id.number))?;
-        let same = self.sent_ids[self.sent_ids.partition_point(|own| own.0 < id)..]
+        let same = self.sent_ids[self.sent_ids.partition_point(|sent| sent.0 < id)..]
             .iter()
-            .take_while(|own| own.0 == id);
+            .take_while(|sent| sent.0 == id);
         let sends = same
             .flat_map(|(_, entries)| entries.clone())
             .map(|at| (at as usize, &self.sends[at as usize]));
@@ -281,16 +282,16 @@ impl<'m> Messages<'m> {
     fn receives_of(&self, step: Event) -> impl Iterator<Item = &Receive> {
         let start = self
             .receives
-            .partition_point(|own| own.transfer.step < step);
+            .partition_point(|receive| receive.transfer.step < step);
         self.receives[start..]
             .iter()
-            .take_while(move |own| own.transfer.step == step)
+            .take_while(move |receive| receive.transfer.step == step)
     }
 
     /// Returns the index and the step of each send that `step` receives.
     pub(super) fn sources(&self, step: Event) -> impl Iterator<Item = (usize, Event)> + '_ {
         self.receives_of(step)
-            .filter_map(|own| own.source)
+            .filter_map(|receive| receive.source)
             .map(|at| (at as usize, self.sends[at as usize].step))
     }
 
@@ -339,10 +340,10 @@ impl<'m> Messages<'m> {
         };
         let start = self
             .sends
-            .partition_point(|own| (own.step, own.access as usize) < (step, access));
+            .partition_point(|send| (send.step, send.access as usize) < (step, access));
         let sends = self.sends[start..]
             .iter()
-            .take_while(|own| (own.step, own.access as usize) == (step, access));
+            .take_while(|send| (send.step, send.access as usize) == (step, access));
         let mut cost = 0_u64;
         for (send, count) in sends.zip(&read_counts[start..]) {
             cost += mailboxes(send).map_or(0, |(before, after)| {
@@ -353,7 +354,7 @@ impl<'m> Messages<'m> {
             transfer, source, ..
         } in self
             .receives_of(step)
-            .filter(|own| own.transfer.access as usize == access)
+            .filter(|receive| receive.transfer.access as usize == access)
         {
             let sender =
                 source.and_then(|at| self.model.process(self.sends[at as usize].step.lane()).id());

@@ -78,8 +78,8 @@ impl Incarnation {
         let versions = self
             .accesses
             .iter()
-            .map(|own| own.version)
-            .chain(self.merges.iter().map(|own| own.to.version));
+            .map(|access| access.version)
+            .chain(self.merges.iter().map(|merge| merge.to.version));
         versions.max().unwrap_or(0).saturating_add(2)
     }
 
@@ -95,16 +95,17 @@ impl Incarnation {
         let write = self
             .accesses
             .iter()
-            .rfind(|own| is_written && own.is_write && own.version == surviving);
-        let write = write.map(|own| own.step);
-        let is_lost = |own: &ReplicaAccess| own.version > surviving || Some(own.step) == write;
+            .rfind(|access| is_written && access.is_write && access.version == surviving);
+        let write = write.map(|access| access.step);
+        let is_lost =
+            |access: &ReplicaAccess| access.version > surviving || Some(access.step) == write;
         let lost = self
             .accesses
             .iter()
-            .filter(|own| is_lost(own))
-            .map(|own| own.step)
+            .filter(|access| is_lost(access))
+            .map(|access| access.step)
             .collect();
-        self.accesses.retain(|own| !is_lost(own));
+        self.accesses.retain(|access| !is_lost(access));
         self.merges.retain(|merge| merge.to.version <= surviving);
         lost
     }
@@ -133,14 +134,14 @@ impl Replicas {
         state: ReplicaVersion,
         is_write: bool,
     ) {
-        let own = self
+        let incarnation = self
             .incarnations
             .entry(state.incarnation)
             .or_insert_with(|| {
                 let replica = self
                     .all
                     .iter()
-                    .position(|own| own.location == location)
+                    .position(|replica| replica.location == location)
                     .unwrap_or_else(|| {
                         self.all.push(Replica {
                             location,
@@ -154,9 +155,9 @@ impl Replicas {
                     ..Incarnation::default()
                 }
             });
-        own.accesses.push(ReplicaAccess {
+        incarnation.accesses.push(ReplicaAccess {
             step,
-            replica: own.replica,
+            replica: incarnation.replica,
             version: state.version,
             is_write,
         });
@@ -171,22 +172,22 @@ impl Replicas {
     ) -> Vec<Dependency> {
         let mut incarnations = self.sorted_incarnations(events, times);
         for at in 1..incarnations.len() {
-            let [(_, own), (_, next)] = &mut incarnations[at - 1..=at] else {
+            let [(_, previous), (_, next)] = &mut incarnations[at - 1..=at] else {
                 continue;
             };
-            if own.replica == next.replica {
-                let surviving = own.surviving_version(next);
-                next.offset = own
+            if previous.replica == next.replica {
+                let surviving = previous.surviving_version(next);
+                next.offset = previous
                     .offset
-                    .saturating_add(surviving.unwrap_or_else(|| own.unused_version()) - 1);
+                    .saturating_add(surviving.unwrap_or_else(|| previous.unused_version()) - 1);
                 surviving
                     .into_iter()
-                    .for_each(|surviving| self.crash(own, surviving));
+                    .for_each(|surviving| self.crash(previous, surviving));
             }
         }
         let starts: HashMap<_, _> = incarnations
             .iter()
-            .map(|(id, own)| (*id, (own.replica, own.offset)))
+            .map(|(id, incarnation)| (*id, (incarnation.replica, incarnation.offset)))
             .collect();
         let version = |state: ReplicaVersion| {
             starts
@@ -204,9 +205,9 @@ impl Replicas {
             },
         ) in incarnations
         {
-            let accesses = accesses.iter().map(|own| ReplicaAccess {
-                version: offset.saturating_add(own.version),
-                ..*own
+            let accesses = accesses.iter().map(|access| ReplicaAccess {
+                version: offset.saturating_add(access.version),
+                ..*access
             });
             self.all[replica].accesses.extend(accesses);
             self.all[replica]
@@ -218,11 +219,11 @@ impl Replicas {
                 }));
         }
         let first_lane = times.len();
-        for own in &mut self.all {
-            own.merges.sort_by_key(|merge| merge.version);
-            own.accesses.sort_by_key(|access| access.version);
-            times.push(own.merges.iter().map(|merge| merge.time).collect());
-            self.accesses.extend(&own.accesses);
+        for replica in &mut self.all {
+            replica.merges.sort_by_key(|merge| merge.version);
+            replica.accesses.sort_by_key(|access| access.version);
+            times.push(replica.merges.iter().map(|merge| merge.time).collect());
+            self.accesses.extend(&replica.accesses);
         }
         self.accesses.sort_by_key(|access| access.step);
         self.durable.sort_unstable();
@@ -238,21 +239,23 @@ impl Replicas {
         let mut all = std::mem::take(&mut self.incarnations);
         for merge in merges {
             all.entry(merge.to.incarnation)
-                .and_modify(|own| own.merges.push(merge));
-            all.entry(merge.from.incarnation)
-                .and_modify(|own| own.sent = own.sent.max(merge.from.version));
+                .and_modify(|incarnation| incarnation.merges.push(merge));
+            all.entry(merge.from.incarnation).and_modify(|incarnation| {
+                incarnation.sent = incarnation.sent.max(merge.from.version)
+            });
         }
         for digest in digests {
             all.entry(digest.state.incarnation)
-                .and_modify(|own| own.digests.push(digest));
+                .and_modify(|incarnation| incarnation.digests.push(digest));
         }
         let mut all: Vec<_> = all.into_iter().collect();
-        all.sort_by_cached_key(|(id, own)| {
+        all.sort_by_cached_key(|(id, incarnation)| {
             (
-                own.replica,
-                own.accesses
+                incarnation.replica,
+                incarnation
+                    .accesses
                     .iter()
-                    .map(|own| times[own.step.lane()][own.step.index()])
+                    .map(|access| times[access.step.lane()][access.step.index()])
                     .min(),
                 *id,
             )
@@ -268,8 +271,8 @@ impl Replicas {
         let writes = incarnation
             .accesses
             .iter()
-            .filter(|own| own.is_write && own.version < surviving);
-        self.durable.extend(writes.map(|own| own.step));
+            .filter(|access| access.is_write && access.version < surviving);
+        self.durable.extend(writes.map(|access| access.step));
     }
 
     /// Returns `true` if a crash is known to have spared one of the `count` steps that start with `first`.
@@ -303,21 +306,22 @@ impl Replicas {
         let writes: Vec<Vec<_>> = self
             .all
             .iter()
-            .map(|own| {
-                own.accesses
+            .map(|replica| {
+                replica
+                    .accesses
                     .iter()
                     .filter(|access| access.is_write)
                     .collect()
             })
             .collect();
-        for (at, own) in self.all.iter().enumerate() {
-            for &ReplicaAccess { step, version, .. } in &own.accesses {
+        for (at, replica) in self.all.iter().enumerate() {
+            for &ReplicaAccess { step, version, .. } in &replica.accesses {
                 depend(step, last_merge(at, version));
-                let next = Some(merged(at, version)).filter(|next| *next < own.merges.len());
+                let next = Some(merged(at, version)).filter(|next| *next < replica.merges.len());
                 next.into_iter()
                     .for_each(|next| depend(Event::new(first_lane + at, next), Some(step)));
             }
-            for (index, ReplicaMerge { from, .. }) in own.merges.iter().enumerate() {
+            for (index, ReplicaMerge { from, .. }) in replica.merges.iter().enumerate() {
                 let (Some((peer, version)), merge) = (*from, Event::new(first_lane + at, index))
                 else {
                     continue;
@@ -349,7 +353,7 @@ pub(super) struct MergeReplay {
 impl MergeReplay {
     /// Returns `true` if process `n` has replayed a merge.
     pub(super) fn is_merger(&self, n: usize) -> bool {
-        self.mergers.values().any(|(own, _)| *own == n)
+        self.mergers.values().any(|(merger, _)| *merger == n)
     }
 
     /// Notes that `step` leads from the state `before` to `after`.
@@ -359,15 +363,22 @@ impl MergeReplay {
         step: Event,
         [before, after]: [&TraceState; 2],
     ) {
-        let start = replicas.accesses.partition_point(|own| own.step < step);
-        for own in replicas.accesses[start..]
+        let start = replicas
+            .accesses
+            .partition_point(|access| access.step < step);
+        for access in replicas.accesses[start..]
             .iter()
-            .take_while(|own| own.step == step)
+            .take_while(|access| access.step == step)
         {
-            self.note_length(replicas, own.replica, own.version, before);
+            self.note_length(replicas, access.replica, access.version, before);
             // This replaces what an abandoned branch of the search may have noted.
-            if own.is_write {
-                self.note_length(replicas, own.replica, own.version.saturating_add(1), after);
+            if access.is_write {
+                self.note_length(
+                    replicas,
+                    access.replica,
+                    access.version.saturating_add(1),
+                    after,
+                );
             }
         }
     }

@@ -44,11 +44,13 @@ pub(super) struct Dependency {
 pub(super) fn ranks(times: &[Vec<i64>], mut dependencies: Vec<Dependency>) -> Vec<Vec<usize>> {
     dependencies.sort_unstable();
     let mut by_cause = dependencies.clone();
-    by_cause.sort_unstable_by_key(|own| own.after);
+    by_cause.sort_unstable_by_key(|dependency| dependency.after);
     let lanes = (0..times.len()).map(|lane| Lane {
         ranks: Vec::with_capacity(times[lane].len()),
-        dependencies: &dependencies[dependencies.partition_point(|own| own.event.lane() < lane)..],
-        dependents: &by_cause[by_cause.partition_point(|own| own.after.lane() < lane)..],
+        dependencies: &dependencies
+            [dependencies.partition_point(|dependency| dependency.event.lane() < lane)..],
+        dependents: &by_cause
+            [by_cause.partition_point(|dependency| dependency.after.lane() < lane)..],
         unmet: [0; 2],
     });
     let mut sort = Sort {
@@ -90,7 +92,11 @@ fn take_while<'s>(
     test: impl Fn(&Dependency) -> bool,
 ) -> &'s [Dependency] {
     let taken;
-    (taken, *list) = list.split_at(list.iter().take_while(|own| test(own)).count());
+    (taken, *list) = list.split_at(
+        list.iter()
+            .take_while(|dependency| test(dependency))
+            .count(),
+    );
     taken
 }
 
@@ -113,9 +119,11 @@ impl Sort<'_> {
     fn admit_head(&mut self, lane: usize) {
         let head = self.head(lane);
         let mut unmet = [0; 2];
-        for own in take_while(&mut self.lanes[lane].dependencies, |own| own.event == head) {
-            unmet[usize::from(own.is_preference)] +=
-                usize::from(self.head(own.after.lane()) <= own.after);
+        for dependency in take_while(&mut self.lanes[lane].dependencies, |dependency| {
+            dependency.event == head
+        }) {
+            unmet[usize::from(dependency.is_preference)] +=
+                usize::from(self.head(dependency.after.lane()) <= dependency.after);
         }
         self.lanes[lane].unmet = unmet;
         self.heads.extend(self.key(lane));
@@ -124,14 +132,16 @@ impl Sort<'_> {
     /// Gives `rank` to the head of `lane`, which has been removed from `heads`.
     fn assign(&mut self, lane: usize, rank: usize) {
         let event = self.head(lane);
-        for own in take_while(&mut self.lanes[lane].dependents, |own| own.after == event) {
-            let other = own.event.lane();
+        for dependency in take_while(&mut self.lanes[lane].dependents, |dependency| {
+            dependency.after == event
+        }) {
+            let other = dependency.event.lane();
             if let Some(key) = self
                 .key(other)
-                .filter(|_| other != lane && self.head(other) == own.event)
+                .filter(|_| other != lane && self.head(other) == dependency.event)
             {
                 self.heads.remove(&key);
-                self.lanes[other].unmet[usize::from(own.is_preference)] -= 1;
+                self.lanes[other].unmet[usize::from(dependency.is_preference)] -= 1;
                 self.heads.extend(self.key(other));
             }
         }

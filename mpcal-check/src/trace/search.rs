@@ -438,13 +438,12 @@ impl<'m> TraceSearch<'m> {
     fn is_hopeless(&self, stall: usize) -> bool {
         let is_reached = |step: Event| {
             self.contents(self.furthest)
-                .is_some_and(|own| own.cut[step.lane()] as usize == step.index())
+                .is_some_and(|node| node.cut[step.lane()] as usize == step.index())
         };
         stall > SUSPICIOUS_STALL
-            && self
-                .problem
-                .contradiction()
-                .is_some_and(|own| is_reached(own.step) || stall > 10 * SUSPICIOUS_STALL)
+            && self.problem.contradiction().is_some_and(|contradiction| {
+                is_reached(contradiction.step) || stall > 10 * SUSPICIOUS_STALL
+            })
     }
 
     /// Tries one step from the search node with index `at`, and adds a node for each resulting state. `candidate` is
@@ -578,8 +577,8 @@ impl<'m> TraceSearch<'m> {
     fn new_key(&self, state: &TraceState, cut: &Cut) -> Option<(u64, u64)> {
         let is_known = |key| {
             let latest = self.seen.get(&key).and_then(|at| self.contents(*at));
-            let mut nodes = std::iter::successors(latest, |own| self.contents(own.same_key?));
-            nodes.any(|own| own.cut == *cut && own.state == *state)
+            let mut nodes = std::iter::successors(latest, |node| self.contents(node.same_key?));
+            nodes.any(|node| node.cut == *cut && node.state == *state)
         };
         let first = (cut.hash, 0);
         if !self.seen.contains_key(&first) {
@@ -622,7 +621,7 @@ impl<'m> TraceSearch<'m> {
         };
         let furthest = self
             .contents(self.furthest)
-            .map(|own| progress(self.nodes[self.furthest].taken, &own.path));
+            .map(|node| progress(self.nodes[self.furthest].taken, &node.path));
         if Some(progress(taken, &path)) > furthest {
             (self.furthest, self.work_at_progress) = (at, self.work);
         }

@@ -162,12 +162,12 @@ impl Components {
     pub(super) fn decode(&self, state: &StateVector) -> Vec<Component> {
         let (variables, processes) = state.split_at(self.variables.len());
         let mut shown = Vec::new();
-        let mut own = Vec::new();
+        let mut per_process = Vec::new();
         for (variable, value) in self.variables.iter().zip(variables) {
             let name = variable.name().to_owned();
             let value = variable.decode(*value);
             match variable.instance() {
-                Some(id) => own.push((id, (name, value))),
+                Some(id) => per_process.push((id, (name, value))),
                 None => shown.push(Component {
                     name,
                     value: ComponentValue::Value(value),
@@ -185,7 +185,7 @@ impl Components {
                         .into_iter()
                         .map(|(name, value)| (name.to_owned(), value));
                     let id = process.id();
-                    let passed = own
+                    let passed = per_process
                         .iter()
                         .filter(|(of, _)| **of == id)
                         .map(|(_, variable)| variable.clone());

@@ -26,7 +26,7 @@ impl Archetypes {
             warnings::save(&self.model, path);
         }
 
-        let generated = match self.generated.as_ref().map(|own| &own.code) {
+        let generated = match self.generated.as_ref().map(|generated| &generated.code) {
             Some(code) => Some((
                 checksum(code.text.as_bytes()),
                 (code.machine)().ok()?.save()?,
@@ -51,7 +51,7 @@ impl Archetypes {
             .filter(|saved| saved.model == model(&self.model))
             .ok_or(MISMATCH)?;
 
-        match (self.generated.as_ref().map(|own| &own.code), saved.generated) {
+        match (self.generated.as_ref().map(|generated| &generated.code), saved.generated) {
             (None, None) => {}
             (None, Some(_)) => return Err("the checkpoint was written by a search of the compiled code: resume with `--compiled`"),
             (Some(_), None) => return Err("the checkpoint was written by the interpreter: resume without `--compiled`"),

@@ -138,7 +138,7 @@ impl Interpreted {
         let (certain, open): (Vec<_>, Vec<_>) = program
             .untaken_branches()
             .into_iter()
-            .partition(|own| own.is_certain);
+            .partition(|branch| branch.is_certain);
         for UntakenBranch { label, branch, .. } in certain {
             let excerpt = Excerpt::new(sources, branch.at);
             // A branch at a label stands for the label's own code, beside its environment steps.
@@ -170,7 +170,7 @@ impl Interpreted {
             vacuity.add(VacuityKind::Branch, &label, excerpt, message);
         }
         if !open.is_empty() {
-            let mut labels: Vec<_> = open.iter().map(|own| &*own.label).collect();
+            let mut labels: Vec<_> = open.iter().map(|branch| &*branch.label).collect();
             labels.dedup();
             vacuity.undecided.push(format!(
                 "the branches at {} ({}), because only some steps of generated code are repeated in the interpreter",

@@ -236,7 +236,7 @@ impl Observer {
         if instances.peek().is_none() {
             return Ok(None);
         }
-        match instances.find(|(_, process)| process.id().is_none_or(|own| own == id)) {
+        match instances.find(|(_, process)| process.id().is_none_or(|process_id| process_id == id)) {
             Some((n, _)) => Ok(Some(n)),
             None => Err(Failure::Unchecked(format!(
                 "the model has no process {name}({id}): give its configuration the constants of the run"
@@ -371,16 +371,16 @@ impl Observer {
     fn standard_parameters(&self, n: usize) -> impl Iterator<Item = (Ref<'_>, Standard)> {
         let program = &self.shared.program;
         let process = &self.shared.first[n];
-        program
-            .refs(process)
-            .filter_map(move |own| Some((own, program.standard_macro(process, own.name)?)))
+        program.refs(process).filter_map(move |parameter| {
+            Some((parameter, program.standard_macro(process, parameter.name)?))
+        })
     }
 
     /// Returns the operation on a ghost variable that an `access` by process `n` amounts to, if any.
     fn operation(&self, n: usize, access: Access) -> Option<Operation> {
         let (parameter, standard) = self
             .standard_parameters(n)
-            .find(|(own, _)| *own.name == *access.parameter)?;
+            .find(|(parameter, _)| *parameter.name == *access.parameter)?;
         let indices = match (parameter.index_count, access.index) {
             (0, _) => Vec::new(),
             (2.., Value::Seq(several)) => several.iter().cloned().collect(),
@@ -422,7 +422,7 @@ impl Observer {
     fn missing_process(&self, variable: ObservedVariable) -> Option<String> {
         let uses = |n: usize| {
             self.standard_parameters(n)
-                .any(|(own, _)| ObservedVariable::behind(&own, n) == variable)
+                .any(|(parameter, _)| ObservedVariable::behind(&parameter, n) == variable)
         };
         let missing =
             (0..self.state.processes.len()).find(|n| !self.nodes.contains_key(n) && uses(*n))?;
@@ -667,10 +667,10 @@ impl Observe for Observer {
 
     fn crash(&mut self, node: &str) {
         let mut operations = Vec::new();
-        for (&n, _) in self.nodes.iter().filter(|(_, own)| *own == node) {
+        for (&n, _) in self.nodes.iter().filter(|(_, host)| *host == node) {
             for (parameter, standard) in self
                 .standard_parameters(n)
-                .filter(|(_, own)| *own == Standard::Crash)
+                .filter(|(_, standard)| *standard == Standard::Crash)
             {
                 let variable = ObservedVariable::behind(&parameter, n);
                 let process = self.process_id(n);
@@ -692,7 +692,7 @@ impl Observe for Observer {
     }
 
     fn upgrade(&mut self, node: &str) {
-        if self.nodes.values().any(|own| own == node) {
+        if self.nodes.values().any(|host| host == node) {
             self.upgraded.insert(node.to_owned(), false);
         }
         self.ghosts.has_upgrades = true;

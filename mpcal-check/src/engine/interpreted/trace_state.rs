@@ -52,7 +52,7 @@ impl TraceState {
     fn view(&self) -> StateView<'_> {
         StateView {
             globals: self.globals.iter().collect(),
-            processes: self.processes.iter().map(|own| &**own).collect(),
+            processes: self.processes.iter().map(|process| &**process).collect(),
             stale: Vec::new(),
         }
     }

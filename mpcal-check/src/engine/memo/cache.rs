@@ -124,7 +124,7 @@ struct AccessSet {
     factors: Box<[u128]>,
     /// The multiplier for the id of the process's local state when a cache key is hashed. It is generated like the
     /// variables' multipliers, from the index `u16::MAX`, which no variable has.
-    own: u128,
+    local_factor: u128,
 }
 
 impl AccessSet {
@@ -132,7 +132,7 @@ impl AccessSet {
         Self {
             variables: variables.into(),
             factors: variables.iter().copied().map(factor).collect(),
-            own: factor(u16::MAX),
+            local_factor: factor(u16::MAX),
         }
     }
 
@@ -148,8 +148,8 @@ impl AccessSet {
         let terms = values
             .zip(&self.factors)
             .map(|(value, factor)| term(*factor, value));
-        let key =
-            terms.fold(term(self.own, process), u128::wrapping_add) >> PAYLOAD_BITS << PAYLOAD_BITS;
+        let key = terms.fold(term(self.local_factor, process), u128::wrapping_add) >> PAYLOAD_BITS
+            << PAYLOAD_BITS;
         // The hash is linear, so consecutive ids would land in the table at regular distances. Mixing the low bits of
         // the key into the high bits, which select the bucket, breaks that pattern.
         key ^ key << 64
@@ -225,7 +225,7 @@ impl TransitionCache {
         let counts = self
             .by_process
             .iter()
-            .map(|own| own.sets.count_ones() as usize);
+            .map(|summary| summary.sets.count_ones() as usize);
         counts.max().unwrap_or(0) * self.sets.len().div_ceil(u32::BITS as usize)
     }
 
@@ -235,7 +235,7 @@ impl TransitionCache {
     }
 
     #[inline(always)]
-    fn own(&self, state: &StateVector) -> AccessSummary {
+    fn summary(&self, state: &StateVector) -> AccessSummary {
         self.by_process
             .get(local_state(state[self.component]) as usize)
             .copied()
@@ -262,7 +262,7 @@ impl TransitionCache {
     /// one key for each set of variables that the section may have accessed from this local state before.
     #[inline(always)]
     fn keys(&self, state: &StateVector, mut visit: impl FnMut(u128)) {
-        let mut left = self.own(state).sets;
+        let mut left = self.summary(state).sets;
         while left != 0 {
             // A bit stands for every 32nd set, so all of those sets are tried.
             let mut set = left.trailing_zeros() as usize;
@@ -323,7 +323,7 @@ impl TransitionCache {
         }
         // Pass 2: separates the misses that have the same inputs as the previous state.
         for at in open[..opens].iter().copied() {
-            let differs = (self.own(states[at as usize]).bits | bit(self.component))
+            let differs = (self.summary(states[at as usize]).bits | bit(self.component))
                 & changed[at as usize]
                 != 0;
             (differing[differings], alike[alikes]) = (at, at);

@@ -55,7 +55,7 @@ impl Specification {
     pub(super) fn save(&self) -> Option<Vec<u8>> {
         let context = &self.context;
         let archetypes = match self.archetypes() {
-            Some(own) => Some(own.save(&context.program)?),
+            Some(archetypes) => Some(archetypes.save(&context.program)?),
             None => None,
         };
         let has_flags = self.finds_vacuity && !self.has_lost_flags.load(Ordering::Relaxed);

@@ -28,7 +28,7 @@ pub(super) const TEMPORAL: &str = "a temporal formula";
 
 fn mentions(formula: &Temporal, predicate: usize) -> bool {
     match formula {
-        Temporal::Predicate(own) => *own == predicate,
+        Temporal::Predicate(mentioned) => *mentioned == predicate,
         Temporal::Not(inner) | Temporal::Always(inner) => mentions(inner, predicate),
         Temporal::All(parts) => parts.iter().any(|part| mentions(part, predicate)),
     }
@@ -38,9 +38,9 @@ impl SpecificationContext {
     /// Makes `state` the evaluator's current state, and returns its level, or 0 if states have none.
     #[inline]
     pub(super) fn load(&self, evaluator: &mut Evaluator, state: &StateVector) -> u32 {
-        let (own, level) = state.split_at(self.program.width());
+        let (slots, level) = state.split_at(self.program.width());
         let level = level.first().map_or(0, |level| level & !EXCLUDED);
-        evaluator.load(own);
+        evaluator.load(slots);
         evaluator.set_level(level);
         if let Some(history) = &self.history {
             history.set_current(state, level);

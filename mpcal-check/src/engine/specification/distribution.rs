@@ -139,8 +139,8 @@ impl Distributable for Specification {
         }
 
         // Without `TLCGet`, it only matters whether a count is 0.
-        for (own, count) in self.context.witness_counts.iter().zip(counts) {
-            own.fetch_max(count, Ordering::Relaxed);
+        for (counter, count) in self.context.witness_counts.iter().zip(counts) {
+            counter.fetch_max(count, Ordering::Relaxed);
         }
         for (start, end, name) in differences {
             let (difference, _) = Difference::NAMES.iter().find(|(_, known)| *known == name)?;

@@ -100,7 +100,7 @@ impl SearchTree {
         let computed = evaluator.compute_successors_with_arguments(&mut arguments);
         let successors = evaluator.successors().iter().zip(arguments);
         self.steps.lock().actions = successors
-            .map(|(step, own)| records.of_step(step.label as usize, own))
+            .map(|(step, arguments)| records.of_step(step.label as usize, arguments))
             .collect();
         computed
     }

@@ -93,12 +93,12 @@ impl RecordingHost {
 
     /// Adds the inputs of another part of the search. Returns `Err` with the description of an input that differs.
     pub(super) fn merge(&self, other: Inputs) -> Result<(), String> {
-        let mut own = self.inputs.lock();
-        own.written.extend(other.written);
+        let mut inputs = self.inputs.lock();
+        inputs.written.extend(other.written);
 
         for (input, theirs) in other.contents {
-            let ours = *own.contents.entry(input.clone()).or_insert(theirs);
-            if ours != theirs && !own.is_written(&input) {
+            let ours = *inputs.contents.entry(input.clone()).or_insert(theirs);
+            if ours != theirs && !inputs.is_written(&input) {
                 return Err(input.describe());
             }
         }

@@ -105,7 +105,7 @@ impl ActionRecords {
         let context: Vec<_> = parameters
             .iter()
             .zip(arguments)
-            .filter_map(|(name, own)| name.as_deref().zip(own))
+            .filter_map(|(name, argument)| name.as_deref().zip(argument))
             .collect();
 
         let mut fields = fields.to_vec();

@@ -98,10 +98,14 @@ impl Specification {
 
             evaluator.select(at);
             let is_allowed = context
-                .first_false(&checks.constraints, |own| evaluator.holds_next(own))?
+                .first_false(&checks.constraints, |predicate| {
+                    evaluator.holds_next(predicate)
+                })?
                 .is_none()
                 && context
-                    .first_false(&checks.action_constraints, |own| evaluator.holds(own))?
+                    .first_false(&checks.action_constraints, |predicate| {
+                        evaluator.holds(predicate)
+                    })?
                     .is_none();
 
             let invariants = if is_allowed && is_visited {
@@ -110,10 +114,10 @@ impl Specification {
                 &checks.invariants[..]
             };
             let is_violated = context
-                .first_false(invariants, |own| evaluator.holds_next(own))?
+                .first_false(invariants, |predicate| evaluator.holds_next(predicate))?
                 .is_some()
                 || context
-                    .first_false(&checks.steps, |own| evaluator.holds(own))?
+                    .first_false(&checks.steps, |predicate| evaluator.holds(predicate))?
                     .is_some();
             if is_violated && !context.is_continuing() {
                 return Ok(());

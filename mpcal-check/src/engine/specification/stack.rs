@@ -161,7 +161,9 @@ impl StackSearch<'_> {
             let Some((depth, step)) = self.pending.pop() else {
                 return liveness
                     .zip(recorder.as_mut())
-                    .map_or(Ok(()), |(monitor, own)| monitor.finish(&mut [own]));
+                    .map_or(Ok(()), |(monitor, recorder)| {
+                        monitor.finish(&mut [recorder])
+                    });
             };
             self.path.truncate(depth);
             self.path.push(step.clone());

@@ -72,7 +72,7 @@ fn applies(spec: &Spec, name: &str, test: impl Fn(&[Term]) -> bool) -> bool {
     let wanted = operators()
         .find(|operator| operator.name == name)
         .map(|operator| operator.builtin);
-    let is_wanted = |term: &Term| matches!(&term.kind, TermKind::Builtin(own, arguments) if Some(*own) == wanted && test(arguments));
+    let is_wanted = |term: &Term| matches!(&term.kind, TermKind::Builtin(builtin, arguments) if Some(*builtin) == wanted && test(arguments));
     find(spec, is_wanted).is_some()
 }
 
@@ -87,7 +87,7 @@ pub(super) fn reads_action(spec: &Spec) -> bool {
     applies(spec, "TLCGet", may_be_key)
         && find(
             spec,
-            |term| matches!(&term.kind, TermKind::Literal(own) if *own == key),
+            |term| matches!(&term.kind, TermKind::Literal(value) if *value == key),
         )
         .is_some()
 }
@@ -95,7 +95,7 @@ pub(super) fn reads_action(spec: &Spec) -> bool {
 /// Returns `true` if any formula has the field name of `TLCGet("config").worker`.
 pub(super) fn may_read_workers(spec: &Spec) -> bool {
     let field = Value::Str("worker".into());
-    let is_field = |term: &Term| matches!(&term.kind, TermKind::Literal(own) if *own == field);
+    let is_field = |term: &Term| matches!(&term.kind, TermKind::Literal(value) if *value == field);
 
     let entries = checked_entries(spec)
         .chain(&spec.assumptions)

@@ -72,7 +72,8 @@ impl Specification {
     }
 
     pub(super) fn samples_steps(&self) -> bool {
-        self.archetypes().is_none_or(|own| own.can_sample())
+        self.archetypes()
+            .is_none_or(|archetypes| archetypes.can_sample())
     }
 
     /// Takes `walks` with the distribution of TLC's `-simulate`, or of its `-generate` if `is_generating` is `true`.

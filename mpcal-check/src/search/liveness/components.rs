@@ -97,7 +97,7 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
         lists_traps: bool,
     ) -> Result<Self, Halt> {
         let graph = evaluator.graph;
-        let mut own = Self {
+        let mut this = Self {
             fairness: formulas.operands(All, fairness),
             formulas,
             evaluator,
@@ -114,15 +114,15 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
         let states = (0..graph.len())
             .filter(|state| graph.is_expanded(*state))
             .collect();
-        let mut partition = own
-            .tarjan
-            .partition(&mut own.evaluator, own.formulas, &states, &[])?;
+        let mut partition =
+            this.tarjan
+                .partition(&mut this.evaluator, this.formulas, &states, &[])?;
         let mut stuttering = StateSetBuilder::new(graph.len());
         for state in partition.acyclic.iter() {
-            if own.may_stutter(state)? {
+            if this.may_stutter(state)? {
                 stuttering.insert(state);
             } else if lists_traps && graph.steps(state)?.all(|step| !graph.is_expanded(step.to)) {
-                own.traps.add(&StateSet::from_iter([state]));
+                this.traps.add(&StateSet::from_iter([state]));
             }
         }
         while let Some(states) = partition.next_cyclic()? {
@@ -131,23 +131,23 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
             let component = Subgraph {
                 states: states.clone(),
                 filters: Vec::new(),
-                clauses: own.fairness.clone(),
+                clauses: this.fairness.clone(),
             };
-            own.test_component(component, &mut accepting, &mut todo)?;
-            own.refine(todo, TRUE, &mut accepting)?;
+            this.test_component(component, &mut accepting, &mut todo)?;
+            this.refine(todo, TRUE, &mut accepting)?;
             let region = accepting.touring.finish();
             let still = accepting.stuttering.finish();
-            if lists_traps && region.is_empty() && still.is_empty() && own.is_closed(&states)? {
-                own.traps.add(&states);
+            if lists_traps && region.is_empty() && still.is_empty() && this.is_closed(&states)? {
+                this.traps.add(&states);
             }
-            own.regions.add(&region);
+            this.regions.add(&region);
             still
                 .iter()
-                .filter(|state| !own.regions.contains(*state))
+                .filter(|state| !this.regions.contains(*state))
                 .for_each(|state| stuttering.insert(state));
         }
-        own.stuttering = stuttering.finish();
-        Ok(own)
+        this.stuttering = stuttering.finish();
+        Ok(this)
     }
 
     /// Returns `true` if no edge leads from `states` to another expanded state.
@@ -250,7 +250,7 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
                 && self.evaluator.valuation.may_stutter.get(state) == Some(true);
             return Ok(is_fair && self.accepts_stuttering(acceptance, state)?);
         }
-        let known = |own: &Self| own.on_cycle.get(&acceptance)?.get(state);
+        let known = |this: &Self| this.on_cycle.get(&acceptance)?.get(state);
         if known(self).is_none() {
             self.search_region(acceptance, state)?;
         }

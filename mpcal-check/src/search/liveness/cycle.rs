@@ -28,8 +28,8 @@ impl<W: Worker> CycleFinder<'_, W> {
         let mut at = start;
         while !missing.is_empty() {
             let wanted = self.formulas.junction(Any, &missing);
-            let path = self.path(&component, at, |own, step| {
-                own.evaluator.holds(own.formulas, wanted, step)
+            let path = self.path(&component, at, |this, step| {
+                this.evaluator.holds(this.formulas, wanted, step)
             })?;
             for step in path {
                 self.retain_unmet(&mut missing, step)?;

@@ -103,16 +103,16 @@ pub(super) struct Formulas {
 
 impl Formulas {
     pub(super) fn new() -> Self {
-        let mut own = Self {
+        let mut formulas = Self {
             nodes: Vec::new(),
             ids: HashMap::default(),
             flattened: HashMap::default(),
             size: 0,
         };
         for quantifier in [All, Any] {
-            own.intern(Node::Junction(quantifier, Arc::new([])));
+            formulas.intern(Node::Junction(quantifier, Arc::new([])));
         }
-        own
+        formulas
     }
 
     pub(super) fn node(&self, id: FormulaId) -> &Node {
@@ -145,8 +145,9 @@ impl Formulas {
     /// Returns the conjuncts or the disjuncts of a formula. A condition is not split.
     pub(super) fn operands(&self, quantifier: Quantifier, id: FormulaId) -> Vec<FormulaId> {
         match self.node(id) {
-            Node::Junction(own, parts)
-                if *own == quantifier && (self.traits(id).is_temporal || parts.is_empty()) =>
+            Node::Junction(connective, parts)
+                if *connective == quantifier
+                    && (self.traits(id).is_temporal || parts.is_empty()) =>
             {
                 parts.to_vec()
             }
@@ -259,7 +260,9 @@ impl Formulas {
         while let Some(part) = todo.pop() {
             match self.node(part) {
                 _ if part == quantifier.decisive() => return part,
-                Node::Junction(own, parts) if *own == quantifier => todo.extend(parts.iter().rev()),
+                Node::Junction(connective, parts) if *connective == quantifier => {
+                    todo.extend(parts.iter().rev())
+                }
                 _ if self.traits(part).is_temporal => temporal.push(part),
                 _ => conditions.extend(seen.insert(part).then_some(part)),
             }
@@ -312,13 +315,13 @@ impl Formulas {
             return Err(TooComplex);
         }
         let flat = match self.node(id).clone() {
-            Node::Temporal(own, inner) => self.flatten(own, inner, max_size)?,
-            Node::Junction(own, parts) if self.traits(id).is_temporal => {
-                let (own, mut parts) = self.distribute(quantifier, own, &parts);
+            Node::Temporal(nested, inner) => self.flatten(nested, inner, max_size)?,
+            Node::Junction(connective, parts) if self.traits(id).is_temporal => {
+                let (connective, mut parts) = self.distribute(quantifier, connective, &parts);
                 for part in &mut parts {
                     *part = self.flatten(quantifier, *part, max_size)?;
                 }
-                self.junction(own, &parts)
+                self.junction(connective, &parts)
             }
             Node::Literal(..) | Node::Junction(..) => self.temporal(quantifier, id),
         };
@@ -333,14 +336,14 @@ impl Formulas {
     fn distribute(
         &mut self,
         outer: Quantifier,
-        own: Quantifier,
+        connective: Quantifier,
         parts: &[FormulaId],
     ) -> (Quantifier, Vec<FormulaId>) {
         let anchored: Vec<_> = (0..parts.len())
             .filter(|at| self.is_anchored(parts[*at]))
             .collect();
-        if own == outer || anchored.len() < 2 {
-            return (own, parts.to_vec());
+        if connective == outer || anchored.len() < 2 {
+            return (connective, parts.to_vec());
         }
         // Only the first operand can be a condition, so this one is a junction with a temporal operand.
         let at = anchored[1];

@@ -23,8 +23,9 @@ pub(super) struct Ranking {
 impl Ranking {
     pub(super) fn new(ranks: Vec<Vec<usize>>) -> Self {
         let mut events = vec![Event::new(0, 0); ranks.iter().map(Vec::len).sum()];
-        for (lane, own) in ranks.iter().enumerate() {
-            own.iter()
+        for (lane, lane_ranks) in ranks.iter().enumerate() {
+            lane_ranks
+                .iter()
                 .enumerate()
                 .for_each(|(index, rank)| events[*rank] = Event::new(lane, index));
         }
@@ -87,7 +88,7 @@ pub(super) struct Cut {
 impl Cut {
     /// Returns the cut before all events.
     pub(super) fn start(logs: &Logs<'_>, ranking: &Ranking) -> Self {
-        let own = |n| {
+        let marks_of = |n| {
             marks(logs, n, 0)
                 .into_iter()
                 .filter(|(_, has)| *has)
@@ -99,7 +100,7 @@ impl Cut {
             step_count: 0,
             active_count: ranking.ranks.iter().filter(|lane| !lane.is_empty()).count(),
             first_rank: 0,
-            marks: (0..logs.steps.len()).flat_map(own).collect(),
+            marks: (0..logs.steps.len()).flat_map(marks_of).collect(),
         }
     }
 
@@ -138,7 +139,7 @@ impl Cut {
         let next = move |n| {
             self.marks
                 .get_next(&(mark, n))
-                .filter(|(own, _)| *own == mark)
+                .filter(|(found, _)| *found == mark)
                 .map(|(_, n)| *n)
         };
         std::iter::successors(next(first), move |n| next(n + 1))
@@ -151,7 +152,7 @@ impl Cut {
             let events = ranking.events[self.first_rank..].iter().take(window + 1);
             return events
                 .filter(|event| self[event.lane()] as usize == event.index())
-                .map(|own| own.lane())
+                .map(|event| event.lane())
                 .collect();
         }
         let mut heads: Vec<_> = (0..self.taken.len())

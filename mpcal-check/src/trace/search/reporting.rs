@@ -75,7 +75,7 @@ impl TraceSearch<'_> {
         {
             let why = match next
                 .iter()
-                .position(|(own, _)| own == step)
+                .position(|(candidate, _)| candidate == step)
                 .map(|at| next.remove(at))
             {
                 Some((_, reached)) if !has_location => reached,

@@ -283,7 +283,7 @@ impl Monitor {
         let is_standard = |name: &str| {
             self.observer
                 .standard_parameters(process)
-                .any(|(_, own)| own.name() == name)
+                .any(|(_, standard)| standard.name() == name)
         };
         let ModelContext { program, first, .. } = &*self.observer.shared;
 
@@ -354,11 +354,11 @@ impl Monitor {
     }
 
     fn unchecked(&self, process: usize, why: &str) -> Failure {
-        let own = &self.observer.state.processes[process];
+        let process_state = &self.observer.state.processes[process];
         Failure::Unchecked(format!(
             "cannot tell if {} may wait at {}: {why}",
-            self.checked.name(own),
-            own.label()
+            self.checked.name(process_state),
+            process_state.label()
         ))
     }
 
@@ -369,10 +369,17 @@ impl Monitor {
             shared,
             ..
         } = &self.observer;
-        let own = &state.processes[process];
+        let process_state = &state.processes[process];
 
-        let mut text = format!("{} is stuck at {}", shared.name(own), own.label());
-        if let Some(span) = shared.program.label_span(own, own.label()) {
+        let mut text = format!(
+            "{} is stuck at {}",
+            shared.name(process_state),
+            process_state.label()
+        );
+        if let Some(span) = shared
+            .program
+            .label_span(process_state, process_state.label())
+        {
             text += &format!(" ({})", file_and_line(&shared.sources, span));
         }
         text += ", where the model can always take a step";
@@ -457,10 +464,10 @@ impl Observe for MonitorHandle {
             observer
                 .nodes
                 .iter()
-                .filter(|(_, own)| *own == node)
+                .filter(|(_, host)| *host == node)
                 .map(|(process, _)| process),
         );
-        running.retain(|process| observer.nodes.get(process).is_some_and(|own| own != node));
+        running.retain(|process| observer.nodes.get(process).is_some_and(|host| host != node));
         observer.crash(node);
     }
 

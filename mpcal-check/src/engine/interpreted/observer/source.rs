@@ -32,9 +32,11 @@ pub(super) fn sections(
         .files()
         .map(|file| (&file.path, file.text.as_str().into()))
         .collect();
-    let sections = first
-        .iter()
-        .flat_map(|process| finder.sections(process).map(move |own| (process, own)));
+    let sections = first.iter().flat_map(|process| {
+        finder
+            .sections(process)
+            .map(move |section| (process, section))
+    });
     let section = |(process, (label, span)): (_, (&str, Span))| {
         let (path, text) = texts
             .iter()
@@ -113,12 +115,12 @@ fn path(
             after
                 .variables
                 .iter()
-                .all(|(own, known)| *own != name || known == value)
+                .all(|(variable, known)| *variable != name || known == value)
         };
         paths.retain(|path| {
             path.result
                 .as_ref()
-                .is_ok_and(|own| program.variables(&own.process).all(is_kept))
+                .is_ok_and(|transition| program.variables(&transition.process).all(is_kept))
         });
     }
     paths.pop().filter(|_| paths.is_empty())

@@ -91,7 +91,7 @@ impl Dimension {
             variables: variables.to_vec(),
             mask: variables
                 .iter()
-                .fold(0, |mask, own| mask | variable_bit(*own)),
+                .fold(0, |mask, variable| mask | variable_bit(*variable)),
             weight,
             cells: Cells::default(),
             current: None,
@@ -122,15 +122,15 @@ impl<'s> Archive<'s> {
                 part(VARIABLE_WEIGHT, variables.len()),
             ));
         }
-        for (at, own) in invariants.iter().enumerate() {
+        for (at, mentioned) in invariants.iter().enumerate() {
             dimensions.push(Dimension::new(
                 Feature::Projection,
-                own,
+                mentioned,
                 part(PROJECTION_WEIGHT, invariants.len()),
             ));
             dimensions.push(Dimension::new(
                 Feature::Signature(at),
-                own,
+                mentioned,
                 part(SIGNATURE_WEIGHT, invariants.len()),
             ));
         }
@@ -148,10 +148,10 @@ impl<'s> Archive<'s> {
                 rng.usize(first_invariant..single_count),
                 rng.usize(lowest..single_count),
             ];
-            let own = parts.map(|part| &dimensions[part].variables[..]).concat();
+            let combined = parts.map(|part| &dimensions[part].variables[..]).concat();
             dimensions.push(Dimension::new(
                 Feature::Pair(parts),
-                &own,
+                &combined,
                 part(PAIR_WEIGHT, PAIR_COUNT),
             ));
         }
@@ -258,8 +258,8 @@ impl<'s> Archive<'s> {
         let total: u64 = self.dimensions.iter().map(Dimension::share).sum();
         let ticket = rng.u64(..=total.checked_sub(1)?);
         let mut sum = 0;
-        let dimension = self.dimensions.iter_mut().find(|own| {
-            sum += own.share();
+        let dimension = self.dimensions.iter_mut().find(|dimension| {
+            sum += dimension.share();
             ticket < sum
         })?;
 

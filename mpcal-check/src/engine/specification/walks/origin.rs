@@ -48,7 +48,7 @@ impl<'s> Origin<'s> {
 
     /// Returns the paths, latest first.
     fn paths(&self) -> impl Iterator<Item = &ChoicePath> {
-        let trail = std::iter::successors(self.trail.as_deref(), |own| own.earlier.as_deref());
+        let trail = std::iter::successors(self.trail.as_deref(), |step| step.earlier.as_deref());
         trail.map(|step| &step.path)
     }
 

@@ -415,12 +415,14 @@ impl<'s> Walker<'s> {
             .history
             .iter()
             .for_each(|history| history.select(at));
-        if let Some(check) =
-            context.first_false(&checks.invariants, |own| evaluator.holds_next(own))?
-        {
+        if let Some(check) = context.first_false(&checks.invariants, |predicate| {
+            evaluator.holds_next(predicate)
+        })? {
             return Err(Failure::Invariant(check.name.clone()));
         }
-        if let Some(check) = context.first_false(&checks.steps, |own| evaluator.holds(own))? {
+        if let Some(check) =
+            context.first_false(&checks.steps, |predicate| evaluator.holds(predicate))?
+        {
             let process = context.archetypes.as_ref().map_or(0, |_| process as u32);
             return Err(Failure::Property(
                 check.name.clone(),
@@ -429,21 +431,25 @@ impl<'s> Walker<'s> {
         }
 
         let is_inside = context
-            .first_false(&checks.constraints, |own| evaluator.holds_next(own))?
+            .first_false(&checks.constraints, |predicate| {
+                evaluator.holds_next(predicate)
+            })?
             .is_none();
         let is_allowed = is_inside
             && context
-                .first_false(&checks.action_constraints, |own| evaluator.holds(own))?
+                .first_false(&checks.action_constraints, |predicate| {
+                    evaluator.holds(predicate)
+                })?
                 .is_none();
         if evaluator.is_muted() {
             return Ok(is_allowed);
         }
 
         if is_inside {
-            context.count_witnesses(false, weight, |own| evaluator.holds_next(own))?;
+            context.count_witnesses(false, weight, |predicate| evaluator.holds_next(predicate))?;
         }
         if is_allowed {
-            context.count_witnesses(true, weight, |own| evaluator.holds(own))?;
+            context.count_witnesses(true, weight, |predicate| evaluator.holds(predicate))?;
         }
         if let Some(counters) = context.coverage.get(successor.label as usize) {
             counters.count_sampled(weight, is_allowed);

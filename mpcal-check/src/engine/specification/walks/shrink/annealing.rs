@@ -136,13 +136,13 @@ impl Shrinker<'_, '_> {
         max_len: usize,
     ) -> Result<(), Fault> {
         let tolerance = TOLERANCES[self.rng.usize(..TOLERANCES.len())];
-        let mut imitate = |own: &mut Self, path: &ChoicePath| {
+        let mut imitate = |this: &mut Self, path: &ChoicePath| {
             if walk.steps.len() > max_len {
                 return Ok(false);
             }
-            own.budget = own.budget.saturating_sub(1);
+            this.budget = this.budget.saturating_sub(1);
             let guide = Guide::Imitating(path.choices.clone(), tolerance);
-            own.walker.advance(walk, &guide, own.rng.u64(..))
+            this.walker.advance(walk, &guide, this.rng.u64(..))
         };
 
         // A step that was disabled in its place gets another chance at the end.

@@ -80,8 +80,8 @@ impl Shrinker<'_, '_> {
         }
 
         let max_value_bytes = self.walker.evaluator().value_bytes() + MAX_BYTES as u64;
-        let must_stop = |own: &mut Self| {
-            !own.may_continue() || own.walker.evaluator().value_bytes() > max_value_bytes
+        let must_stop = |this: &mut Self| {
+            !this.may_continue() || this.walker.evaluator().value_bytes() > max_value_bytes
         };
 
         let mut tree = Tree {
