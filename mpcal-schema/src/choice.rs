@@ -104,12 +104,12 @@ fn fit_record<'t, T: Type>(reader: &'t T, input: impl Input<'t, T>) -> Option<Fi
     let mut has_same_tag = false;
 
     for (name, field_type) in reader.field_types() {
-        let own = input.field(name);
-        let Some(value) = own.or_else(|| input.filler(reader, name)) else {
+        let written = input.field(name);
+        let Some(value) = written.or_else(|| input.filler(reader, name)) else {
             worst = Fit::Incomplete;
             continue;
         };
-        match own {
+        match written {
             Some(_) => common_count += 1,
             None => worst = worst.max(Fit::Defaulted),
         }
@@ -118,7 +118,9 @@ fn fit_record<'t, T: Type>(reader: &'t T, input: impl Input<'t, T>) -> Option<Fi
         if field_type.is_tag() {
             match value.matches_tag(field_type) {
                 Some(false) => return None,
-                Some(true) => has_same_tag |= own.is_some() && field_type.alternatives().len() == 1,
+                Some(true) => {
+                    has_same_tag |= written.is_some() && field_type.alternatives().len() == 1
+                }
                 None => {}
             }
         }

@@ -23,10 +23,10 @@ pub fn are_paired<T: Type>(a: &T, b: &T, left: &[&T], right: &[&T]) -> bool {
     if left.len() == 1 && right.len() == 1 {
         return is_record(a) && is_record(b);
     }
-    let Some(own) = distance(a, b) else {
+    let Some(pair_distance) = distance(a, b) else {
         return false;
     };
-    if own == Distance::SameFields {
+    if pair_distance == Distance::SameFields {
         return true;
     }
 
@@ -34,7 +34,7 @@ pub fn are_paired<T: Type>(a: &T, b: &T, left: &[&T], right: &[&T]) -> bool {
     let mut has_rival = false;
     for (record, siblings, partner) in [(a, left, b), (b, right, a)] {
         for &sibling in siblings {
-            let is_closer = distance(sibling, partner).is_some_and(|theirs| theirs < own);
+            let is_closer = distance(sibling, partner).is_some_and(|theirs| theirs < pair_distance);
             if is_closer && !have_disjoint_tags(sibling, record) {
                 return false;
             }
@@ -43,7 +43,7 @@ pub fn are_paired<T: Type>(a: &T, b: &T, left: &[&T], right: &[&T]) -> bool {
     }
 
     // A conflicting record that has a rival is a new variant, unless a tag ties it to the partner.
-    own == Distance::Defaulted || !has_rival || common_tags(a, b).next().is_some()
+    pair_distance == Distance::Defaulted || !has_rival || common_tags(a, b).next().is_some()
 }
 
 /// Returns `None` unless both types are records whose tags can agree.
@@ -90,7 +90,7 @@ pub(crate) fn common_fields<'t, T: Type>(
     b: &'t T,
 ) -> impl Iterator<Item = (&'t str, &'t T, &'t T)> {
     a.field_types()
-        .filter_map(move |(name, own)| Some((name, own, b.field_type(name)?)))
+        .filter_map(move |(name, field_type)| Some((name, field_type, b.field_type(name)?)))
 }
 
 fn common_tags<'t, T: Type>(a: &'t T, b: &'t T) -> impl Iterator<Item = (&'t str, &'t T, &'t T)> {

@@ -66,7 +66,7 @@ pub trait Type: PartialEq + Display + Sized {
     /// Returns the type of the field `name`.
     fn field_type(&self, name: &str) -> Option<&Self> {
         self.field_types()
-            .find_map(|(own, field)| (own == name).then_some(field))
+            .find_map(|(field_name, field)| (field_name == name).then_some(field))
     }
 
     /// Returns the variants of a union, with nested unions flattened. Any other type is its own

@@ -145,14 +145,16 @@ impl Differ<'_> {
             {
                 self.splice(position, 1, Vec::new());
             }
-            let own = || Json(key.borrow().clone());
+            let key_json = || Json(key.borrow().clone());
             match (old.next_if(|other| order(other) == Ordering::Equal), value) {
                 (Some((_, Some(before))), Some(value)) => self.inside(position, before, value),
                 (Some(_), _) => {}
-                (None, Some(value)) => {
-                    self.splice(position, 0, vec![Item::Entry(own(), Json(value.clone()))])
-                }
-                (None, None) => self.splice(position, 0, vec![Item::Element(own())]),
+                (None, Some(value)) => self.splice(
+                    position,
+                    0,
+                    vec![Item::Entry(key_json(), Json(value.clone()))],
+                ),
+                (None, None) => self.splice(position, 0, vec![Item::Element(key_json())]),
             }
             position += 1;
         }

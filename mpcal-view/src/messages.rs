@@ -150,7 +150,7 @@ impl Ledger {
             .into_iter()
             .filter_map(field)
             .find_map(|id| self.processes.get(id).copied());
-        let own = candidate
+        let sender_id = candidate
             .sent
             .and_then(|(sender, _)| self.ids[sender.0].as_ref());
         // A key may be a tuple of a process and a port, or of a sender and a receiver.
@@ -159,7 +159,7 @@ impl Ledger {
             key => vec![key],
         });
         let mut keys =
-            keys.filter(|key| Some(*key) != own && !self.shared.contains(&candidate.channel));
+            keys.filter(|key| Some(*key) != sender_id && !self.shared.contains(&candidate.channel));
         named.or_else(|| keys.find_map(|key| self.processes.get(key).copied()))
     }
 

@@ -216,7 +216,7 @@ impl Run {
             accesses: step
                 .accesses
                 .iter()
-                .filter(|own| own.is_mapped || own.effect.is_none())
+                .filter(|access| access.is_mapped || access.effect.is_none())
                 .map(access)
                 .collect(),
             changes,
@@ -275,7 +275,7 @@ fn remove_directory(document: &mut Document, path: &str) {
         .chain(&mut outcome.details);
     let texts = texts
         .chain(facts.iter_mut().map(|(_, text)| text))
-        .chain(sources.iter_mut().map(|own| &mut own.name));
+        .chain(sources.iter_mut().map(|source| &mut source.name));
     for text in texts
         .chain(steps.iter_mut().filter_map(|step| step.text.as_mut()))
         .filter(|text| text.contains(path))

@@ -62,12 +62,12 @@ fn nested_symbols(
     members: &HashMap<DeclarationId, Vec<DeclarationId>>,
     outer: DeclarationId,
 ) -> Vec<DocumentSymbol> {
-    let own = members
+    let children = members
         .get(&outer)
         .into_iter()
         .flatten()
         .filter(|id| **id != outer);
-    let mut symbols: Vec<DocumentSymbol> = own
+    let mut symbols: Vec<DocumentSymbol> = children
         .filter_map(|id| {
             let d = &names.declarations[*id];
             let range = position::range(&snapshot.source, d.whole);

@@ -224,7 +224,7 @@ impl Recorder {
     }
 
     pub(super) fn end_fault(&mut self, at: Duration, key: &str) {
-        let is_open = |own: &NodeFault| own.fault.end.is_none() && own.key == key;
+        let is_open = |recorded: &NodeFault| recorded.fault.end.is_none() && recorded.key == key;
         let Some(index) = self
             .faults
             .iter()

@@ -16,7 +16,7 @@ impl Ledger {
         for access in step
             .accesses
             .iter()
-            .filter(|own| own.is_mapped && !matches!(own.value, Value::Bool(_)))
+            .filter(|access| access.is_mapped && !matches!(access.value, Value::Bool(_)))
         {
             let value = &access.value;
             if !access.is_write {
@@ -74,8 +74,12 @@ impl Ledger {
         let Some(queues) = self.in_transit.get(value) else {
             return false;
         };
-        let own = self.ids[by.0 .0].as_slice();
-        let address = if indices.is_empty() { own } else { indices };
+        let process_id = self.ids[by.0 .0].as_slice();
+        let address = if indices.is_empty() {
+            process_id
+        } else {
+            indices
+        };
         // A number without an address equals too many others by chance, unless the read has no index either.
         let fits = |path: &[Value]| path.is_empty() && (indices.is_empty() || is_record(value));
         let keys = || queues.keys();

@@ -32,7 +32,8 @@ pub(super) fn of(message: &Value) -> String {
     let (record, tag) = tagged.map_or((message, None), |(record, tag)| (record, Some(tag)));
     let mut rest = fields(record);
     rest.retain(|(name, _)| {
-        !END_FIELDS.contains(&name.as_str()) && tag.as_ref().is_none_or(|(own, _)| own != name)
+        !END_FIELDS.contains(&name.as_str())
+            && tag.as_ref().is_none_or(|(tag_field, _)| tag_field != name)
     });
     // A term, round or ballot tells messages of one kind apart best.
     let epoch = rest

@@ -86,10 +86,9 @@ impl Comparison<'_> {
         }
         // A write that replaces a value is an assignment.
         let depth = self.path.len();
-        if self
-            .access
-            .is_some_and(|own| own.is_write && own.indices.len() == depth && own.value == *new)
-        {
+        if self.access.is_some_and(|access| {
+            access.is_write && access.indices.len() == depth && access.value == *new
+        }) {
             return;
         }
         match (old, new) {

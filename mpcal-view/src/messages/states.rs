@@ -82,10 +82,10 @@ impl Ledger {
             {
                 continue;
             }
-            let own = self.ids[lane.0].as_ref();
+            let process_id = self.ids[lane.0].as_ref();
             let queues = self.in_transit.get(value).into_iter().flatten();
             let best =
-                queues.max_by_key(|((_, path), _)| own.is_some_and(|own| path.contains(own)));
+                queues.max_by_key(|((_, path), _)| process_id.is_some_and(|id| path.contains(id)));
             let oldest = best
                 .and_then(|(_, queue)| queue.front().copied())
                 .filter(|oldest| *oldest < first_new);
@@ -131,7 +131,7 @@ impl Ledger {
                 || self.processes.contains_key(&element.value);
             element.container != Container::Set
                 || !is_id
-                || access.is_some_and(|own| own.value == element.value)
+                || access.is_some_and(|access| access.value == element.value)
         };
         difference.added.retain(is_message);
         difference.removed.retain(is_message);
@@ -243,7 +243,7 @@ impl Ledger {
                 .filter(is_there)
                 .any(|element| contains(&element.value, part))
                 || entry(target, key)
-                    .is_some_and(|own| matches!(own, Value::Set(set) if set.contains(part)))
+                    .is_some_and(|value| matches!(value, Value::Set(set) if set.contains(part)))
         };
         let lost = parts
             .into_iter()
