@@ -31,6 +31,10 @@ use crate::model::system::{Action, Failure, StateStatus, StateVector};
 pub(crate) trait SectionRunner {
     /// Runs the next critical section of process `n` from `state`, with every combination of nondeterministic choices.
     /// Returns the variables that it accessed and its outcomes.
+    ///
+    /// These variables are the cache key, so they must include those of blocked paths, which another value could
+    /// enable. They must also include those that are only written: a [`StateDelta`] omits a write that changes nothing,
+    /// and its effect on the fingerprint depends on the old value.
     fn run(&mut self, n: usize, state: &StateVector) -> (Vec<u16>, Outcomes);
 }
 
@@ -190,15 +194,19 @@ impl MemoClient {
         runner: &mut R,
         mut visit: impl FnMut(&mut R, Action, &mut StateVector) -> Result<(), Failure>,
     ) -> Result<StateStatus, Failure> {
+        // Publishing in the middle of a batch could start a new generation, in which the prepared ids mean nothing.
         if prepared.is_none() && self.unpublished_count >= PUBLISH_THRESHOLD {
             self.publish();
         }
+
         let mut may_end = true;
         for n in 0..self.processes.len() {
             let successors = match prepared {
                 Some(from) => self.successors[n * self.changed.len() + from as usize],
                 None => self.generation.caches[n].0.read().find(state),
             };
+
+            // This must follow the lookup: a hit may refer to a page of deltas that another thread has just added.
             self.deltas.catch_up();
             let successors = self.resolve(n, state, successors, runner);
             let (deltas, end) = self.generation.overflow.get(successors);
@@ -224,9 +232,11 @@ impl MemoClient {
     ///
     /// Also clears `out` and stores the fingerprints of `states` in it.
     pub(crate) fn prepare(&mut self, states: &[&StateVector], out: &mut Expansion) {
+        // Publishing may start a new generation, so it must precede the lookups whose results the batch keeps.
         self.publish();
         out.clear();
         let Some(first) = states.first() else { return };
+
         self.rows.clear();
         states
             .iter()
@@ -382,6 +392,8 @@ impl MemoClient {
             }
         }
         self.unpublished_count = 0;
+
+        // The buffers are empty now, so they carry no id of the old generation into the new one.
         if self.generation.is_full() {
             self.generation = self.memo.current(&self.processes);
             self.deltas = DeltaTable::new(&self.generation.deltas);

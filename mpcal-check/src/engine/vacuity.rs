@@ -2,6 +2,9 @@
 //!
 //! Only a search that has explored every state can say that something never happens. The engines record events in flags
 //! that are never cleared, and a checkpoint stores these flags.
+//!
+//! A flag is set only on a cache miss, which suffices because every hit repeats an earlier miss. A question that the
+//! flags cannot decide is reported as open, and never as a finding.
 
 use std::fmt;
 

@@ -126,6 +126,9 @@ pub(crate) fn fingerprints_of(
         .map(|(at, value)| hash(at, *value))
         .collect();
     (keys[0], changed[0]) = (Fingerprint::of(first), u32::MAX);
+
+    // `others` is `rows` shifted by one state, so this compares each state with its predecessor. `keys` first collects
+    // the differences, and their prefix sums are the fingerprints.
     each_difference(rows, others, |at| {
         let state = 1 + at / width;
         let component = at % width;
@@ -211,5 +214,7 @@ pub(crate) fn checksum(bytes: &[u8]) -> u64 {
 /// element's index and value, placed in the high bits of the result.
 #[inline]
 fn hash(component: u32, value: u32) -> u128 {
+    // Addition is commutative, so the index must be hashed with the value. Otherwise two states in which components
+    // have swapped their values would collide.
     xxh3_128(&((u64::from(component) << 32) | u64::from(value)).to_le_bytes()) >> 32 << 32
 }

@@ -305,6 +305,9 @@ where
         search
             .explore_level(&mut frontiers, &mut workers)
             .map_err(to_error)?;
+
+        // Until now, a state that is only on disk has counted as new. The state limit, the next level and a checkpoint
+        // all need those duplicates to be known.
         search.visited.resolve_pending().map_err(to_error)?;
         if search.failure.get_mut().is_none() {
             search.report_violations(&to_error)?;
@@ -314,6 +317,7 @@ where
         }
         search.collect_graph().map_err(to_error)?;
         search.keep_to_budget(0).map_err(to_error)?;
+
         if frontiers.level.len() == 0 {
             depth += u64::from(search.has_admitted.swap(false, Ordering::Relaxed));
             search.is_first_level = false;
@@ -324,6 +328,7 @@ where
         if frontiers.level.len() > 0 && search.check_liveness_if_due().map_err(to_error)? {
             break;
         }
+
         // No checkpoint is written after a failure. The failing state counts as explored, so a resumed search would
         // miss it.
         let is_time =
@@ -408,6 +413,8 @@ fn resume<S: System>(
     if !are_blocks_valid {
         return Err(to_error(checkpoint::corrupt()));
     }
+
+    // Explored states are not checked again, so enabling the check now would miss the deadlocks among them.
     if counts.deadlock != limits.deadlock {
         let setting = if counts.deadlock {
             "enabled"
@@ -570,9 +577,13 @@ where
             let mut states = &block[done..block.len().min(done + timer.len)];
             let view = worker.expand(states, expansion);
             self.pace.finish(timer, states.len());
+
+            // A limit has cut an evaluation short, so the batch's successors and failures cannot be trusted. The caller
+            // returns its states to the frontier.
             if self.deadline.is_abandoned(self.system) {
                 break;
             }
+
             let is_failure = |(status, count): &(Result<StateStatus, Failure>, usize)| match status
             {
                 Ok(status) => *count == 0 && *status == StateStatus::Goes && self.limits.deadlock,

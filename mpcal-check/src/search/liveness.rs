@@ -183,6 +183,9 @@ impl LivenessChecker {
         formulas
             .necessary(assumptions)
             .map_err(|_| too_complex("the specification"))?;
+
+        // An assumption that no prefix affects, such as fairness, filters the cycles once for all properties. Any
+        // other, such as `<>P`, may be met before the cycle, so it must become a part of each violation's formula.
         let (on_cycle, on_prefix): (Vec<_>, Vec<_>) = formulas
             .operands(All, assumptions)
             .into_iter()
@@ -192,6 +195,7 @@ impl LivenessChecker {
         let assumed = formulas
             .on_cycle(on_cycle)
             .map_err(|_| too_complex("the specification"))?;
+
         let mut violations = Vec::new();
         for Property { name, formula } in properties {
             let negation = formulas.add(formula, false, &is_step);

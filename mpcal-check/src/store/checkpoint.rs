@@ -214,6 +214,7 @@ pub(crate) fn load(
         );
         return Err(io::Error::new(io::ErrorKind::InvalidData, message));
     }
+
     let values = input.block()?;
     let mut greatest = vec![0; levels[0].width()];
     for (level, blocks) in levels.into_iter().zip(blocks) {
@@ -226,6 +227,7 @@ pub(crate) fn load(
             level.add(packed, &mut greatest)?.ok_or_else(corrupt)?;
         }
     }
+
     visited.restore_duplicates([input.numbers()?, input.numbers()?]);
     while input.left > 0 {
         let block = input.block()?;
@@ -246,6 +248,8 @@ pub(crate) fn load(
             visited.spill()?;
         }
     }
+
+    // Checksums cannot reveal that a file ends early between two blocks, so compare with the header's count.
     let is_consistent = visited.len() == state_count
         && counts.excluded <= state_count
         && counts.depth <= state_count;

@@ -92,6 +92,9 @@ impl Deduplicator {
             let to = from.changed(deltas.fingerprint_delta(step.delta));
             (*found, *may_be_new) = (VisitedEntry::new(to, Some(from)), to != from);
         }
+
+        // A hit is safe to drop, because the transition that put the state into `recent` either stayed a candidate or
+        // led to a state that was already known. An eviction only costs a lookup.
         for (found, may_be_new) in self.successors.iter().zip(&mut self.may_be_new) {
             *may_be_new &=
                 !std::mem::replace(&mut recent[found.high_bits() as usize & mask], *found)

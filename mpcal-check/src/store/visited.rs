@@ -4,6 +4,9 @@
 //! counterexample is reconstructed. The entries are sharded over several [tables](Table). A state takes 21 to 27 bytes
 //! once there are millions.
 //!
+//! Two states that agree in those 88 bits count as one, so the second is never explored, and a violation behind it can
+//! be missed. With a uniform hash, the probability of any collision among `n` states is at most `n² / 2⁸⁹`.
+//!
 //! When the tables exceed their memory budget, all entries are spilled to a sorted file and the tables start empty
 //! again. From then on the set uses delayed duplicate detection. A state that is missing from the tables provisionally
 //! counts as new. [`VisitedSet::resolve_pending`] later looks up all such states of a level in one sequential pass over
@@ -261,6 +264,8 @@ impl VisitedSet {
 
     /// Moves all in-memory entries to a new sorted file.
     pub(crate) fn spill(&mut self) -> io::Result<()> {
+        // Emptying the shards discards their pending entries. A duplicate among those would be counted and explored
+        // again.
         self.resolve_pending()?;
         let mut run = SortedRun::new(&self.directory)?;
         for shard in &mut self.shards {
@@ -295,6 +300,9 @@ impl VisitedSet {
                 if is_duplicate {
                     shard.states.update(state.0 | IS_DUPLICATE);
                     *self.len.get_mut() -= 1;
+
+                    // A count, and not a flag: after a spill within a level, the frontier can hold both the first copy
+                    // of a state and a duplicate. Skipping both would leave the state unexplored.
                     let left = duplicates.entry(state.0 >> PAYLOAD_BITS).or_default();
                     *left = left.saturating_add(1);
                 }

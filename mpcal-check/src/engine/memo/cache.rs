@@ -323,6 +323,8 @@ impl TransitionCache {
         }
         // Pass 2: separates the misses that have the same inputs as the previous state.
         for at in open[..opens].iter().copied() {
+            // `bits` covers the inputs of every entry for this local state. If neither they nor the local state have
+            // changed, exactly the same entries match as in the previous state.
             let differs = (self.summary(states[at as usize]).bits | bit(self.component))
                 & changed[at as usize]
                 != 0;
@@ -379,11 +381,16 @@ impl TransitionCache {
             self.by_process.len().max(process + 1),
             AccessSummary::default(),
         );
+
+        // Direct entries count too, because `find_all` may copy a result that the previous state found in either tier.
         self.by_process[process].bits |= entry
             .touched
             .iter()
             .fold(0, |bits, at| bits | bit(usize::from(*at)));
+
         if process < DIRECT_STATES {
+            // `process + 2` keeps an empty table at the end. Without it, an unknown local state would be clamped to
+            // this one and get its successors.
             self.direct
                 .resize_with(self.direct.len().max(process + 2), || {
                     DirectIndex::always(SuccessorsId::MISSING)
@@ -393,6 +400,7 @@ impl TransitionCache {
                 return None;
             }
         }
+
         let set = self.intern_set(entry.touched);
         self.by_process[process].sets |= bit(set);
         let key = self.sets[set].key(entry.process, entry.values.iter().copied());

@@ -107,6 +107,8 @@ impl Specification {
         if header.identity != self.identity() {
             return Err(MISMATCH.to_owned());
         }
+
+        // The saved states consist of ids, which must denote the same values as when they were written.
         if !context.program.restore_values(&header.names) {
             let changed =
                 "the environment that `IOEnv` reads has changed: resume with the same variables";
@@ -121,6 +123,8 @@ impl Specification {
             history.restore(&header.history).map_err(|_| MISMATCH)?;
         }
 
+        // Explored states are not evaluated again. Without their flags, the vacuity report would claim that something
+        // never happens although it did before the checkpoint.
         let has_flags = header
             .probes
             .is_some_and(|flags| context.program.probes().restore(&flags));

@@ -2,6 +2,8 @@
 //!
 //! Constraints are applied to each successor as it is generated, as in TLC. A successor that a constraint drops is still
 //! checked against the invariants and action properties.
+//!
+//! Random walks have a separate copy of this logic in `walks/walker.rs`, which must apply every new kind of check too.
 
 use std::sync::atomic::Ordering;
 

@@ -2,6 +2,9 @@
 //!
 //! They belong to the identity of the search, like its modules. A checkpoint stores their hashes, and the processes of a
 //! distributed search compare them.
+//!
+//! A specification must therefore read only through [`RecordingHost`]. After an unrecorded read, a search could resume
+//! with states that were computed from other data.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -6,6 +6,11 @@
 //!
 //! The graph stores states, and not the values of predicates. Most predicates of a fairness condition matter only on a
 //! few cycles, so evaluating them on demand is much cheaper than evaluating them on every edge.
+//!
+//! A liveness check computes successors again only for a counterexample or a dead end.
+//!
+//! The pages, and the stacks and queues of a check, spill beyond their shares of the memory budget. The index of
+//! fingerprints, the flags of the states and the values of predicates cannot spill.
 
 mod checkpoint;
 mod link;

@@ -111,12 +111,16 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
             traps: Regions::new(if lists_traps { graph.len() } else { 0 }),
             is_touring_traps: false,
         };
+
+        // A state that is unexplored or excluded has no recorded edges. Its actions would seem disabled, and stuttering
+        // there would pass for a fair behaviour.
         let states = (0..graph.len())
             .filter(|state| graph.is_expanded(*state))
             .collect();
         let mut partition =
             this.tarjan
                 .partition(&mut this.evaluator, this.formulas, &states, &[])?;
+
         let mut stuttering = StateSetBuilder::new(graph.len());
         for state in partition.acyclic.iter() {
             if this.may_stutter(state)? {
@@ -125,6 +129,7 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
                 this.traps.add(&StateSet::from_iter([state]));
             }
         }
+
         while let Some(states) = partition.next_cyclic()? {
             let mut accepting = Accepting::new(graph.len(), None);
             let mut todo = Vec::new();
@@ -343,6 +348,7 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
             clauses: all,
         }) = todo.pop()
         {
+            // A cycle meets `[]C` only if all its steps do, so the states or edges that violate `C` can go.
             let mut clauses = Vec::new();
             let mut invariants = Vec::new();
             let mut kept = StateSet::default();
@@ -357,6 +363,7 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
                     }
                 }
             }
+
             for state in states.iter() {
                 if self
                     .evaluator
@@ -368,11 +375,16 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
             let mut partition =
                 self.tarjan
                     .partition(&mut self.evaluator, self.formulas, &kept, &filters)?;
+
+            // The only cycle left in such a state is stuttering. Testing it against `clauses` could report a false
+            // violation: they lack the conditions in `filters`, which Tarjan's algorithm applies only to edges, and a
+            // stuttering step is no edge. The original condition, with fairness, decides that cycle exactly.
             for state in partition.acyclic.iter() {
                 if self.accepts_stuttering(acceptance, state)? {
                     accepting.stuttering.insert(state);
                 }
             }
+
             while let Some(states) = partition.next_cyclic()? {
                 let component = Subgraph {
                     states,
@@ -400,6 +412,7 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
         {
             component.clauses.swap(0, at);
         }
+
         let mut met = Vec::new();
         let mut open = Vec::new();
         let mut is_possible = true;
@@ -414,6 +427,7 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
                 }
             }
         }
+
         // An open conjunction may have conjuncts that are met. Only the others lead to a smaller subgraph.
         let mut unmet = Vec::new();
         for clause in open.into_iter().filter(|_| is_possible) {
@@ -428,6 +442,9 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
         if !is_possible {
             return Ok(());
         }
+
+        // An unmet `[]C` shrinks the subgraph without a case distinction, so it goes first. The clauses in `met` must
+        // be tested again, because a smaller subgraph may lack the step that satisfied a `<>C`.
         if unmet
             .iter()
             .any(|clause| matches!(self.formulas.node(*clause), Node::Temporal(All, _)))
@@ -504,6 +521,7 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
                         (All, decisive @ Outcome::Impossible) | (Any, decisive @ Outcome::Met) => {
                             return Ok(decisive)
                         }
+                        // The tour meets this conjunct, but a smaller cycle may not.
                         (All, Outcome::Met) => rest.push(*part),
                         (Any, Outcome::Impossible) => {}
                         (_, Outcome::Open(simpler)) => {
@@ -544,6 +562,8 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
                 }
                 continue;
             }
+
+            // A behaviour may stutter anywhere on a cycle, although the graph has no edge for that step.
             for step in graph.steps(state)?.chain([Step::stutter(state)]) {
                 if self.contains(component, step)?
                     && self.evaluator.holds(self.formulas, condition, step)? == value

@@ -197,6 +197,8 @@ impl<'a, W: Worker> Evaluator<'a, W> {
     pub(super) fn atom(&mut self, atom: Atom, step: Step) -> Result<bool, Halt> {
         let graph = self.graph;
         let (predicate, is_edge) = match atom {
+            // This reads the whole graph, and not the subgraph under test. Otherwise an action that leaves a cycle
+            // would seem disabled, and a cycle that starves it would seem fair.
             Atom::Enabled(n) => {
                 return Ok(graph
                     .steps(step.from)?

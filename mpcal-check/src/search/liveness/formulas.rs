@@ -241,6 +241,8 @@ impl Formulas {
 
     /// Returns the acceptance condition for the fairness condition with index `n`.
     pub(super) fn fairness(&mut self, n: u16, is_strong: bool) -> FormulaId {
+        // Weak fairness excuses an action that is disabled somewhere on the cycle. Strong fairness excuses it only if
+        // it is disabled everywhere.
         let disabled = self.literal(Atom::Enabled(n), false);
         let taken = self.literal(Atom::Taken(n), true);
         let parts = [
@@ -363,6 +365,8 @@ impl Formulas {
     /// Returns an acceptance condition that the cycle of every lasso meets if the lasso satisfies the formula `id`.
     pub(super) fn necessary(&mut self, id: FormulaId) -> Result<FormulaId, TooComplex> {
         match self.node(id).clone() {
+            // `<>F` may come true in the prefix, so the cycle need not satisfy it. Requiring that would miss
+            // violations. The suffix that satisfies `F` has the same cycle, so what `F` needs is still necessary.
             Node::Temporal(Any, inner) if !self.ignores_prefix(id) => self.necessary(inner),
             Node::Temporal(..) => self.on_cycle(id),
             Node::Junction(quantifier, parts) => {

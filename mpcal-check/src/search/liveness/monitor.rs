@@ -52,6 +52,9 @@ impl<'s, S: System> LivenessMonitor<'s, S> {
     ) -> Result<Self, EvalError> {
         let worker = system.worker()?;
         let checker = LivenessChecker::new(system, properties)?;
+
+        // Under a view or a symmetry, an edge ends in a representative of the real successor. A step predicate would
+        // then be evaluated on a step that the system never takes.
         let keeps_successors = checker.formulas.has_step_predicates() && !system.has_exact_keys();
         let graph = BehaviourGraph::new(system.width(), keeps_successors, spill);
         Ok(Self {

@@ -161,15 +161,21 @@ impl<W: Worker> ProductSearch<'_, '_, W> {
         if self.indices.len() > MAX_OBLIGATIONS || self.cycles.formulas.size() > self.max_size {
             return Err(Halt::TooComplex);
         }
+
+        // An anchored formula depends on where a cycle is entered, so it has no acceptance condition. The search loses
+        // nothing by going on: after one step of progression, no formula is anchored.
         let mut acceptance = None;
         let mut is_possible = true;
         if !self.cycles.formulas.is_anchored(formula) {
+            // Only the necessary condition may rule out an obligation. The exact one describes a cycle that starts now,
+            // and a longer prefix may still discharge a part of the formula.
             let necessary = self.cycles.formulas.necessary(formula)?;
             is_possible = self.cycles.has_cycle(necessary)?;
             if is_possible && !self.cycles.formulas.is_transient(formula) {
                 acceptance = Some([necessary, self.cycles.formulas.on_cycle(formula)?]);
             }
         }
+
         let index = is_possible.then_some(self.obligations.len() as u32);
         if is_possible {
             self.obligations.push(Obligation {

@@ -1,4 +1,7 @@
 //! [`Walker`], which extends a walk by one sampled step and checks that step.
+//!
+//! The walker checks its steps itself, in the order of TLC's simulation. A new kind of check therefore belongs both
+//! here and in `specification/checks.rs`.
 
 mod expansion;
 mod imitations;
