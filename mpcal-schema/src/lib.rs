@@ -11,6 +11,8 @@
 //! | Can nodes with these two message types communicate? | [`check_compatible`] |
 //!
 //! This crate is internal to mpcal. Applications do not need it.
+//!
+//! It has no dependencies, because build scripts compile it. It therefore sees types and values only through traits.
 
 #![warn(unnameable_types, unreachable_pub)]
 

@@ -2,6 +2,8 @@
 //!
 //! A step keeps the previous version of each collection for rollback, so a modification copies one leaf, and the path
 //! to it unless [`patches`] defers that. Versions share everything else, which lets comparisons and deltas skip it.
+//!
+//! An operator that changes a few items must therefore edit a clone: a rebuilt collection costs a full comparison.
 
 mod chunk;
 pub(crate) mod entries;

@@ -6,6 +6,8 @@
 //!
 //! Precedences follow SANY, the standard TLA+ parser. They match table 6 in section 15.2.1 of *Specifying Systems*,
 //! except that SANY gives `SUBSET`, `UNION` and `DOMAIN` the precedence of `\X`.
+//!
+//! `ir/terms.rs` maps the rows to the operators of `mpcal-eval`.
 
 mod documentation;
 mod op;

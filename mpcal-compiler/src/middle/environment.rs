@@ -15,6 +15,8 @@
 //! In: a model in normal form. Out: the model that the checker and both translations use. It has every behaviour of the
 //! original, and needs no new process and no new fairness condition, so `pcal.trans` can translate it. An answer is held
 //! only where [`rejection`] finds that a guard may depend on it, which spares most models the extra states.
+//!
+//! Generated code, trace validation and the simulator's invariants use the model without these steps.
 
 mod builder;
 mod departures;

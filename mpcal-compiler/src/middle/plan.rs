@@ -16,6 +16,8 @@
 //!
 //! A rewrite never changes a value and never adds a failure. It skips an element only if the element's test cannot
 //! fail, and it [pins](Planner::pin) the operands that can. `docs/differences.md` lists the failures that it may skip.
+//!
+//! A rewrite must not renumber a step's choices either.
 
 mod build;
 mod coercions;

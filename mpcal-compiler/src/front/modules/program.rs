@@ -11,6 +11,8 @@
 //! * Under the lenient rules, a use of an instance in a `LET` has its written arguments until the term is
 //!   [expanded](super::Resolver::expand_instances).
 //! * `DefaultInit` stands in for an invalid expression.
+//!
+//! These terms do not use the types of `mpcal-eval`, so that build scripts need not compile that crate.
 
 use std::collections::{HashMap, HashSet};
 use std::rc::Rc;

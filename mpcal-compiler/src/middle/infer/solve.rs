@@ -5,6 +5,8 @@
 //! holds `Nil` or an integer does not make every integer that is assigned to it optional.
 //!
 //! Constraints are applied until no type changes. The rules are in `rules` and `flow`.
+//!
+//! This is the solver of edition 1. Its results must not change, because programs name the types that it infers.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
