@@ -84,6 +84,10 @@ struct Encoder<'p> {
     is_primed: bool,
     /// `true` in an action, which may be weakened, and `false` in a lemma or an assumption.
     is_in_action: bool,
+    /// `true` while shapes are still being widened, so that an undefined value need not mean a real failure.
+    has_provisional_shapes: bool,
+    /// `true` if a function may have lost its domain because of provisional shapes.
+    has_dropped_domain: bool,
     /// The variables of `current` that have been read.
     reads: BTreeSet<usize>,
     /// The variables of `next` that have been read, in order and with repetitions.
@@ -118,6 +122,8 @@ impl<'p> Encoder<'p> {
             next: Vec::new(),
             is_primed: false,
             is_in_action: false,
+            has_provisional_shapes: false,
+            has_dropped_domain: false,
             reads: BTreeSet::new(),
             next_reads: Vec::new(),
             definitions: HashMap::default(),
@@ -139,6 +145,7 @@ impl<'p> Encoder<'p> {
         self.current = current.map(<[_]>::to_vec);
         self.next = vec![None; self.problem.spec.variables.len()];
         self.is_in_action = false;
+        self.has_dropped_domain = false;
         self.reads.clear();
         self.next_reads.clear();
         self.definitions.clear();

@@ -223,7 +223,7 @@ impl<'p> Encoder<'p> {
                     let start = this.checks.len();
                     let value = result(this, key);
                     entries.extend(this.checks_of_entry(start, variables, key));
-                    value
+                    this.defined_entry(value)
                 })
             })
         });

@@ -121,11 +121,17 @@ impl Encoder<'_> {
     /// A part of the result that depends on an opaque part of an argument is opaque too.
     fn result_shape(&mut self, mut summary: Summary) -> Option<Shape> {
         let definition = &self.problem.spec.definitions[summary.id.0 as usize];
+        let is_caller_provisional = self.has_provisional_shapes;
+        let mut is_provisional = true;
+
         for _ in 0..MAX_ROUNDS {
             let parameters = definition.parameters.iter().zip(&summary.arguments);
             let scope = Scope::default().with(parameters.map(|(parameter, shape)| {
                 (parameter.id, Binding::Value(self.unrelated(shape, &[])))
             }));
+
+            let had_dropped = std::mem::take(&mut self.has_dropped_domain);
+            self.has_provisional_shapes = is_provisional;
 
             let start = self.checks.len();
             self.summaries.push(summary.clone());
@@ -133,9 +139,17 @@ impl Encoder<'_> {
             let mut grown = self.summaries.pop()?;
             self.checks.truncate(start);
 
+            self.has_provisional_shapes = is_caller_provisional;
+            let has_dropped = std::mem::replace(&mut self.has_dropped_domain, had_dropped);
+
             grown.result = grown.result.join(&self.cx.shape(&value).plain());
             if grown == summary {
-                return Some(grown.result);
+                // A provisional caller repeats this call once its own shapes have settled.
+                if !has_dropped || is_caller_provisional {
+                    self.has_dropped_domain |= has_dropped;
+                    return Some(grown.result);
+                }
+                is_provisional = false;
             }
             summary = grown;
         }

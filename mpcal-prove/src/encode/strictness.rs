@@ -126,6 +126,23 @@ impl Encoder<'_> {
         }
     }
 
+    /// Returns the entry of a function constructor whose body has `value`.
+    ///
+    /// An undefined entry makes the function empty, which is right only if the body's checks hold for every key. The
+    /// evaluator may use the domain without evaluating any entry, so an arbitrary value stands in if checks are assumed.
+    pub(super) fn defined_entry(&mut self, value: Symbolic) -> Symbolic {
+        if !self.may_assume_checks() || !value.is_undefined() {
+            return value;
+        }
+
+        // Wider shapes usually define the body, whereas a stand-in would stay in a variable's shape for good.
+        if self.has_provisional_shapes {
+            self.has_dropped_domain = true;
+            return value;
+        }
+        Part::Unset.into()
+    }
+
     fn may_assume_checks(&self) -> bool {
         self.problem.assumes_no_failures && self.is_in_action
     }

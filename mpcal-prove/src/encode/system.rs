@@ -113,6 +113,8 @@ impl<'p> System<'p> {
         let names = &self.encoder.problem.spec.variables;
         let gap_count = self.encoder.gaps.len();
         let mut shapes = self.widen(vec![Shape::default(); names.len()], &self.initial);
+
+        self.encoder.has_provisional_shapes = true;
         loop {
             let variable = |(name, shape): (&Arc<str>, _)| {
                 self.cx.unknown(
@@ -132,7 +134,11 @@ impl<'p> System<'p> {
 
             let wider = self.widen(shapes.clone(), &self.next);
             if wider == shapes {
-                return Ok(());
+                // A body that is still undefined really fails, and another round must keep its domain.
+                self.encoder.has_provisional_shapes = false;
+                if !self.encoder.has_dropped_domain {
+                    return Ok(());
+                }
             }
             shapes = wider;
         }

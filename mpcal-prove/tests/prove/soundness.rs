@@ -76,6 +76,26 @@ fn a_skipped_evaluation_is_not_assumed_to_succeed() {
 
 #[test]
 #[ignore = "needs z3: cargo xtask test"]
+fn a_function_whose_body_always_fails_keeps_its_domain() {
+    for condition in [
+        r"5 \in DOMAIN [i \in Nat |-> r.b]",
+        r"5 \in DOMAIN [i \in 1..5000000 |-> r.b]",
+        r"{5} \in DOMAIN [i \in SUBSET {5, 7} |-> r.b]",
+    ] {
+        for (first, next) in [("FALSE", condition), (condition, "FALSE")] {
+            let body = format!(
+                r"VARIABLES x, r
+                  Init == r = [a |-> 1] /\ x = ({first})
+                  Next == x' = ({next}) /\ UNCHANGED r
+                  Inv == ~x"
+            );
+            assert_unproved_with(&body, "", &assuming_no_failures());
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test"]
 fn an_evaluation_that_cannot_be_skipped_is_assumed_to_succeed() {
     for condition in [
         r"\A i \in 1..2 : s[i] = 0",
