@@ -281,6 +281,8 @@ impl Footprint {
 
         // One access to one cell has no other read to disagree with. If it is stale, the commit finds out.
         if self.order.len() == 1 && !again {
+            // The cell stays unchecked, so the next call must not skip it because of an earlier section's count.
+            self.commit_count = 0;
             return true;
         }
 
@@ -684,5 +686,48 @@ impl Footprint {
                 watch_set.add(&self.headers[*at], seen, self.entries[*at].awaits());
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    struct EmptyCell(Arc<CellHeader>);
+
+    impl Cell for EmptyCell {
+        type Staged = ();
+
+        fn core(&self) -> &Arc<CellHeader> {
+            &self.0
+        }
+
+        fn commit(&self, (): &mut ()) {}
+    }
+
+    #[test]
+    fn a_first_read_is_rechecked_when_a_section_becomes_large() {
+        let new_cell = || Arc::new(EmptyCell(CellHeader::new()));
+        let first = new_cell();
+        let others: Vec<_> = (0..=LINEAR_SCAN_LIMIT).map(|_| new_cell()).collect();
+        let read_others = |footprint: &mut Footprint| {
+            for cell in &others {
+                footprint.stage(cell);
+            }
+            footprint.is_consistent()
+        };
+
+        // An earlier section records a commit count that already includes the unfinished change.
+        let change = first.core().outside_change();
+        let mut footprint = Footprint::default();
+        assert!(read_others(&mut footprint));
+        footprint.abort();
+
+        footprint.stage(&first);
+        assert!(footprint.is_consistent());
+        first.core().changed();
+        drop(change);
+
+        assert!(!read_others(&mut footprint));
     }
 }
