@@ -117,8 +117,7 @@ pub(crate) async fn find_id(port: &PeerPort, settings: &ConsensusSettings) -> Re
             }
             Some((id, _)) => format!(
                 "member {id:x} at {own_address} has run before, but {} is empty; run \
-                 `etcdctl member remove {id:x}` and \
-                 `etcdctl member add`, then start this server again",
+                 `etcdctl member remove {id:x}` and `etcdctl member add`, then start this server again",
                 settings.data.display()
             ),
             None => format!("it has no member at {own_address}: run `etcdctl member add` with this peer URL first"),
