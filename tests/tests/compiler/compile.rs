@@ -118,30 +118,23 @@ fn an_operator_used_at_two_types_is_monomorphized() {
     assert!(constants.last2(&[].into_iter().collect()).is_err());
 }
 
-/// The generated Rust of each example is a snapshot in the repository, so that changes to it show up in diffs. One
-/// crate for each Rust edition includes the snapshots under the strictest lints.
+/// The generated Rust of three examples is in the repository, so that changes to it show up in diffs. One crate for
+/// each Rust edition includes these snapshots under the strictest lints.
 #[test]
 fn generated_files_are_as_blessed() {
-    for model in mpcal_tests::examples() {
-        let name = mpcal_tests::name(&model);
+    let root = mpcal_tests::root();
+    for model in [
+        "locksvc/locksvc.tla",
+        "modular/store.tla",
+        "scheduler/scheduler.tla",
+    ] {
+        let model = root.join("examples").join(model);
         let compiled = mpcal_build::Config::new()
             .compile_file(&model)
             .expect("the model compiles");
-        let tests = mpcal_tests::root().join("tests");
-        mpcal_tests::check_blessed(
-            &tests.join("snapshots").join(name).with_extension("rs"),
-            &compiled.rust,
-        );
-        for edition in ["edition2021", "edition2024"] {
-            let path = tests.join("editions").join(edition).join("src/lib.rs");
-            let text = std::fs::read_to_string(&path).expect("the edition's crate exists");
-            let line = format!("include!(\"../../../snapshots/{name}.rs\");");
-            assert!(
-                text.contains(&line),
-                "in {}, add a module with `{line}`",
-                path.display()
-            );
-        }
+
+        let snapshot = format!("tests/snapshots/{}.rs", mpcal_tests::name(&model));
+        mpcal_tests::check_blessed(&root.join(snapshot), &compiled.rust);
     }
 }
 

@@ -10,7 +10,7 @@ use std::process::Command;
 use mpcal_build::Config;
 use mpcal_tests::scratch::Scratch;
 use mpcal_tests::tier::scale;
-use mpcal_tests::{files, root, text};
+use mpcal_tests::{root, text};
 
 /// The strict, reserved and weak keywords of all Rust editions.
 const KEYWORDS: &str = "abstract as async await auto become box break const continue crate default do dyn else enum \
@@ -28,7 +28,7 @@ const PRELUDE: &str = "AsMut AsRef Box Clone Copy Debug Default DoubleEndedItera
     clone clone_from cmp eq fmt from from_iter hash into into_iter iter len le lt ge gt max min ne next partial_cmp \
     to_owned to_string to_value from_value ordinal as_ref as_mut borrow deref size_of mem main test Arc Ordering";
 
-/// Names that the generated code uses on its own account, in addition to the identifiers in the snapshots.
+/// Names that the generated code itself uses, in addition to the identifiers in the examples' code.
 const GENERATED_NAMES: &str =
     "Bound1 Frame frame return_to argument_0 argument_1 item1 item2 set1 set2 all changed old new tested \
     present variable value process stack id_2 own_id other_x x_mut label_2 state_2 model_hash MODEL_HASH \
@@ -108,15 +108,16 @@ fn is_name(word: &str) -> bool {
     !RESERVED.contains(&word) && word.chars().any(char::is_alphabetic)
 }
 
-/// Returns every name to try: the lists above and all identifiers in the snapshots.
+/// Returns every name to try: the lists above and all identifiers in the Rust generated for the examples.
 fn names() -> Vec<String> {
     let mut all: BTreeSet<String> = [KEYWORDS, PRELUDE, GENERATED_NAMES]
         .iter()
         .flat_map(|s| s.split_whitespace())
         .map(str::to_owned)
         .collect();
-    for snapshot in files(&root().join("tests/snapshots"), "rs") {
-        let text = std::fs::read_to_string(snapshot).expect("the snapshot can be read");
+    for model in mpcal_tests::examples() {
+        let compiled = Config::new().compile_file(&model);
+        let text = compiled.expect("the example compiles").rust;
         let code = text.lines().filter(|l| !l.trim_start().starts_with("//"));
         for line in code {
             all.extend(
