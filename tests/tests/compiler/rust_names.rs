@@ -9,8 +9,8 @@ use std::process::Command;
 
 use mpcal_build::Config;
 use mpcal_tests::scratch::Scratch;
+use mpcal_tests::text;
 use mpcal_tests::tier::scale;
-use mpcal_tests::{root, text};
 
 /// The strict, reserved and weak keywords of all Rust editions.
 const KEYWORDS: &str = "abstract as async await auto become box break const continue crate default do dyn else enum \
