@@ -63,6 +63,7 @@ fn is_served(cluster: &Cluster, flags: &str) -> bool {
 }
 
 #[tokio::test]
+#[ignore = "needs openssl: cargo xtask test --all"]
 async fn clients_are_accepted_and_refused_as_in_etcd() {
     let mut cluster = Cluster::stopped();
     let authority = "basicConstraints=critical,CA:TRUE";
@@ -144,6 +145,7 @@ async fn clients_are_accepted_and_refused_as_in_etcd() {
 }
 
 #[tokio::test]
+#[ignore = "needs openssl: cargo xtask test --all"]
 async fn a_trusted_certificate_issues_others_unless_it_is_marked_otherwise() {
     let mut cluster = Cluster::stopped();
     let long_serial = format!("-set_serial 0x{}", "11".repeat(30));
@@ -204,6 +206,7 @@ async fn a_trusted_certificate_issues_others_unless_it_is_marked_otherwise() {
 }
 
 #[test]
+#[ignore = "needs openssl: cargo xtask test --all"]
 fn an_import_accepts_the_certificates_that_a_server_accepts() {
     let mut cluster = Cluster::stopped();
     issue(
@@ -252,6 +255,7 @@ fn an_import_accepts_the_certificates_that_a_server_accepts() {
 }
 
 #[test]
+#[ignore = "needs openssl: cargo xtask test --all"]
 fn versions_and_cipher_suites_can_be_restricted() {
     let mut cluster = Cluster::stopped();
     issue(&cluster, "own", P521, "", "", "");
@@ -284,6 +288,7 @@ fn versions_and_cipher_suites_can_be_restricted() {
 }
 
 #[tokio::test]
+#[ignore = "needs openssl: cargo xtask test --all"]
 async fn members_accept_a_self_signed_authority_and_restrict_versions() {
     let mut cluster = Cluster::stopped();
     issue(
@@ -308,6 +313,7 @@ async fn members_accept_a_self_signed_authority_and_restrict_versions() {
 
 /// A node checks its own certificate with the verifiers that it uses for its peers.
 #[test]
+#[ignore = "needs openssl: cargo xtask test --all"]
 fn a_members_certificate_cannot_issue_others() {
     let cluster = Cluster::stopped();
     let extensions = "basicConstraints=CA:FALSE\nsubjectAltName=DNS:kv";
