@@ -21,6 +21,8 @@ pub struct CodeBlock<'d> {
     pub language: &'d str,
     /// The text between the fences.
     pub text: &'d str,
+    /// The file that the block creates or edits, if it follows ``Create `FILE`:`` or ``Edit `FILE`:``.
+    pub file: Option<&'d str>,
 }
 
 /// A shell command that a document shows after a `$` prompt, with its expected output.
@@ -60,16 +62,21 @@ impl Document {
     pub fn blocks(&self) -> Vec<CodeBlock<'_>> {
         let mut blocks = Vec::new();
         let mut open = None;
+        let mut file = None;
         let mut at = 0;
         for (line, text) in (1..).zip(self.text.split_inclusive('\n')) {
             if let Some(language) = text.strip_prefix("```") {
                 open = match open {
-                    None => Some((line, language.trim(), at + text.len())),
+                    None => {
+                        file = instructed_file(&self.text[..at]);
+                        Some((line, language.trim(), at + text.len()))
+                    }
                     Some((line, language, start)) => {
                         blocks.push(CodeBlock {
                             line,
                             language,
                             text: &self.text[start..at],
+                            file,
                         });
                         None
                     }
@@ -85,9 +92,7 @@ impl Document {
         blocks
     }
 
-    /// Returns the commands in `console` blocks and in `<!-- $ … -->` comments, in order.
-    ///
-    /// A command in a comment is invisible to readers. It performs a step that the text asks the reader to do by hand.
+    /// Returns the commands in `console` blocks, in order.
     #[must_use]
     pub fn commands(&self) -> Vec<ConsoleCommand<'_>> {
         let mut commands: Vec<ConsoleCommand<'_>> = Vec::new();
@@ -95,17 +100,6 @@ impl Document {
         for (line, text) in (1..).zip(self.text.lines()) {
             if text == "<!-- numbers vary -->" {
                 vary_markers.push(line);
-            }
-            if let Some(command) = text
-                .strip_prefix("<!-- $ ")
-                .and_then(|rest| rest.strip_suffix(" -->"))
-            {
-                commands.push(ConsoleCommand {
-                    line,
-                    command,
-                    output: Vec::new(),
-                    varies: false,
-                });
             }
         }
         for block in self
@@ -131,7 +125,6 @@ impl Document {
                 }
             }
         }
-        commands.sort_by_key(|entry| entry.line);
         commands
     }
 
@@ -170,4 +163,11 @@ impl Document {
         };
         headings.map(anchor).collect()
     }
+}
+
+/// Returns the file that the last sentence of `prose` tells the reader to create or edit.
+fn instructed_file(prose: &str) -> Option<&str> {
+    let (sentence, file) = prose.trim_end().strip_suffix("`:")?.rsplit_once('`')?;
+    let verb = sentence.split_whitespace().next_back()?;
+    matches!(verb, "Create" | "Edit").then_some(file)
 }

@@ -2,7 +2,10 @@
 //!
 //! It runs a document's commands in order, in one shell in a temporary directory, and compares their output with the
 //! output shown. In the expected output, `…` matches any text, or any number of lines if it is alone on its line.
-//! Durations are ignored.
+//! Durations are ignored. A command without shown output must succeed. The only files are those that the reader is told
+//! to create or copy.
+
+mod files;
 
 use std::fs;
 use std::path::Path;
@@ -14,6 +17,9 @@ use crate::{root, text};
 /// The delimiter that the script prints, followed by the command's index, before each command's output.
 const MARK: char = '\u{1}';
 
+/// The text that the script prints if a command without shown output fails.
+const FAILED: &str = "error: exit status";
+
 /// Runs the commands in `document`. Returns an error message for each command whose output does not match.
 ///
 /// `command` is the `mpcal-build` executable, and `first` is the prebuilt program of the crate that `mpcal-build init`
@@ -24,7 +30,7 @@ const MARK: char = '\u{1}';
 #[must_use]
 pub fn run(document: &Document, command: &Path, first: &Path, with_tlc: bool) -> Vec<String> {
     let mut calls = document.commands();
-    calls.retain(|call| call.command.ends_with(" &") || should_run(call, with_tlc));
+    calls.retain(|call| should_run(call, with_tlc));
     if calls.is_empty() {
         return Vec::new();
     }
@@ -40,13 +46,10 @@ pub fn run(document: &Document, command: &Path, first: &Path, with_tlc: bool) ->
         &format!("exec {:?} \"$@\"", command.display().to_string()),
     );
     install(&programs, "cargo", &cargo(first));
-    let transcript = run_in_shell(&calls, &programs, &working_directory);
+
+    let transcript = run_in_shell(&script(document, &calls), &programs, &working_directory);
     let mut failures = Vec::new();
-    for (n, call) in calls
-        .iter()
-        .enumerate()
-        .filter(|(_, call)| should_run(call, with_tlc))
-    {
+    for (n, call) in calls.iter().enumerate() {
         let from = transcript
             .split_once(&format!("{MARK}{n}\n"))
             .map_or("", |(_, rest)| rest);
@@ -74,33 +77,34 @@ fn install(programs: &Path, name: &str, script: &str) {
     );
 }
 
-/// Returns a stand-in script for `cargo run` and `cargo build` in a crate created by `mpcal-build init`. It runs or
-/// reports a prebuilt executable.
+/// Returns the script that stands in for cargo.
 fn cargo(first: &Path) -> String {
-    let [counter, queue] =
-        [first.to_owned(), first.with_file_name("first-queue")].map(|p| p.display().to_string());
-    format!(
-        r#"program={queue:?}; test -f counter.tla && program={counter:?}
-test "$1" = build && printf '{{"executable": "%s"}}\n' "$program" && exit
-shift; test "$1" = -- && shift
-exec "$program" "$@""#
-    )
+    let built = first.with_file_name("").display().to_string();
+    format!("BUILT={built:?}\n{}", include_str!("transcript/cargo.sh"))
 }
 
-/// Runs `calls` in one shell and returns its output, with a [`MARK`] before the output of each command.
-fn run_in_shell(calls: &[ConsoleCommand<'_>], programs: &Path, working_directory: &Path) -> String {
-    let mut script = "exec 2>&1\n".to_owned();
+/// Returns a script that writes the files of `document` and runs `calls`, with a [`MARK`] before each one's output.
+fn script(document: &Document, calls: &[ConsoleCommand<'_>]) -> String {
+    let mut steps = files::writes(document);
     for (n, call) in calls.iter().enumerate() {
-        let command = match call.command.strip_suffix(" &") {
-            Some(command) => format!("{command} > /dev/null 2>&1 &"),
-            None => call.command.to_owned(),
-        };
-        script += &format!("printf '{MARK}{n}\\n'\n{command}\n");
+        let mut step = format!("printf '{MARK}{n}\\n'\n{}\n", call.command);
+        if call.output.is_empty() {
+            step += &format!("status=$?; test $status = 0 || echo {FAILED} $status\n");
+        }
+        steps.push((call.line, step));
     }
+
+    steps.sort();
+    let body: String = steps.into_iter().map(|(_, step)| step).collect();
+    format!("exec 2>&1\n{body}")
+}
+
+/// Runs `script` and returns its output.
+fn run_in_shell(script: &str, programs: &Path, working_directory: &Path) -> String {
     let path = std::env::var("PATH").unwrap_or_default();
     let mut shell = Command::new("sh");
     shell
-        .args(["-c", &script])
+        .args(["-c", script])
         .current_dir(working_directory)
         .stdin(Stdio::null());
     shell.env("PATH", format!("{}:{path}", programs.display()));
@@ -117,7 +121,8 @@ fn run_in_shell(calls: &[ConsoleCommand<'_>], programs: &Path, working_directory
 
 /// Returns `true` if the test runs this command.
 ///
-/// Cargo commands other than a plain `cargo run` are skipped, because they install or build what is already built.
+/// Cargo commands in the checkout are skipped, because they install or build what is already built. So is the definition
+/// of `REPOSITORY`, because the shell starts outside the checkout.
 /// `mpcal-build tlc` is skipped without TLC, and `mpcal-build prove` without `MPCAL_Z3`.
 fn should_run(call: &ConsoleCommand<'_>, with_tlc: bool) -> bool {
     let mut words = call
@@ -126,7 +131,8 @@ fn should_run(call: &ConsoleCommand<'_>, with_tlc: bool) -> bool {
         .skip_while(|word| word.contains('='));
     match (words.next(), words.next()) {
         (Some("cargo"), Some("run")) => words.next() != Some("-p"),
-        (Some("cargo"), _) => false,
+        (Some("cargo"), Some("build")) => words.next() == Some("--bins"),
+        (Some("cargo"), _) | (Some("export"), Some(r#"REPOSITORY="$PWD""#)) => false,
         (Some("mpcal-build"), Some("tlc")) => with_tlc,
         (Some("mpcal-build"), Some("prove")) => std::env::var_os("MPCAL_Z3").is_some(),
         _ => true,

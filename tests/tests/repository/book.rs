@@ -128,6 +128,8 @@ fn code_samples_come_from_compiled_sources() {
     for document in documents() {
         for block in document.blocks() {
             let found = match block.language {
+                // The document's commands use this file.
+                _ if block.file.is_some() => true,
                 "rust" => rust.iter().any(|source| is_excerpt_of(&block, source)),
                 "tla" => models.iter().any(|source| is_excerpt_of(&block, source)),
                 "cfg" => configurations
@@ -168,11 +170,24 @@ fn code_samples_come_from_compiled_sources() {
     );
 }
 
+/// Replaces the tutorial's ports, which another program may be using.
+#[cfg(unix)]
+fn with_free_ports(mut document: Document) -> Document {
+    for address in ["127.0.0.1:7100", "127.0.0.1:7101", "127.0.0.1:7102"] {
+        if document.text.contains(address) {
+            let free = mpcal_test_support::free_address().to_string();
+            document.text = document.text.replace(address, &free);
+        }
+    }
+    document
+}
+
 #[cfg(unix)]
 fn documented_commands_print_the_output_shown(tools: Option<&Tools>) {
     let command = env!("CARGO_BIN_EXE_mpcal");
     let first = env!("CARGO_BIN_EXE_first");
     let failures: Vec<_> = documents()
+        .map(with_free_ports)
         .flat_map(|d| transcript::run(&d, command.as_ref(), first.as_ref(), tools.is_some()))
         .collect();
     assert!(failures.is_empty(), "{}", failures.join("\n"));
