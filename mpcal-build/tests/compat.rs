@@ -7,12 +7,10 @@ mod frozen;
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
+use mpcal_test_support::{mpcal_build, CommandExt};
 use serde_json::{json, Value};
 use tempfile::TempDir;
-
-const PROGRAM: &str = env!("CARGO_BIN_EXE_mpcal-build");
 
 /// The releases whose program was recorded.
 const RELEASES: [&str; 3] = ["b166118", "13e1d832", "c482939a"];
@@ -43,12 +41,9 @@ fn inputs(release: &str) -> TempDir {
 
 /// Runs the command with JSON messages, and returns standard output and standard error.
 fn run(directory: &TempDir, arguments: &str) -> [String; 2] {
-    let mut command = Command::new(PROGRAM);
-    command
-        .args(arguments.split_whitespace())
+    let output = mpcal_build(arguments)
         .args(["--message-format", "json"])
-        .current_dir(directory);
-    let output = command.output().unwrap();
+        .run_in(directory);
     [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap())
 }
 
@@ -61,7 +56,8 @@ fn recorded(release: &str, name: &str) -> Vec<Value> {
 #[test]
 fn every_command_and_flag_is_accepted() {
     for release in RELEASES {
-        frozen::assert_accepts_flags(PROGRAM, &file_of(release, "command/flags.txt"));
+        let program = env!("CARGO_BIN_EXE_mpcal-build");
+        frozen::assert_accepts_flags(program, &file_of(release, "command/flags.txt"));
     }
 }
 

@@ -15,6 +15,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::time::{Duration, SystemTime};
 
+use mpcal_test_support::{mpcal_build, CommandExt};
 use serde_json::Value;
 
 const CHECKOUT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
@@ -41,12 +42,7 @@ fn scratch(name: &str) -> PathBuf {
 }
 
 fn init(parent: &Path, arguments: &[&str]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_mpcal-build"))
-        .arg("init")
-        .args(arguments)
-        .current_dir(parent)
-        .output()
-        .unwrap()
+    mpcal_build("init").args(arguments).run_in(parent)
 }
 
 fn stderr(output: &Output) -> String {
@@ -274,13 +270,7 @@ fn the_model_of_every_template_has_no_warning_and_no_violation() {
         ("raft", "raft.tla"),
     ] {
         let krate = Crate::from_template(template, "checked");
-        let tool = |arguments: &[&str]| {
-            Command::new(env!("CARGO_BIN_EXE_mpcal-build"))
-                .args(arguments)
-                .current_dir(&krate.0)
-                .output()
-                .unwrap()
-        };
+        let tool = |arguments: &[&str]| mpcal_build("").args(arguments).run_in(&krate.0);
         let generated = tool(&["rust", model]);
         assert!(
             generated.status.success() && generated.stderr.is_empty(),

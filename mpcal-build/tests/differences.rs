@@ -7,8 +7,9 @@ mod project;
 
 use std::fs;
 use std::io::Write;
-use std::process::{Command, Output, Stdio};
+use std::process::Output;
 
+use mpcal_test_support::{mpcal_build, CommandExt};
 use serde_json::Value;
 
 /// A directory with a model `M.tla`, whose definitions are on line 4 and whose block is on line 5.
@@ -44,24 +45,10 @@ impl Model {
     }
 
     fn run(&self, arguments: &str, input: &str) -> Output {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal-build"));
-        command
-            .args(arguments.split_whitespace())
+        mpcal_build(arguments)
             .arg("M.tla")
-            .current_dir(self.0.path());
-        let mut child = command
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
-            .spawn()
-            .unwrap();
-        child
-            .stdin
-            .take()
-            .unwrap()
-            .write_all(input.as_bytes())
-            .unwrap();
-        child.wait_with_output().unwrap()
+            .current_dir(self.0.path())
+            .run_with_input(input)
     }
 
     fn report(&self, arguments: &str) -> Value {

@@ -7,10 +7,11 @@ mod searches;
 
 use std::fs;
 use std::io::{BufRead, BufReader, Write};
-use std::net::{TcpListener, TcpStream};
-use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
+use std::net::TcpStream;
+use std::process::Stdio;
+use std::time::Duration;
 
+use mpcal_test_support::{free_address, mpcal_build, wait_until, CommandExt, Process};
 use project::Project;
 use serde_json::Value;
 
@@ -320,30 +321,28 @@ fn invalid_requests_are_refused() {
     }
 }
 
+const LIMIT: Duration = Duration::from_secs(20);
+
 /// A process of a search, which is killed when the test ends.
-struct Member(Child);
+struct Member(Process);
 
 impl Member {
     fn start(project: &Project, process: usize, flags: &str) -> Self {
         let arguments =
             format!("verify --message-format json --threads 1 --hosts hosts --process {process} M.tla {flags}");
-        let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal-build"));
-        command
-            .args(arguments.split_whitespace())
-            .current_dir(project.path(""));
         Self(
-            command
+            mpcal_build(&arguments)
+                .current_dir(project.path(""))
                 .stdout(Stdio::piped())
                 .stderr(Stdio::piped())
-                .spawn()
-                .unwrap(),
+                .start(),
         )
     }
 
     /// Asserts that the process exits with `code` within 20 seconds, and that its output contains `part`.
     #[track_caller]
     fn expect(mut self, code: i32, part: &str) -> String {
-        wait_until(|| self.0.try_wait().unwrap().is_some());
+        wait_until(LIMIT, || self.0.try_wait().unwrap().is_some());
         let lines = BufReader::new(self.0.stdout.take().unwrap()).lines();
         let lines = lines.chain(BufReader::new(self.0.stderr.take().unwrap()).lines());
         let text: String = lines.map(|line| line.unwrap() + "\n").collect();
@@ -353,42 +352,11 @@ impl Member {
         );
         text
     }
-
-    #[cfg(unix)]
-    fn signal(&self, name: &str) {
-        assert!(Command::new("sh")
-            .args(["-c", &format!("kill -{name} {}", self.0.id())])
-            .status()
-            .unwrap()
-            .success());
-    }
-}
-
-impl Drop for Member {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
-
-#[track_caller]
-fn wait_until(mut is_done: impl FnMut() -> bool) {
-    let start = Instant::now();
-    while !is_done() {
-        assert!(start.elapsed() < Duration::from_secs(20), "timed out");
-        std::thread::sleep(Duration::from_millis(5));
-    }
 }
 
 /// Writes a hosts file with `count` unused loopback ports, and returns the addresses.
 fn write_hosts(project: &Project, count: usize) -> Vec<String> {
-    let listeners: Vec<_> = (0..count)
-        .map(|_| TcpListener::bind("127.0.0.1:0").unwrap())
-        .collect();
-    let addresses: Vec<_> = listeners
-        .iter()
-        .map(|listener| listener.local_addr().unwrap().to_string())
-        .collect();
+    let addresses: Vec<_> = (0..count).map(|_| free_address().to_string()).collect();
     fs::write(project.path("hosts"), addresses.join("\n")).unwrap();
     addresses
 }
@@ -398,7 +366,7 @@ fn running(project: &Project, flags: &str) -> [Member; 3] {
     write_hosts(project, 3);
     let members = [0, 1, 2]
         .map(|process| Member::start(project, process, &format!("--checkpoint c {flags}")));
-    wait_until(|| project.path("c").exists());
+    wait_until(LIMIT, || project.path("c").exists());
     members
 }
 
@@ -428,7 +396,7 @@ fn another_version_is_refused_and_a_stray_connection_is_ignored() {
     let project = grid(2, "");
     let address = write_hosts(&project, 2).remove(1);
     let second = Member::start(&project, 1, "");
-    wait_until(|| {
+    wait_until(LIMIT, || {
         TcpStream::connect(&address)
             .is_ok_and(|mut stray| stray.write_all(b"GET / HTTP/1.0\r\n\r\n").is_ok())
     });
@@ -465,7 +433,7 @@ fn a_killed_process_ends_the_search_and_the_search_resumes() {
 fn a_silent_process_ends_the_search() {
     let project = grid(1000, "");
     let [first, second, third] = running(&project, "--peer-timeout 2");
-    second.signal("STOP");
+    second.0.signal("STOP");
     for member in [first, third] {
         assert!(member
             .expect(2, "lost process 1")
@@ -478,12 +446,14 @@ fn a_silent_process_ends_the_search() {
 fn a_process_sleeps_while_it_waits_for_another() {
     let project = grid(1000, "");
     let [first, second, _third] = running(&project, "");
-    second.signal("STOP");
+    second.0.signal("STOP");
     let threads = format!("/proc/{}/task", first.0.id());
     let is_asleep = |thread: fs::DirEntry| {
         fs::read_to_string(thread.path().join("stat")).is_ok_and(|stat| stat.contains(") S "))
     };
-    wait_until(|| fs::read_dir(&threads).unwrap().flatten().all(is_asleep));
+    wait_until(LIMIT, || {
+        fs::read_dir(&threads).unwrap().flatten().all(is_asleep)
+    });
 }
 
 #[cfg(unix)]
@@ -491,6 +461,6 @@ fn a_process_sleeps_while_it_waits_for_another() {
 fn an_interrupt_of_any_process_is_no_success() {
     let project = grid(1000, "");
     let [first, _second, third] = running(&project, "");
-    third.signal("TERM");
+    third.0.signal("TERM");
     first.expect(130, "\"complete\":false");
 }

@@ -4,8 +4,8 @@
 
 use std::fs;
 use std::io::Write;
-use std::process::{Command, Stdio};
 
+use mpcal_test_support::{mpcal_build, CommandExt};
 use serde_json::{json, Value};
 
 const MODEL: &str = r#"---- MODULE M ----
@@ -112,14 +112,8 @@ impl Project {
     }
 
     fn run(&self, arguments: &str) -> Outcome {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal-build"));
-        let output = command
-            .args(arguments.split(' '))
-            .current_dir(self.0.path())
-            .output()
-            .unwrap();
-        let text =
-            String::from_utf8_lossy(&[&output.stdout[..], &output.stderr].concat()).into_owned();
+        let output = mpcal_build(arguments).run_in(self.0.path());
+        let text = mpcal_test_support::text(&output);
         Outcome {
             code: output.status.code().unwrap(),
             stdout: output.stdout,
@@ -497,24 +491,11 @@ fn the_language_server_exits_with_1_without_shutdown() {
         (&[&initialize, &exit], 1),
         (&[&initialize], 1),
     ] {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal-build"));
-        let mut server = command
-            .arg("lsp")
-            .stdin(Stdio::piped())
-            .stdout(Stdio::null())
-            .stderr(Stdio::null())
-            .spawn()
-            .unwrap();
         let frames: String = messages
             .iter()
             .map(|m| format!("Content-Length: {}\r\n\r\n{m}", m.to_string().len()))
             .collect();
-        server
-            .stdin
-            .take()
-            .unwrap()
-            .write_all(frames.as_bytes())
-            .unwrap();
-        assert_eq!(server.wait().unwrap().code(), Some(code), "{messages:?}");
+        let output = mpcal_build("lsp").run_with_input(&frames);
+        assert_eq!(output.status.code(), Some(code), "{messages:?}");
     }
 }

@@ -167,12 +167,8 @@ fn sigterm_shuts_a_server_down_cleanly() {
     let mut cluster = Cluster::start();
     cluster.client(&["put", "key", "value"]);
     for server in 0..3 {
-        cluster.signal(server, "-TERM");
-        let status = cluster.servers[server]
-            .take()
-            .expect("the process runs")
-            .wait()
-            .expect("the process can be waited for");
+        cluster.signal(server, "TERM");
+        let status = cluster.servers.node(server).wait().unwrap();
         assert!(status.success(), "{status}");
     }
     // No server is running at this point.
@@ -338,12 +334,9 @@ fn a_server_keeps_its_data_private_and_reports_a_torn_log() {
 fn metrics_count_committed_steps() {
     let mut cluster = Cluster::stopped();
     let address = format!("127.0.0.1:{}", free_port());
-    let server = cluster
-        .server(0)
-        .args(["--metrics", &address])
-        .stderr(Stdio::null())
-        .spawn();
-    cluster.servers[0] = Some(server.expect("the process starts"));
+    let mut server = cluster.server(0);
+    server.args(["--metrics", &address]).stderr(Stdio::null());
+    cluster.servers.start(0, &mut server);
     // With server 3 down, every quorum includes server 1, which exports the metrics.
     cluster.run(1);
     assert_eq!(cluster.json(&["put", "key", "value"])["version"], 1);

@@ -4,13 +4,13 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
+use mpcal_test_support::CommandExt;
 use serde_json::Value;
 
 use crate::states::States;
 use crate::twice::{outcome, Verdict};
-use crate::{text, Tools};
+use crate::{mpcal_build, text, Tools};
 
 /// The options with which `verify` is run: one thread, two threads, and a memory limit so low that the frontier and the
 /// visited set spill to disk at once.
@@ -25,8 +25,6 @@ const VERIFY_OPTIONS: [&[&str]; 3] = [
 pub struct Checkers<'c> {
     /// The TLA+ tools.
     pub tools: &'c Tools,
-    /// The path of the `mpcal-build` executable.
-    pub command: &'c str,
     /// TLC's time limit, in seconds.
     pub seconds: u32,
 }
@@ -93,17 +91,8 @@ impl Checkers<'_> {
         config: &str,
         extra_arguments: &[&str],
     ) -> Result<Value, String> {
-        let mut command = Command::new(self.command);
-        command
-            .args([
-                "verify",
-                "--message-format",
-                "json",
-                "--allow-deadlock",
-                "--config",
-                config,
-            ])
-            .args(extra_arguments);
+        let mut command = mpcal_build("verify --message-format json --allow-deadlock --config");
+        command.arg(config).args(extra_arguments);
         for library in std::env::var_os("TLA_LIBRARY")
             .iter()
             .flat_map(std::env::split_paths)
@@ -113,8 +102,7 @@ impl Checkers<'_> {
         let output = command
             .arg(model)
             .current_dir(model.with_file_name(""))
-            .output()
-            .expect("the command runs");
+            .run();
         serde_json::from_slice(&output.stdout).map_err(|_| {
             let printed = text(&output);
             let mut problems = printed

@@ -49,7 +49,7 @@ impl InputKind {
 
     /// Returns the number of inputs to check in one run of TLC or rustc.
     #[must_use]
-    pub fn batch_size(self) -> u64 {
+    pub fn batch_size(self) -> usize {
         match self {
             Self::Expressions => 1000,
             Self::Compiled => 100,

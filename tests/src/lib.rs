@@ -26,8 +26,11 @@ pub mod world;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::process::Command;
 use std::time::{Duration, Instant};
+
+pub use mpcal_test_support::text;
+use mpcal_test_support::{command, executable, java, CommandExt};
 
 use answers::TlcCacheEntry;
 use states::States;
@@ -36,6 +39,18 @@ use states::States;
 #[must_use]
 pub fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
+}
+
+/// Returns the path of this package's build of `mpcal-build`, which `cargo test -p mpcal-tests` keeps current.
+#[must_use]
+pub fn mpcal_build_path() -> PathBuf {
+    executable("mpcal")
+}
+
+/// Returns a command that runs `mpcal-build` with the whitespace-separated `arguments`.
+#[must_use]
+pub fn mpcal_build(arguments: &str) -> Command {
+    command(mpcal_build_path(), arguments)
 }
 
 /// Returns the directory of an example as release 0.1.1 had it. Its model defines its own mapping macros.
@@ -320,7 +335,6 @@ impl Tools {
         directory: &Path,
         arguments: &[&str],
     ) -> (Option<i32>, String) {
-        // SANY unpacks the standard modules into the temporary directory, so concurrent runs each need their own.
         let temporary = tempfile::tempdir().expect("a directory can be made");
         if let Some(at) = arguments.iter().position(|argument| *argument == "-config") {
             remove_check_deadlock(&directory.join(arguments[at + 1]));
@@ -337,28 +351,17 @@ impl Tools {
         let [stdout, stderr] = logs
             .each_ref()
             .map(|log| fs::File::create(log).expect("a file can be written"));
-        let mut java = Command::new("java")
-            .arg(format!("-Djava.io.tmpdir={}", temporary.path().display()))
+        let mut java = java(&self.jar, temporary.path())
             .args(library().map(|path| format!("-DTLA-Library={path}")))
             .args(&self.classes)
             .args(speed)
-            .arg("-cp")
-            .arg(&self.jar)
             .args(arguments)
             .args(states.iter().flatten())
             .current_dir(directory)
             .stdout(stdout)
             .stderr(stderr)
-            .spawn()
-            .expect("java runs");
-        let start = Instant::now();
-        while start.elapsed() < limit && java.try_wait().expect("java is a child").is_none() {
-            std::thread::sleep(Duration::from_millis(10));
-        }
-        let status = java
-            .kill()
-            .and_then(|()| java.wait())
-            .expect("java can be stopped");
+            .start();
+        let status = java.wait_within(limit).unwrap_or_else(|| java.stop());
         let read = |log: PathBuf| {
             String::from_utf8_lossy(&fs::read(log).expect("the file was written")).into_owned()
         };
@@ -722,17 +725,8 @@ fn class_archive(jar: &Path) -> Option<PathBuf> {
         fs::write(directory.path().join("M.cfg"), "").ok()?;
         let made = directory.path().join("made");
         let option = format!("-XX:ArchiveClassesAtExit={}", made.display());
-        let arguments = [
-            "-XX:+UseParallelGC",
-            &option,
-            "-cp",
-            &jar.display().to_string(),
-            "tlc2.TLC",
-            "M",
-        ]
-        .map(str::to_owned);
-        Command::new("java")
-            .args(arguments)
+        java(jar, directory.path())
+            .args(["-XX:+UseParallelGC", &option, "tlc2.TLC", "M"])
             .current_dir(directory.path())
             .output()
             .ok()?;
@@ -754,16 +748,6 @@ pub struct StateSummary {
 /// Returns `TLA_LIBRARY`: the directories in which TLC looks for modules, besides the model's own directory.
 fn library() -> Option<String> {
     std::env::var("TLA_LIBRARY").ok()
-}
-
-/// Returns a process's standard output followed by its standard error.
-#[must_use]
-pub fn text(output: &Output) -> String {
-    format!(
-        "{}{}",
-        String::from_utf8_lossy(&output.stdout),
-        String::from_utf8_lossy(&output.stderr)
-    )
 }
 
 /// Parses the number of generated states, the number of distinct states and the search depth from TLC's output.

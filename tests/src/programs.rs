@@ -1,10 +1,8 @@
 //! Support for building the examples and running them as child processes.
 
 use std::collections::BTreeMap;
-use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
-use std::sync::atomic::{AtomicU16, Ordering};
 use std::sync::OnceLock;
 
 use serde_json::Value;
@@ -154,13 +152,5 @@ pub fn run(example: &str, arguments: &str) -> Output {
 /// If no such range is free.
 #[must_use]
 pub fn base_port() -> u16 {
-    const NEEDED: u16 = 16;
-    static NEXT: AtomicU16 = AtomicU16::new(0);
-    let own = u16::try_from(std::process::id() % 1000).expect("the remainder is below 1000");
-    let free = |port: &u16| {
-        (*port..port + NEEDED).all(|port| TcpListener::bind(("127.0.0.1", port)).is_ok())
-    };
-    let tries =
-        (0..1000).map(|_| 10_000 + (own + NEXT.fetch_add(1, Ordering::Relaxed)) % 1000 * NEEDED);
-    tries.into_iter().find(free).expect("some ports are free")
+    mpcal_test_support::free_ports(16)
 }

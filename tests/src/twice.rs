@@ -6,10 +6,11 @@
 use std::fmt;
 use std::fs;
 use std::path::Path;
-use std::process::Command;
+
+use mpcal_test_support::CommandExt;
 
 use crate::states::States;
-use crate::{text, Tools};
+use crate::{mpcal_build, text, Tools};
 
 /// The result of comparing two translations, or two model checkers.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -71,8 +72,6 @@ fn error_summary(output: &str) -> String {
 pub struct TranslationComparison<'t> {
     /// The TLA+ tools.
     pub tools: &'t Tools,
-    /// The path of the `mpcal-build` executable.
-    pub command: &'t str,
     /// The directory that contains `original` and `ours`.
     pub directory: &'t Path,
     /// The name of the module that contains the algorithm.
@@ -98,16 +97,15 @@ impl TranslationComparison<'_> {
         if let Err(message) = self.tools.try_translate(&original, &file) {
             return Verdict::NotPlain(message);
         }
-        let mut command = Command::new(self.command);
-        command.args(["pluscal", &file]).current_dir(&ours);
+        let mut command = mpcal_build("pluscal");
+        command.arg(&file).current_dir(&ours);
         for directory in std::env::var_os("TLA_LIBRARY")
             .iter()
             .flat_map(std::env::split_paths)
         {
             command.arg("--include").arg(directory);
         }
-        let output = command.output();
-        let output = output.expect("the command runs");
+        let output = command.run();
         if !output.status.success() {
             // `pcal.trans` ignores most of the surrounding module, so ask SANY whether the original is valid at all.
             return match self.tools.try_parse(&original, &file) {

@@ -2,9 +2,10 @@
 //! stack.
 
 use std::fs;
-use std::process::Command;
 use std::time::{Duration, Instant};
 
+use mpcal_test_support::CommandExt;
+use mpcal_tests::mpcal_build;
 use mpcal_tests::tier::scale;
 
 fn module(body: &str) -> String {
@@ -20,12 +21,10 @@ fn time(arguments: &[&str], body: &str) -> Duration {
     fs::write(directory.path().join("long.tla"), module(body)).expect("a file can be written");
     let run = |_| {
         let start = Instant::now();
-        let output = Command::new(env!("CARGO_BIN_EXE_mpcal"))
+        let output = mpcal_build("")
             .args(arguments)
             .arg("long.tla")
-            .current_dir(directory.path())
-            .output()
-            .expect("the command runs");
+            .run_in(directory.path());
         let stderr = String::from_utf8_lossy(&output.stderr);
         assert!(
             output.status.success(),

@@ -2,13 +2,14 @@
 
 use std::fmt::Write;
 use std::fs::{self, File};
-use std::net::TcpListener;
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use anyhow::{bail, ensure, Context, Result};
+use mpcal_test_support::free_address;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -50,11 +51,9 @@ pub(crate) struct Cluster {
     system: System,
     /// The raftkv binary, which is also the client.
     program: PathBuf,
-    servers: Vec<Child>,
+    servers: mpcal_test_support::Cluster,
     /// The client address of each server.
     endpoints: Vec<String>,
-    /// The directory that holds the servers' data, logs and configuration.
-    directory: PathBuf,
 }
 
 /// The fields of the output of `raftkv bench --json` that the comparison uses.
@@ -86,55 +85,39 @@ impl System {
     }
 }
 
-impl Drop for Cluster {
-    fn drop(&mut self) {
-        for server in &mut self.servers {
-            let _ = server.kill();
-            let _ = server.wait();
-        }
-        let _ = fs::remove_dir_all(&self.directory);
-    }
-}
-
 impl Cluster {
     /// Starts the servers with empty data directories, and waits until the cluster answers a request. `program`
     /// is the raftkv binary.
     pub(crate) fn start(system: System, program: &Path) -> Result<Self> {
         // Use `target`, so that both systems write to the same disk. The temporary directory may be on another device.
-        let directory = root().join("target/compare-etcd").join(system.name());
-        let _ = fs::remove_dir_all(&directory);
-        fs::create_dir_all(&directory)?;
-        let addresses = free_addresses(3 * SERVERS)?;
-        let (peers, clients) = addresses.split_at(SERVERS);
-        let (as_etcd, own) = clients.split_at(SERVERS);
+        let mut servers =
+            mpcal_test_support::Cluster::below(root().join("target/compare-etcd"), SERVERS);
+        let directory = servers.path("");
+        let peers = &servers.addresses;
+        let as_etcd = &[(); SERVERS].map(|()| free_address());
+        let native = &[(); SERVERS].map(|()| free_address());
         let commands = match system {
             System::Etcd => etcd(&directory, peers, as_etcd),
             System::RaftkvAsEtcd | System::Raftkv => {
-                raftkv(program, &directory, peers, own, as_etcd)?
+                raftkv(program, &directory, peers, native, as_etcd)?
             }
         };
-        let endpoints = if system == System::Raftkv {
-            own
-        } else {
-            as_etcd
+
+        for (node, mut command) in commands.into_iter().enumerate() {
+            let log = File::create(servers.path(&format!("{}.log", node + 1)))?;
+            servers.start(node, command.stdout(log.try_clone()?).stderr(log));
         }
-        .to_vec();
-        let mut cluster = Self {
+
+        let endpoints = match system {
+            System::Etcd | System::RaftkvAsEtcd => as_etcd,
+            System::Raftkv => native,
+        };
+        let cluster = Self {
             system,
             program: program.to_owned(),
-            servers: Vec::new(),
-            endpoints,
-            directory,
+            servers,
+            endpoints: endpoints.iter().map(ToString::to_string).collect(),
         };
-        for (number, mut command) in (1..).zip(commands) {
-            let log = File::create(cluster.directory.join(format!("{number}.log")))?;
-            command.stdout(log.try_clone()?).stderr(log);
-            let program = command.get_program().to_owned();
-            let server = command
-                .spawn()
-                .with_context(|| format!("cannot run {}", program.display()))?;
-            cluster.servers.push(server);
-        }
         let started = Instant::now();
         while let Err(error) = cluster.bench(Placement::Spread, "--clients 1 --commands 1 --keys 1")
         {
@@ -150,17 +133,12 @@ impl Cluster {
 
     /// Stops the servers with `SIGTERM`, and waits until they have exited.
     pub(crate) fn shut_down(mut self) -> Result<()> {
-        for (number, server) in (1..).zip(&mut self.servers) {
-            // Use the shell's built-in, because some systems have no `kill` binary.
-            command("sh", "-c")
-                .arg(format!("kill {}", server.id()))
-                .status()?;
-            let started = Instant::now();
-            while server.try_wait()?.is_none() && started.elapsed() < SHUTDOWN_TIMEOUT {
-                sleep(Duration::from_millis(20));
-            }
-            if !server.try_wait()?.is_some_and(|status| status.success()) {
-                let log = fs::read_to_string(self.directory.join(format!("{number}.log")))?;
+        for number in 1..=SERVERS {
+            let server = self.servers.node(number - 1);
+            server.signal("TERM");
+            let status = server.wait_within(SHUTDOWN_TIMEOUT);
+            if !status.is_some_and(|status| status.success()) {
+                let log = fs::read_to_string(self.servers.path(&format!("{number}.log")))?;
                 bail!("server {number} did not shut down cleanly within {SHUTDOWN_TIMEOUT:?}; its log is:\n{log}");
             }
         }
@@ -186,16 +164,14 @@ impl Cluster {
 
     /// Returns the CPU time that the servers have used so far, in microseconds.
     pub(crate) fn cpu_time(&self) -> Result<f64> {
-        self.servers
-            .iter()
-            .map(|server| cpu_time(server.id()))
-            .sum()
+        let servers = self.servers.nodes.iter().flatten();
+        servers.map(|server| cpu_time(server.id())).sum()
     }
 
     /// Returns the mean resident memory of the servers, in MiB.
     pub(crate) fn memory(&self) -> Result<f64> {
         let mut total = 0.0;
-        for server in &self.servers {
+        for server in self.servers.nodes.iter().flatten() {
             let status = fs::read_to_string(format!("/proc/{}/status", server.id()))
                 .context("measuring memory requires Linux's /proc")?;
             let resident = status
@@ -219,7 +195,7 @@ impl Cluster {
             .stderr(Stdio::piped())
             .spawn()?;
         sleep(KILL_DELAY);
-        self.servers[leader].kill()?;
+        self.servers.node(leader).kill()?;
         Ok(report(&client.wait_with_output()?)?.longest_pause)
     }
 
@@ -270,24 +246,13 @@ fn report(output: &std::process::Output) -> Result<Report> {
     serde_json::from_slice(&output.stdout).context("cannot parse the report of `raftkv bench`")
 }
 
-/// Returns `count` loopback addresses whose ports are currently free.
-fn free_addresses(count: usize) -> Result<Vec<String>> {
-    let listeners = (0..count)
-        .map(|_| TcpListener::bind("127.0.0.1:0"))
-        .collect::<Result<Vec<_>, _>>()?;
-    listeners
-        .iter()
-        .map(|listener| Ok(listener.local_addr()?.to_string()))
-        .collect()
-}
-
-fn etcd(directory: &Path, peers: &[String], clients: &[String]) -> Vec<Command> {
+fn etcd(directory: &Path, peers: &[SocketAddr], clients: &[SocketAddr]) -> Vec<Command> {
     let members = peers
         .iter()
         .enumerate()
         .map(|(at, peer)| format!("server-{at}=http://{peer}"));
     let members = members.collect::<Vec<_>>().join(",");
-    let member = |(at, (peer, client)): (usize, (&String, &String))| {
+    let member = |(at, (peer, client)): (usize, (&SocketAddr, &SocketAddr))| {
         let mut etcd = command(
             "etcd",
             &format!(
@@ -306,9 +271,9 @@ fn etcd(directory: &Path, peers: &[String], clients: &[String]) -> Vec<Command> 
 fn raftkv(
     program: &Path,
     directory: &Path,
-    peers: &[String],
-    clients: &[String],
-    etcd: &[String],
+    peers: &[SocketAddr],
+    clients: &[SocketAddr],
+    etcd: &[SocketAddr],
 ) -> Result<Vec<Command>> {
     let mut document = "data = \"data\"\n".to_owned();
     for ((peer, client), etcd) in peers.iter().zip(clients).zip(etcd) {

@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 use std::{env, fs, thread};
 
 use anyhow::{ensure, Context, Result};
+use mpcal_test_support::java;
 use serde::Deserialize;
 
 use crate::repository::{cargo, command, copy_libraries, entries, peak_bytes, root, run};
@@ -260,11 +261,10 @@ fn tlc(compiler: &Path, model: &Path, seconds: u32) -> Result<Run> {
         "cannot translate {}",
         model.display()
     );
-    let mut java = command(
-        "java",
-        &format!("-XX:+UseParallelGC -Dtlc2.TLC.stopAfter={seconds} -cp"),
-    );
-    java.arg(tools::jar()?)
+    let mut java = java(tools::jar()?, &std::env::temp_dir());
+    java.current_dir(root())
+        .arg("-XX:+UseParallelGC")
+        .arg(format!("-Dtlc2.TLC.stopAfter={seconds}"))
         .args(["tlc2.TLC", "-deadlock", "-cleanup", "-workers", "2"])
         .arg(model);
     let mut child = java

@@ -2,106 +2,79 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::io::{BufRead, BufReader, Write};
-use std::net::TcpListener;
-use std::process::{Child, Command, Stdio};
+use std::io::{BufRead, Write};
+use std::process::Stdio;
 use std::sync::mpsc::{channel, Receiver, Sender};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use tempfile::TempDir;
+use mpcal_test_support::{command, forward_lines, Cluster};
 
 /// The shortest time for which a coordinator stays down, which is several election timeouts.
 const OUTAGE: Duration = Duration::from_secs(2);
 
-/// A process that is killed when it is dropped.
-struct Node(Child);
-
-impl Drop for Node {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
-
-struct Cluster {
+/// The scheduler's nodes, and the jobs that they have reported.
+struct Jobs {
     /// Three coordinators, followed by the workers.
-    nodes: Vec<Node>,
-    addresses: Vec<String>,
-    directory: TempDir,
+    cluster: Cluster,
     output: (Sender<String>, Receiver<String>),
     /// The ids of jobs, each with the number of its request.
     accepted: BTreeSet<(u64, u64)>,
     executed: BTreeSet<(u64, u64)>,
 }
 
-impl Cluster {
+impl Jobs {
     fn start() -> Self {
-        // These ports are below the ephemeral range, so no connection takes one while its node is down.
-        let first = 3000 + std::process::id() % 900;
-        let addresses = (first..4000).map(|port| format!("127.0.0.1:{port}"));
-        let addresses: Vec<_> = addresses
-            .filter(|own| TcpListener::bind(own).is_ok())
-            .take(3)
-            .collect();
-
+        let cluster = Cluster::new(5);
         let mut file = include_str!("../cluster.toml").to_owned();
-        for (port, address) in (7001..).zip(&addresses) {
-            file = file.replace(&format!("127.0.0.1:{port}"), address);
+        for (port, address) in (7001..=7003).zip(&cluster.addresses) {
+            file = file.replace(&format!("127.0.0.1:{port}"), &address.to_string());
         }
-        let directory = tempfile::tempdir().unwrap();
-        fs::write(directory.path().join("cluster.toml"), file).unwrap();
+        fs::write(cluster.path("cluster.toml"), file).unwrap();
 
-        let mut cluster = Self {
-            nodes: Vec::new(),
-            addresses,
-            directory,
+        let mut jobs = Self {
+            cluster,
             output: channel(),
             accepted: BTreeSet::new(),
             executed: BTreeSet::new(),
         };
-        cluster.nodes = (0..5).map(|slot| cluster.spawn(slot, 10 + slot)).collect();
-        cluster
+        (0..5).for_each(|slot| jobs.spawn(slot, 10 + slot));
+        jobs
     }
 
-    fn spawn(&self, slot: usize, worker_id: usize) -> Node {
+    fn spawn(&mut self, slot: usize, worker_id: usize) {
+        let coordinator = self.cluster.addresses[worker_id % 3];
         let arguments = match slot {
             0..3 => format!("--cluster cluster.toml --node c{}", slot + 1),
-            _ => format!("--join {} --id {worker_id}", self.addresses[worker_id % 3]),
+            _ => format!("--join {coordinator} --id {worker_id}"),
         };
-        let mut child = Command::new(env!("CARGO_BIN_EXE_scheduler"))
-            .args(arguments.split(' '))
-            .current_dir(&self.directory)
+        let mut node = command(env!("CARGO_BIN_EXE_scheduler"), &arguments);
+        node.current_dir(self.cluster.path(""))
             .env("RUST_LOG", "error")
             .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .spawn()
-            .unwrap();
+            .stdout(Stdio::piped());
 
-        let lines = BufReader::new(child.stdout.take().unwrap()).lines();
-        let sender = self.output.0.clone();
-        thread::spawn(move || {
-            lines
-                .map_while(Result::ok)
-                .try_for_each(|line| sender.send(line))
-        });
-        Node(child)
+        let process = self.cluster.start(slot, &mut node);
+        forward_lines(process.stdout.take().unwrap(), self.output.0.clone());
+    }
+
+    fn kill(&mut self, slot: usize) {
+        let status = self.cluster.node(slot).try_wait().unwrap();
+        assert_eq!(status, None, "node {slot} has failed");
+        self.cluster.kill(slot);
     }
 
     fn submit(&mut self, coordinator: usize, number: u64) {
-        let input = self.nodes[coordinator].0.stdin.as_mut().unwrap();
+        let input = self.cluster.node(coordinator).stdin.as_mut().unwrap();
         writeln!(input, r#"{{"payload": "{number}", "requestId": {number}}}"#).unwrap();
     }
 
     /// Keeps the coordinator in `slot` down while the others accept and run jobs, numbered from `first`.
     fn run_jobs_without(&mut self, slot: usize, first: u64) {
-        let victim = &mut self.nodes[slot].0;
-        assert_eq!(victim.try_wait().unwrap(), None, "node {slot} has failed");
-        victim.kill().unwrap();
-        victim.wait().unwrap();
+        self.kill(slot);
 
         // This worker joins through the next coordinator.
-        self.nodes[3] = self.spawn(3, 3001 + slot);
+        self.spawn(3, 3001 + slot);
 
         let start = Instant::now();
         let mut number = first;
@@ -112,7 +85,7 @@ impl Cluster {
         }
 
         // The coordinator can answer only after it has caught up.
-        self.nodes[slot] = self.spawn(slot, 0);
+        self.spawn(slot, 0);
         self.run_job(slot, number);
     }
 
@@ -155,40 +128,35 @@ fn no_accepted_job_is_lost() {
     } else {
         10
     };
-    let mut cluster = Cluster::start();
+    let mut jobs = Jobs::start();
 
     for round in 0..kill_count {
         // The kill follows the round's first acknowledgement, while its other jobs are in flight.
         let first = 1 + 6 * round as u64;
         for number in first..first + 6 {
-            cluster.submit(fastrand::usize(..3), number);
+            jobs.submit(fastrand::usize(..3), number);
         }
-        cluster.wait_until(|own| own.accepted.iter().any(|(_, number)| *number >= first));
+        jobs.wait_until(|own| own.accepted.iter().any(|(_, number)| *number >= first));
         thread::sleep(Duration::from_millis(fastrand::u64(..20)));
 
         let slot = fastrand::usize(..5);
-        let mut victim = cluster.nodes.remove(slot);
-        assert_eq!(victim.0.try_wait().unwrap(), None, "node {slot} has failed");
-        drop(victim);
-        cluster
-            .nodes
-            .insert(slot, cluster.spawn(slot, 1000 + round));
+        jobs.kill(slot);
+        jobs.spawn(slot, 1000 + round);
 
-        let before = cluster.executed.len();
-        cluster
-            .wait_until(|own| own.executed.len() > before || own.accepted.is_subset(&own.executed));
+        let before = jobs.executed.len();
+        jobs.wait_until(|own| own.executed.len() > before || own.accepted.is_subset(&own.executed));
     }
 
     // One of these outages hits the leader, unless an election intervenes.
     for slot in 0..3 {
-        cluster.run_jobs_without(slot, 10_000 * (1 + slot as u64));
+        jobs.run_jobs_without(slot, 10_000 * (1 + slot as u64));
     }
 
-    cluster.wait_until(|own| own.accepted.is_subset(&own.executed));
-    let ids: BTreeSet<_> = cluster.executed.iter().map(|(job, _)| job).collect();
-    assert_eq!(ids.len(), cluster.executed.len(), "two jobs have one id");
+    jobs.wait_until(|own| own.accepted.is_subset(&own.executed));
+    let ids: BTreeSet<_> = jobs.executed.iter().map(|(job, _)| job).collect();
+    assert_eq!(ids.len(), jobs.executed.len(), "two jobs have one id");
     println!(
         "{} jobs were accepted and ran, through {kill_count} kills and three outages",
-        cluster.accepted.len()
+        jobs.accepted.len()
     );
 }

@@ -1,13 +1,14 @@
 //! Tests of `mpcal-build run`, with shell scripts in place of the node program and of cargo.
 
 use std::fs;
-use std::io::{self, BufRead, BufReader, Write};
+use std::io::{self, BufRead};
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::Stdio;
 use std::sync::mpsc::{self, Receiver};
-use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use mpcal_test_support::{forward_lines, mpcal_build, wait_until, CommandExt, Process};
 
 const NODE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cluster/node.sh");
 const MODEL: &str = include_str!("../../src/cli/init/counter.tla");
@@ -15,7 +16,7 @@ const TIME_LIMIT: Duration = Duration::from_secs(30);
 
 /// A running `mpcal-build run`, with its two output streams merged.
 struct Session {
-    child: Child,
+    child: Process,
     lines: Receiver<String>,
     seen: String,
 }
@@ -24,27 +25,18 @@ impl Session {
     /// Starts the command in `directory`. `NODE` in `arguments` stands for the stand-in program.
     fn start(directory: &Path, arguments: &str) -> Self {
         let (reader, writer) = io::pipe().unwrap();
-        let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal-build"));
-        command
-            .arg("run")
+        let child = mpcal_build("run")
             .args(arguments.split(' ').map(|word| word.replace("NODE", NODE)))
-            .current_dir(directory);
-        command
+            .current_dir(directory)
             .env("TMPDIR", directory)
             .env("CARGO", directory.join("cargo"))
-            .env("CARGO_TARGET_DIR", directory);
-        let child = command
+            .env("CARGO_TARGET_DIR", directory)
             .stdin(Stdio::piped())
             .stdout(writer.try_clone().unwrap())
             .stderr(writer)
-            .spawn()
-            .unwrap();
+            .start();
         let (sender, lines) = mpsc::channel();
-        thread::spawn(move || {
-            BufReader::new(reader)
-                .lines()
-                .try_for_each(|line| sender.send(line.unwrap()))
-        });
+        forward_lines(reader, sender);
         Self {
             child,
             lines,
@@ -53,7 +45,7 @@ impl Session {
     }
 
     fn input(&mut self, lines: &str) -> &mut Self {
-        writeln!(self.child.stdin.as_mut().unwrap(), "{lines}").unwrap();
+        self.child.send(lines).unwrap();
         self
     }
 
@@ -69,45 +61,15 @@ impl Session {
         panic!("expected {part:?} after:\n{}", self.seen);
     }
 
-    fn signal(&self, name: &str) {
-        let script = format!("kill -s {name} {}", self.child.id());
-        assert!(Command::new("sh")
-            .args(["-c", &script])
-            .status()
-            .unwrap()
-            .success());
-    }
-
     /// Waits for the command to end by itself with `code`, and returns all its output.
     #[track_caller]
     fn ends_with(&mut self, code: i32) -> String {
         while let Ok(line) = self.lines.recv_timeout(TIME_LIMIT) {
             self.seen += &format!("{line}\n");
         }
-        wait_until(|| self.child.try_wait().unwrap().is_some());
-        assert_eq!(
-            self.child.wait().unwrap().code(),
-            Some(code),
-            "{}",
-            self.seen
-        );
+        let status = self.child.wait_within(TIME_LIMIT).expect(&self.seen);
+        assert_eq!(status.code(), Some(code), "{}", self.seen);
         self.seen.clone()
-    }
-}
-
-impl Drop for Session {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
-}
-
-#[track_caller]
-fn wait_until(mut condition: impl FnMut() -> bool) {
-    let start = Instant::now();
-    while !condition() {
-        assert!(start.elapsed() < TIME_LIMIT, "the time limit has expired");
-        thread::sleep(Duration::from_millis(10));
     }
 }
 
@@ -174,7 +136,7 @@ fn the_cluster_outlives_its_input_and_drains_on_a_signal() {
         let mut run = Session::start(directory.path(), "--program NODE");
         drop(run.input("send a 1").child.stdin.take());
         run.expect("got 1");
-        run.signal(signal);
+        run.child.signal(signal);
         assert_eq!(run.ends_with(0).matches("| draining").count(), 2);
     }
 }
@@ -190,10 +152,10 @@ fn no_process_survives_the_supervisor() {
         let directory = directory(&[]);
         let mut run = Session::start(directory.path(), &format!("--program NODE --grace {grace}"));
         let ids = run.input("send a \"hang\"").expect("hanging ");
-        run.signal(signals[0]);
+        run.child.signal(signals[0]);
         if let Some(second) = signals.get(1) {
             run.expect("stopping all nodes");
-            run.signal(second);
+            run.child.signal(second);
         }
         if signals != ["KILL"] {
             assert!(run.ends_with(0).contains("a was killed"));
@@ -203,7 +165,7 @@ fn no_process_survives_the_supervisor() {
             fs::read_to_string(format!("/proc/{id}/stat"))
                 .map_or(true, |stat| stat.contains(") Z "))
         };
-        wait_until(|| ids.split(' ').all(has_ended));
+        wait_until(TIME_LIMIT, || ids.split(' ').all(has_ended));
     }
 }
 

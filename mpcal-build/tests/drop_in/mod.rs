@@ -5,7 +5,8 @@ mod editor;
 mod outputs;
 
 use std::fs;
-use std::process::Command;
+
+use mpcal_test_support::{java, mpcal_build, CommandExt};
 
 use crate::project::Project;
 
@@ -25,16 +26,13 @@ pub fn run_tlc(project: &Project, arguments: &str) -> (Option<i32>, String) {
         .split(' ')
         .partition(|flag| flag.starts_with("-D"));
 
-    let mut java = Command::new("java");
-    java.args(["-XX:TieredStopAtLevel=1", "-Xmx300m", "-cp"])
-        .arg(std::env::join_paths(jars).unwrap())
-        .args(properties);
-    let output = java
+    let scratch = tempfile::tempdir().unwrap();
+    let output = java(std::env::join_paths(jars).unwrap(), scratch.path())
+        .args(["-XX:TieredStopAtLevel=1", "-Xmx300m"])
+        .args(properties)
         .args(["tlc2.TLC", "-noTE"])
         .args(flags)
-        .current_dir(project.path(""))
-        .output()
-        .unwrap();
+        .run_in(project.path(""));
     (
         output.status.code(),
         String::from_utf8_lossy(&output.stdout).into_owned(),
@@ -281,9 +279,8 @@ fn no_option_that_changes_a_result_is_ignored() {
     }
     project.expect("as-tlc -maxSetSize 5 T", 0, "-maxSetSize has no effect");
 
-    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal-build"));
+    let mut command = mpcal_build("as-tlc");
     command
-        .arg("as-tlc")
         .arg(project.path("T"))
         .env("JAVA_TOOL_OPTIONS", format!("-Xmx1g '{STACK}'"));
     assert!(String::from_utf8_lossy(&command.output().unwrap().stdout).contains("StateDeque"));

@@ -2,6 +2,8 @@
 
 use std::fs;
 
+use mpcal_test_support::{mpcal_build, CommandExt};
+
 use crate::project::Project;
 
 const MODULE: &str = r#"---- MODULE M ----
@@ -94,13 +96,7 @@ fn a_failed_write_is_not_a_success() {
             .write(true)
             .open("/dev/full")
             .unwrap();
-        let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_mpcal-build"));
-        let output = command
-            .args(arguments.split(' '))
-            .current_dir(project.path(""))
-            .stdout(full)
-            .output()
-            .unwrap();
+        let output = mpcal_build(arguments).stdout(full).run_in(project.path(""));
         assert_eq!(output.status.code(), Some(code), "{arguments}");
     }
 }

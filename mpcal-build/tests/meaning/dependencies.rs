@@ -3,6 +3,8 @@
 use std::fs;
 use std::process::Command;
 
+use mpcal_test_support::{mpcal_build, CommandExt, OutputExt};
+
 use super::module;
 use crate::project::Project;
 
@@ -90,18 +92,10 @@ fn project(tables: &str) -> Project {
 
 #[track_caller]
 fn assert_fails(project: &Project, part: &str) {
-    let output = Command::new(env!("CARGO_BIN_EXE_mpcal-build"))
-        .args(["verify", "M.tla"])
-        .current_dir(project.path(""))
+    mpcal_build("verify M.tla")
         .env("CARGO_HOME", project.path("home"))
-        .output()
-        .unwrap();
-
-    let report = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-    assert!(
-        output.status.code() == Some(1) && report.contains(part),
-        "{report}"
-    );
+        .run_in(project.path(""))
+        .assert_exit(1, part);
 }
 
 #[track_caller]

@@ -2,7 +2,9 @@
 
 use std::fs::{self, File};
 use std::path::PathBuf;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
+
+use mpcal_test_support::{mpcal_build, CommandExt, OutputExt};
 
 pub(crate) struct Project(tempfile::TempDir);
 
@@ -25,16 +27,10 @@ impl Project {
 
     /// Runs `mpcal-build`, and returns its exit code and its whole output.
     pub(crate) fn run(&self, arguments: &str) -> (Option<i32>, String) {
-        let output = Command::new(env!("CARGO_BIN_EXE_mpcal-build"))
-            .args(arguments.split(' '))
-            .current_dir(self.0.path())
+        mpcal_build(arguments)
             .stdin(File::open(self.path("stdin")).map_or(Stdio::null(), Stdio::from))
-            .output()
-            .unwrap();
-        (
-            output.status.code(),
-            String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned(),
-        )
+            .run_in(self.0.path())
+            .code_and_text()
     }
 
     /// Runs `mpcal-build`, asserts that it exits with `code` and that its output contains `part`, and returns the whole

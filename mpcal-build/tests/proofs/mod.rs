@@ -1,8 +1,8 @@
 //! Tests of the command `prove`: its exit codes, outputs and cache.
 
 use std::fs;
-use std::process::Command;
 
+use mpcal_test_support::{mpcal_build, CommandExt};
 use serde_json::Value as Json;
 
 use crate::project::Project;
@@ -33,13 +33,11 @@ fn json(project: &Project, flags: &str, code: i32) -> Json {
 #[test]
 fn a_missing_solver_names_its_package() {
     let project = project();
-    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal-build"));
-    command.arg("prove").arg(project.path("M.tla"));
-    let output = command
+    let output = mpcal_build("prove")
+        .arg(project.path("M.tla"))
         .env("MPCAL_Z3", "")
         .env("MPCAL_CVC5", "")
-        .output()
-        .unwrap();
+        .run();
 
     assert_eq!(output.status.code(), Some(2));
     assert!(String::from_utf8_lossy(&output.stderr).contains("pip install z3-solver"));

@@ -11,7 +11,7 @@ use std::{env, fs};
 use fastrand::Rng;
 use mpcal_prove::{Options, Verdict};
 
-use crate::campaign::{first_seed, Campaign};
+use crate::campaign::{campaign, first_seed};
 use crate::harness::root;
 use crate::oracle::{brief_options, Finding, Model};
 
@@ -199,7 +199,7 @@ fn models(directory: &Path) -> Vec<Model> {
 #[test]
 #[ignore = "needs z3: cargo xtask test"]
 fn refuted_mutants_get_counterexamples() {
-    let mut campaign = Campaign::new("mutants", 6, 300);
+    let mut campaign = campaign(6, 300);
     let mut rng = Rng::with_seed(first_seed());
     let cache = tempfile::tempdir().unwrap();
     let mut options = brief_options();
@@ -214,17 +214,20 @@ fn refuted_mutants_get_counterexamples() {
     let mut originals = directories.iter().flat_map(|directory| models(directory));
 
     let mut subjects = VecDeque::new();
-    while !campaign.is_over() {
+    let mutants = std::iter::from_fn(|| loop {
         let fresh = originals.find_map(|model| Subject::new(model, &options, &mut rng));
         let Some(mut subject) = fresh.or_else(|| subjects.pop_front()) else {
             println!("the specifications have no further mutant: add some with PROOF_CORPUS");
-            break;
+            return None;
         };
-        let Some((mutant, change)) = subject.next_mutant() else {
-            continue;
-        };
-        subjects.push_back(subject);
+        if let Some(mutant) = subject.next_mutant() {
+            subjects.push_back(subject);
+            return Some(mutant);
+        }
+    });
 
+    // All mutants derive from the first seed. The other seeds only count them.
+    for (_, (mutant, change)) in campaign.seeds().zip(mutants) {
         let report = mutant
             .prove(&options)
             .unwrap_or_else(|error| panic!("{change}: {error}"));
@@ -237,7 +240,8 @@ fn refuted_mutants_get_counterexamples() {
         }
     }
 
-    campaign.finish();
+    println!("mutants {campaign}");
+    assert!(campaign.total() > 0, "no case has run");
     assert!(
         campaign.count("replayed") * 100 >= campaign.total() * 95,
         "too few mutants get a counterexample"

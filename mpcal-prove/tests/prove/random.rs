@@ -8,7 +8,7 @@ mod grammar;
 use mpcal_prove::Verdict;
 
 use self::grammar::{Generator, PRELUDE, TYPES};
-use crate::campaign::{first_seed, Campaign};
+use crate::campaign::campaign;
 use crate::oracle::{brief_options, Finding, Model};
 
 /// The constants with which the checker runs.
@@ -87,9 +87,8 @@ fn generate(seed: u64) -> String {
 #[test]
 #[ignore = "needs z3: cargo xtask test"]
 fn no_model_is_both_proved_and_refuted() {
-    let mut campaign = Campaign::new("random models", 6, 1_000);
-    while !campaign.is_over() {
-        let seed = first_seed().wrapping_add(campaign.total());
+    let mut campaign = campaign(6, 1_000);
+    for seed in campaign.seeds() {
         let body = generate(seed);
         let models = INSTANCES.map(|constants| instance(&body, constants));
         let refuted = models.iter().find(|model| model.verify().is_violation());
@@ -100,18 +99,19 @@ fn no_model_is_both_proved_and_refuted() {
                 "a false proof with SEED={seed}: {:?}\n{model}",
                 model.verify()
             ),
-            (Some(_), verdict) => campaign.record(&format!("refuted by the checker, {verdict}")),
+            (Some(_), verdict) => campaign.record(format!("refuted by the checker, {verdict}")),
             (None, Verdict::Proved) if report.obligation_count == 0 => {
                 campaign.record("proved without a solver")
             }
-            (None, verdict) => campaign.record(&verdict.to_string()),
+            (None, verdict) => campaign.record(verdict.to_string()),
         }
         if report.verdict == Verdict::Unknown {
             println!("unknown with SEED={seed}: {}", report.summary);
         }
     }
 
-    campaign.finish();
+    println!("random models {campaign}");
+    assert!(campaign.total() > 0, "no case has run");
     assert!(
         campaign.count("proved") >= campaign.total() / 5,
         "too few models are proved"

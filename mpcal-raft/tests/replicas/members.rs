@@ -99,11 +99,7 @@ async fn moved_members_find_each_other_without_the_leader() {
 #[cfg(target_os = "linux")]
 #[tokio::test]
 async fn a_node_that_has_shut_down_releases_its_port_despite_its_handles() {
-    // No other test uses this loopback address, so the port stays free.
-    let address = std::net::TcpListener::bind("127.0.0.64:0")
-        .unwrap()
-        .local_addr()
-        .unwrap();
+    let address = mpcal_test_support::free_address();
     let data = tempfile::tempdir().unwrap();
 
     let mut handles = Vec::new();

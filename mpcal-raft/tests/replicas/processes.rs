@@ -1,11 +1,11 @@
 //! Nodes in separate processes, each configured with only an id, a directory and the addresses.
 
-use std::net::TcpListener;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::{env, fs};
 
 use mpcal_raft::{Config, Node, Replica};
+use mpcal_test_support::free_address;
 
 use crate::cluster::{append, length, Journal, LIMIT};
 
@@ -47,11 +47,7 @@ async fn nodes_in_separate_processes_survive_kills() {
         return tokio::time::sleep(LIMIT).await;
     }
 
-    // No other test uses these loopback addresses, so the ports stay free.
-    let ports = [65, 66, 67].map(|host| TcpListener::bind(format!("127.0.0.{host}:0")).unwrap());
-    let addresses = ports
-        .map(|port| port.local_addr().unwrap().to_string())
-        .join(",");
+    let addresses = [(); 3].map(|()| free_address().to_string()).join(",");
     let data = tempfile::tempdir().unwrap();
     let spawn = |id| Process::spawn(id, data.path(), &addresses);
 

@@ -1,6 +1,5 @@
 //! Tests of generated nodes that share a `ReplicatedLog`. The models are in `tests/models`.
 
-use std::net::TcpListener;
 use std::path::Path;
 use std::time::Duration;
 
@@ -181,7 +180,7 @@ fn a_lost_replica_is_replaced_with_the_state_of_a_donor() {
 
 /// Runs one replica on real files until it has read `count` notes.
 fn run_alone(data: &Path, count: i64) -> Result<Notes, BoxError> {
-    let port = TcpListener::bind("127.0.0.1:0")?.local_addr()?.port();
+    let port = mpcal_test_support::free_port();
     let cluster = layout(1, count, port)
         .data(data)
         .timer("tick", SECOND / 100);

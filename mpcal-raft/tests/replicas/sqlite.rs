@@ -6,13 +6,13 @@ mod notes;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::{self, Write};
-use std::net::TcpListener;
 use std::path::Path;
 use std::process::{self, Child, Command, Stdio};
 use std::time::{Duration, Instant};
 use std::{env, thread};
 
 use mpcal_raft::{Config, OnDisk, Replica};
+use mpcal_test_support::free_address;
 
 use self::notes::Notes;
 use crate::cluster::LIMIT;
@@ -112,11 +112,7 @@ async fn no_acknowledged_note_is_lost_or_doubled() {
         return write_until_killed(id.parse().unwrap(), &addresses).await;
     }
 
-    // No other test uses these loopback addresses, so the ports stay free.
-    let ports = [81, 82, 83].map(|host| TcpListener::bind(format!("127.0.0.{host}:0")).unwrap());
-    let addresses = ports
-        .map(|port| port.local_addr().unwrap().to_string())
-        .join(",");
+    let addresses = [(); 3].map(|()| free_address().to_string()).join(",");
     let data = tempfile::tempdir().unwrap();
     let data = data.path();
     let spawn = |position: usize| {

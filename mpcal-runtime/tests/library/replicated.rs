@@ -10,6 +10,7 @@ use mpcal_runtime::resource::{
 };
 use mpcal_runtime::wal::{Wal, WalConfig};
 use mpcal_runtime::{conformance, Abort, MappingMacro, Node};
+use mpcal_test_support::free_address;
 use tokio::net::TcpListener;
 use tokio::time::{sleep, timeout};
 
@@ -84,10 +85,7 @@ struct DurableCluster {
 
 impl DurableCluster {
     async fn start(directory: &Path) -> Self {
-        let listeners = [0; 3].map(|_| std::net::TcpListener::bind("127.0.0.1:0").unwrap());
-        let addresses = (0..)
-            .zip(listeners.map(|listener| listener.local_addr().unwrap()))
-            .collect();
+        let addresses = (0..3).map(|id| (id, free_address())).collect();
         let mut this = Self {
             directory: directory.to_owned(),
             addresses,

@@ -5,13 +5,12 @@
 #![allow(dead_code, reason = "each test uses a part of it")]
 
 use std::fs::{self, File};
-use std::net::TcpListener;
 use std::path::PathBuf;
-use std::process::{Child, Command, Output, Stdio};
-use std::sync::atomic::{AtomicU16, Ordering};
-use std::thread;
-use std::time::{Duration, Instant};
+use std::process::{Command, Output, Stdio};
+use std::time::Duration;
 
+pub use mpcal_test_support::{free_port, text};
+use mpcal_test_support::{wait_until, CommandExt};
 use serde_json::Value;
 
 /// The timeout for anything that a test waits for, generous enough for a loaded machine.
@@ -19,43 +18,18 @@ pub const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Three servers, each in its own process. Dropping the cluster kills them all.
 pub struct Cluster {
-    directory: tempfile::TempDir,
     /// Two ports per server: its peer port, then its client port.
     pub ports: Vec<u16>,
     /// The port of each server's etcd API.
     pub etcd: Vec<u16>,
-    pub servers: Vec<Option<Child>>,
+    pub servers: mpcal_test_support::Cluster,
     /// Extra environment variables for the server processes.
     pub environment: Vec<(&'static str, String)>,
-}
-
-impl Drop for Cluster {
-    fn drop(&mut self) {
-        (0..self.servers.len()).for_each(|server| self.kill(server));
-    }
 }
 
 /// Returns the path of the `raftkv` binary, or of another build if the `RAFTKV` environment variable is set.
 pub fn raftkv() -> PathBuf {
     std::env::var_os("RAFTKV").map_or(env!("CARGO_BIN_EXE_raftkv").into(), PathBuf::from)
-}
-
-/// Returns a process's standard output followed by its standard error.
-pub fn text(output: &Output) -> String {
-    String::from_utf8_lossy(&[&*output.stdout, &*output.stderr].concat()).into_owned()
-}
-
-/// Returns an unused port below the ephemeral range, so that the OS does not assign it to another socket in the
-/// meantime.
-pub fn free_port() -> u16 {
-    static NEXT: AtomicU16 = AtomicU16::new(0);
-    let own = (std::process::id() % 90) as u16 * 200;
-    let mut ports =
-        std::iter::repeat_with(|| 12_000 + (own + NEXT.fetch_add(1, Ordering::Relaxed)) % 18_000)
-            .take(18_000);
-    ports
-        .find(|port| TcpListener::bind(("127.0.0.1", *port)).is_ok())
-        .expect("a port is free")
 }
 
 impl Cluster {
@@ -69,23 +43,16 @@ impl Cluster {
 
     /// Creates the cluster's directory and configuration without starting any server.
     pub fn stopped() -> Self {
-        let directory = tempfile::tempdir().expect("a directory can be made");
-        let ports: Vec<u16> = (0..6).map(|_| free_port()).collect();
-        let etcd: Vec<u16> = (0..3).map(|_| free_port()).collect();
-        fs::write(
-            directory.path().join("secret"),
-            "known to servers and clients",
-        )
-        .expect("a file can be written");
-        let servers = vec![None, None, None];
-        let environment = Vec::new();
+        let servers = mpcal_test_support::Cluster::new(3);
+        let peers = servers.addresses.iter();
         let cluster = Self {
-            directory,
-            ports,
-            etcd,
+            ports: peers.flat_map(|peer| [peer.port(), free_port()]).collect(),
+            etcd: (0..3).map(|_| free_port()).collect(),
             servers,
-            environment,
+            environment: Vec::new(),
         };
+        fs::write(cluster.path("secret"), "known to servers and clients")
+            .expect("a file can be written");
         cluster.write("cluster.toml", |server| cluster.ports[2 * server]);
         cluster
     }
@@ -123,7 +90,7 @@ impl Cluster {
     }
 
     pub fn path(&self, name: &str) -> PathBuf {
-        self.directory.path().join(name)
+        self.servers.path(name)
     }
 
     pub fn server(&self, server: usize) -> Command {
@@ -156,45 +123,24 @@ impl Cluster {
         // Reap the previous process, which may have exited on its own.
         self.kill(server);
         let log = File::create(self.stderr_path(server)).expect("a file can be written");
-        self.servers[server] = Some(
-            self.server(server)
-                .stderr(log)
-                .spawn()
-                .expect("the process starts"),
-        );
+        self.servers.start(server, self.server(server).stderr(log));
     }
 
     fn wait(&self, server: usize) {
-        let started = Instant::now();
-        while !fs::read_to_string(self.stderr_path(server))
-            .is_ok_and(|log| log.contains("is ready"))
-        {
-            assert!(
-                started.elapsed() < TIMEOUT,
-                "server {} is not ready",
-                server + 1
-            );
-            thread::sleep(Duration::from_millis(10));
-        }
+        wait_until(TIMEOUT, || {
+            fs::read_to_string(self.stderr_path(server)).is_ok_and(|log| log.contains("is ready"))
+        });
     }
 
     /// Kills a server with SIGKILL and waits for it to exit.
     pub fn kill(&mut self, server: usize) {
-        if let Some(mut child) = self.servers[server].take() {
-            child.kill().expect("the process can be killed");
-            child.wait().expect("the process can be waited for");
-        }
+        self.servers.kill(server);
     }
 
     pub fn signal(&self, server: usize, signal: &str) {
-        let Some(child) = &self.servers[server] else {
-            return;
-        };
-        let sent = Command::new("kill")
-            .args([signal, &child.id().to_string()])
-            .status()
-            .expect("`kill` is on the PATH");
-        assert!(sent.success(), "{signal} cannot be sent");
+        if let Some(process) = &self.servers.nodes[server] {
+            process.signal(signal);
+        }
     }
 
     pub fn client(&self, arguments: &[&str]) -> Output {
@@ -211,11 +157,7 @@ impl Cluster {
             &endpoints.join(","),
             "--secret-file",
         ]);
-        command
-            .arg(self.path("secret"))
-            .stdin(Stdio::null())
-            .output()
-            .expect("the process runs")
+        command.arg(self.path("secret")).stdin(Stdio::null()).run()
     }
 
     pub fn json(&self, arguments: &[&str]) -> Value {

@@ -1,9 +1,10 @@
 //! Differential testing against etcd: the same random requests must get the same responses, including errors.
 
 use std::fs;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use mpcal_test_support::{CommandExt, Process};
 use raftkv::etcd::api::compare::{CompareResult, CompareTarget, TargetUnion};
 use raftkv::etcd::api::range_request::{SortOrder, SortTarget};
 use raftkv::etcd::api::request_op::Request;
@@ -36,16 +37,9 @@ const STARTUP_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A single-node etcd process, which is killed on drop.
 struct Etcd {
-    process: Child,
+    _process: Process,
     port: u16,
     _data: tempfile::TempDir,
-}
-
-impl Drop for Etcd {
-    fn drop(&mut self) {
-        self.process.kill().expect("the process can be killed");
-        self.process.wait().expect("the process can be waited for");
-    }
 }
 
 impl Etcd {
@@ -76,10 +70,9 @@ impl Etcd {
             .args(["--initial-cluster", &format!("default={peers}")])
             .stdout(Stdio::null())
             .stderr(log)
-            .spawn()
-            .expect("the process starts");
+            .start();
         Self {
-            process,
+            _process: process,
             port,
             _data: data,
         }

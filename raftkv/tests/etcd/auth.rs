@@ -164,14 +164,14 @@ async fn a_revocation_deletes_no_key_that_its_user_may_not_write() {
     }
     others
         .into_iter()
-        .for_each(|server| cluster.signal(server, "-STOP"));
+        .for_each(|server| cluster.signal(server, "STOP"));
     cluster.run(follower);
     let revocations = join_all(leases.map(|(id, _)| app.call("lease/revoke", json!({ "ID": id }))));
     let resume = async {
         tokio::time::sleep(Duration::from_millis(300)).await;
         others
             .into_iter()
-            .for_each(|server| cluster.signal(server, "-CONT"));
+            .for_each(|server| cluster.signal(server, "CONT"));
     };
     let errors = Vec::from_iter(
         tokio::join!(revocations, resume)
@@ -211,7 +211,7 @@ async fn a_revocation_deletes_no_key_that_is_attached_concurrently() {
             .iter()
             .for_each(|server| cluster.signal(*server, signal))
     };
-    signal_others("-STOP");
+    signal_others("STOP");
     pause(1500).await;
 
     let put = |lease| {
@@ -229,7 +229,7 @@ async fn a_revocation_deletes_no_key_that_is_attached_concurrently() {
         },
         async {
             pause(400).await;
-            signal_others("-CONT");
+            signal_others("CONT");
         },
     );
 
@@ -567,7 +567,7 @@ async fn a_lagging_follower_enforces_the_current_users() {
     }
     // This request follows the others through the listener's queue.
     assert_eq!(get(cluster.etcd[follower], "/health").await.0, 200);
-    cluster.signal(follower, "-STOP");
+    cluster.signal(follower, "STOP");
     anonymous.call("auth/enable", json!({})).await.unwrap();
     for (route, stream) in &mut waiting {
         stream
@@ -575,7 +575,7 @@ async fn a_lagging_follower_enforces_the_current_users() {
             .await
             .unwrap();
     }
-    cluster.signal(follower, "-CONT");
+    cluster.signal(follower, "CONT");
     for (route, stream) in waiting {
         let (_, body) = exchange(stream, "").await;
         assert!(body.contains(ANONYMOUS), "{route}: {body}");

@@ -51,7 +51,7 @@ async fn a_terminated_leader_hands_over_to_a_running_voter() {
     }
 
     cluster.kill(1);
-    cluster.signal(0, "-TERM");
+    cluster.signal(0, "TERM");
     let log = wait_for_log(&cluster, 0, "has shut down").await;
     assert!(log.contains("member 3 leads"), "{log}");
 }

@@ -336,12 +336,7 @@ fn a_public_address_without_authentication_gets_a_warning() {
 #[cfg(target_os = "linux")]
 #[tokio::test]
 async fn the_program_runs_under_the_name_etcd() {
-    struct Running(std::process::Child);
-    impl Drop for Running {
-        fn drop(&mut self) {
-            let _ = self.0.kill().and_then(|()| self.0.wait());
-        }
-    }
+    use mpcal_test_support::CommandExt;
 
     let directory = tempfile::tempdir().unwrap();
     let [program, socket, data] =
@@ -370,12 +365,7 @@ async fn the_program_runs_under_the_name_etcd() {
     };
     assert!(text(&command().arg("--version").output().unwrap()).starts_with("etcd Version: 3.5."));
     assert!(text(&command().arg("--no-such-flag").output().unwrap()).contains("--no-such-flag"));
-    let _server = Running(
-        command()
-            .stderr(std::process::Stdio::null())
-            .spawn()
-            .unwrap(),
-    );
+    let _server = command().stderr(std::process::Stdio::null()).start();
     let mut message = [0; 7];
     tokio::time::timeout(TIMEOUT, systemd.recv(&mut message))
         .await

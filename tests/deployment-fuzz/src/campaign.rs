@@ -1,9 +1,9 @@
 //! The fuzzer's main loop: generates batches of models, runs them, and prints the progress and the totals.
 
 use std::collections::BTreeSet;
-use std::time::{Duration, Instant};
 
 use anyhow::{ensure, Context, Result};
+use mpcal_test_support::Campaign;
 
 use crate::batch::{self, BatchRunner};
 use crate::generate::generate;
@@ -16,55 +16,30 @@ const MODELS_PER_BATCH: usize = 10;
 /// The warnings that report a difference between a model and its nodes. No other warning excuses one.
 const REPORTS: [&str; 3] = ["answer-in-one-step", "computed-inbox", "link-across-crash"];
 
-/// The settings of the fuzzer.
-pub struct Campaign {
-    /// The seed of the first model. The others have the following seeds.
-    pub first_seed: u64,
-    /// The most models to test.
-    pub model_count: u64,
-    /// The time after which no further batch starts.
-    pub time_limit: Duration,
-    /// Unless this is empty, the fuzzer tests only the models that contain every line of some selection, and stops
-    /// after the first batch with an unreported difference.
-    pub selections: Vec<String>,
-}
-
-impl Campaign {
-    fn selects(&self, seed: u64) -> bool {
-        let text = generate(seed).text();
-        let matches = |selection: &String| selection.lines().all(|line| text.contains(line));
-        self.selections.is_empty() || self.selections.iter().any(matches)
-    }
-}
-
 /// Runs the fuzzer, and returns the number of deployments with an unreported difference.
+///
+/// Unless `selections` is empty, the fuzzer tests only the models that contain every line of some selection, and stops
+/// after the first batch with an unreported difference.
 ///
 /// # Errors
 /// Fails if a batch cannot be built or run, or if there is no difference but some model could not be judged.
-pub fn fuzz(campaign: &Campaign) -> Result<u64> {
-    let started = Instant::now();
+pub fn fuzz(campaign: &Campaign, selections: &[String]) -> Result<u64> {
     let mut runner = BatchRunner::new()?;
     let mut tally = Tally::default();
-    println!(
-        "deployments from seed {}; reports go to {}",
-        campaign.first_seed,
-        runner.reports.display()
-    );
+    println!("reports go to {}", runner.reports.display());
 
-    let end = campaign.first_seed.saturating_add(campaign.model_count);
-    let mut remaining = (campaign.first_seed..end)
-        .filter(|seed| campaign.selects(*seed))
-        .peekable();
-    while remaining.peek().is_some() {
-        let seeds: Vec<_> = remaining.by_ref().take(MODELS_PER_BATCH).collect();
+    let selects = |seed: &u64| {
+        let text = generate(*seed).text();
+        let matches = |selection: &String| selection.lines().all(|line| text.contains(line));
+        selections.is_empty() || selections.iter().any(matches)
+    };
+    for seeds in campaign.batches(MODELS_PER_BATCH, selects) {
         test_batch(&seeds, &mut runner, &mut tally).with_context(|| format!("seeds {seeds:?}"))?;
 
         let totals = [MODELS, DEPLOYMENTS, RUNS, DIFFERENCES]
             .map(|group| format!("{} {group}", tally.total(group)));
-        println!("{:5} s  {}", started.elapsed().as_secs(), totals.join(", "));
-        if started.elapsed() >= campaign.time_limit
-            || !campaign.selections.is_empty() && tally.total(DIFFERENCES) > 0
-        {
+        println!("{campaign} {}", totals.join(", "));
+        if !selections.is_empty() && tally.total(DIFFERENCES) > 0 {
             break;
         }
     }

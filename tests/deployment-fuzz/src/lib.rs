@@ -21,6 +21,6 @@ mod trial;
 
 pub use mpcal_runtime::generated;
 
-pub use self::campaign::{fuzz, Campaign};
+pub use self::campaign::fuzz;
 pub use self::erased::{wire, Wire};
 pub use self::trial::run_batch;

@@ -6,31 +6,26 @@
 use std::env::args;
 use std::fs;
 use std::process::ExitCode;
-use std::time::{Duration, Instant};
 
+use mpcal_test_support::Campaign;
 use mpcal_tests::fuzz::{compare, shrink, FuzzReport, InputKind};
 use mpcal_tests::{root, Tools};
 
 fn main() -> ExitCode {
-    let arguments: Vec<String> = args().skip(1).collect();
-    let number = |at: usize| arguments.get(at).and_then(|text| text.parse::<u64>().ok());
+    let mut arguments = args();
+    let name = arguments.nth(1);
     let kind = InputKind::ALL
         .into_iter()
-        .find(|kind| arguments.first() == Some(&kind.to_string()));
-    let (Some(kind), Some(seed), Some(count), Some(seconds)) =
-        (kind, number(1), number(2), number(3))
-    else {
+        .find(|kind| name == Some(kind.to_string()));
+    let (Some(kind), Some(campaign)) = (kind, Campaign::from_arguments(&mut arguments)) else {
         eprintln!("usage: fuzz KIND SEED COUNT SECONDS");
         return ExitCode::from(2);
     };
     let tools = Tools::get();
-    let start = Instant::now();
-    let end = seed.saturating_add(count);
-    let mut next = seed;
     let mut total = FuzzReport::default();
-    while next < end && start.elapsed() < Duration::from_secs(seconds) {
-        let last = end.min(next + kind.batch_size());
-        let report = compare(&tools, kind, next..last);
+    for seeds in campaign.batches(kind.batch_size(), |_| true) {
+        let last = seeds[seeds.len() - 1];
+        let report = compare(&tools, kind, seeds[0]..last + 1);
         for difference in &report.different {
             let smallest = shrink(&tools, kind, difference.clone());
             let path = root().join(format!("target/fuzz/{kind}-{}.tla", difference.input.seed));
@@ -43,12 +38,7 @@ fn main() -> ExitCode {
             }
         }
         total.add(report);
-        next = last;
-        println!(
-            "{kind}, seeds {seed} to {}, {:.0?}: {total}",
-            next - 1,
-            start.elapsed()
-        );
+        println!("{kind} up to seed {last}, {campaign} {total}");
     }
     if total.different.is_empty() {
         ExitCode::SUCCESS

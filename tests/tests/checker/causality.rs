@@ -3,7 +3,6 @@
 
 use std::collections::{BTreeSet, HashMap};
 use std::fs;
-use std::process::Command;
 
 use mpcal_check::trace::{validate_run, Recording, StepId, Validation, ValidationOptions, Verdict};
 use mpcal_check::Interpreted;
@@ -13,11 +12,12 @@ use mpcal_runtime::resource::Shared;
 use mpcal_runtime::value::steps::{Cause, Digest, Merge, MessageId, ReplicaVersion, HEAD_4};
 use mpcal_runtime::value::{Seq, Value};
 use mpcal_runtime::{Archetype, Node, Resource, Section, StepLog, StepResult};
+use mpcal_test_support::{CommandExt, OutputExt};
 use mpcal_tests::expressions::{expression, NAMES};
 use mpcal_tests::programs::{base_port, command};
 use mpcal_tests::recorded::{log_of, read, write, LoggedStep, Record, StepSpec};
 use mpcal_tests::tier::scale;
-use mpcal_tests::{example_directory, files, fixtures, text};
+use mpcal_tests::{example_directory, files, fixtures, mpcal_build, text};
 
 /// Validates `records` against a model with this `block`, which starts on line 4. A search may visit `most` states.
 fn validate(block: &str, records: &[Record], open: &[String], most: usize) -> Validation {
@@ -103,16 +103,11 @@ fn a_mismatch_in_stored_logs_of_version_4_is_found() {
             "(this step comes later, but it matches in no interleaving)",
         ),
     ] {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-        command.args(
-            format!("trace check --max-states 2000 --config trace.cfg {open} chain.tla steps")
-                .split_whitespace(),
-        );
         let printed = text(
-            &command
-                .current_dir(fixtures("traces"))
-                .output()
-                .expect("the command runs"),
+            &mpcal_build(&format!(
+                "trace check --max-states 2000 --config trace.cfg {open} chain.tla steps"
+            ))
+            .run_in(fixtures("traces")),
         );
         let lines: Vec<_> = printed
             .lines()
@@ -137,20 +132,11 @@ fn stored_logs_with_merges_partitions_and_crashes_are_valid() {
         (".", "the model matches all 183 steps"),
         ("undone", "crashes rolled back 1 of"),
     ] {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-        command.args("trace check --max-states 500 --config trace.cfg --open wishes".split(' '));
-        command
+        let output = mpcal_build("trace check --max-states 500 --config trace.cfg --open wishes")
             .arg(example_directory("shopcart").join("shopcart.tla"))
-            .arg(logs);
-        let output = command
-            .current_dir(fixtures("traces").join("shopcart"))
-            .output()
-            .expect("the command runs");
-        assert!(
-            output.status.success() && text(&output).contains(expected),
-            "{}",
-            text(&output)
-        );
+            .arg(logs)
+            .run_in(fixtures("traces").join("shopcart"));
+        output.assert_exit(0, expected);
     }
 }
 

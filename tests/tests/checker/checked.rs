@@ -4,11 +4,13 @@
 
 use std::fs;
 use std::panic::AssertUnwindSafe;
-use std::process::Command;
 use std::time::Duration;
 
 use mpcal_check::{checker, replay, Failure, Replayed, Report, Verdict, Walks};
-use mpcal_tests::{check_blessed, depth_matches_tlc, fixtures, released_example, sizes, Tools};
+use mpcal_test_support::{CommandExt, OutputExt};
+use mpcal_tests::{
+    check_blessed, depth_matches_tlc, fixtures, mpcal_build, released_example, sizes, Tools,
+};
 
 include!(concat!(env!("OUT_DIR"), "/examples.rs"));
 
@@ -277,26 +279,9 @@ fn a_counterexample_becomes_a_test() {
         )
         .expect("the file can be written");
         fs::write(directory.path().join("locksvc.cfg"), config).expect("the file can be written");
-        let mut verify = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-        verify.args([
-            "verify",
-            "--threads",
-            "1",
-            "--allow-deadlock",
-            "--test",
-            "found.rs",
-            "locksvc.tla",
-        ]);
-        let output = verify
-            .current_dir(directory.path())
-            .output()
-            .expect("the command runs");
-        assert_eq!(
-            output.status.code(),
-            Some(1),
-            "{}",
-            mpcal_tests::text(&output)
-        );
+        let output = mpcal_build("verify --threads 1 --allow-deadlock --test found.rs locksvc.tla")
+            .run_in(directory.path());
+        output.assert_exit(1, "");
         fs::read_to_string(directory.path().join("found.rs"))
             .expect("`verify --test` has written a test")
     };

@@ -8,10 +8,10 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
-use std::process::Command;
 
+use mpcal_test_support::CommandExt;
 use mpcal_tests::page::{list, Page};
-use mpcal_tests::{root, text};
+use mpcal_tests::{mpcal_build, root, text};
 use serde_json::json;
 
 const CONSTANTS: &str = "CONSTANTS NumWorkers = 2 Rounds = 3 defaultInitValue = defaultInitValue\n";
@@ -36,21 +36,16 @@ fn verify_module(directory: &Path, config: &str, arguments: &str) -> (Option<i32
         format!("{CONSTANTS}{config}\n"),
     )
     .expect("the file can be written");
-    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    command
-        .args(["verify", "--threads", "1", "--config"])
-        .arg(directory.join("counter.cfg"));
-    command.args(
-        arguments
-            .split_whitespace()
-            .map(|word| word.replace("HERE", &directory.display().to_string())),
-    );
-    command.current_dir(root().join("tests"));
-    let output = command
+    let output = mpcal_build("verify --threads 1 --config")
+        .arg(directory.join("counter.cfg"))
+        .args(
+            arguments
+                .split_whitespace()
+                .map(|word| word.replace("HERE", &directory.display().to_string())),
+        )
         .env("CARGO", directory.join("cargo"))
         .env("CARGO_TARGET_DIR", directory)
-        .output();
-    let output = output.expect("the command runs");
+        .run_in(root().join("tests"));
     (
         output.status.code(),
         text(&output)
@@ -188,16 +183,11 @@ fn variables_of_tail_calling_procedures_cannot_be_checked() {
         format!("---- MODULE m ----\nEXTENDS Sequences\n(* --mpcal M {{ {block} }} *)\nP == x = 1 => u[1] # 7\n====\n");
     fs::write(directory.path().join("m.tla"), model).expect("the file can be written");
     fs::write(directory.path().join("m.cfg"), "INVARIANT P").expect("the file can be written");
-    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    command
-        .args(["verify", "--compiled", "m.tla"])
-        .env("CARGO", "false")
-        .env("CARGO_TARGET_DIR", directory.path());
     let output = text(
-        &command
-            .current_dir(directory.path())
-            .output()
-            .expect("the command runs"),
+        &mpcal_build("verify --compiled m.tla")
+            .env("CARGO", "false")
+            .env("CARGO_TARGET_DIR", directory.path())
+            .run_in(directory.path()),
     );
     assert!(
         output.contains("it refers to the state of the procedure F, which ends in a call"),

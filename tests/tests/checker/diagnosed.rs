@@ -1,9 +1,9 @@
 //! `verify` explains a violated invariant, and reports what a successful search has not put to the test.
 
 use std::fs;
-use std::process::Command;
 
-use mpcal_tests::{root, text};
+use mpcal_test_support::CommandExt;
+use mpcal_tests::{mpcal_build, root, text};
 use serde_json::{json, Value};
 
 /// A module `m` in a directory of its own. Its `body` starts on line 3.
@@ -21,13 +21,7 @@ impl Module {
 
     fn run(&self, configuration: &str, arguments: &str) -> std::process::Output {
         fs::write(self.0.path().join("m.cfg"), configuration).unwrap();
-        let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-        command
-            .args(arguments.split_whitespace())
-            .arg("m.tla")
-            .current_dir(self.0.path())
-            .output()
-            .unwrap()
+        mpcal_build(arguments).arg("m.tla").run_in(self.0.path())
     }
 
     fn json(&self, configuration: &str, flags: &str) -> Value {

@@ -4,15 +4,15 @@
 //! limit for each run of TLC.
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::{env, fs};
 
+use mpcal_test_support::{CommandExt, OutputExt};
 use mpcal_tests::checkers::Checkers;
 use mpcal_tests::tier::sample;
 use mpcal_tests::twice::Verdict;
 use mpcal_tests::{
-    copy_of_models, corpus_seconds, examples, files, fixtures, models, name, required_path, root,
-    text, Tools,
+    copy_of_models, corpus_seconds, examples, files, fixtures, models, mpcal_build, name,
+    required_path, root, Tools,
 };
 
 /// The models that are compared if `ALL_STATES` is not set. CI compares a sample of them.
@@ -57,7 +57,6 @@ fn state_sets_of_pgo_systems_match_tlc() {
 fn compare(all: &[PathBuf], seconds: u32, min_count: usize) {
     let checkers = Checkers {
         tools: &Tools::get(),
-        command: env!("CARGO_BIN_EXE_mpcal"),
         seconds,
     };
     let mut equal = 0;
@@ -112,12 +111,7 @@ fn prepare(model: &Path) -> tempfile::TempDir {
         .filter(|line| !line.starts_with("VIEW") && !line.starts_with("SYMMETRY"))
         .collect();
     fs::write(directory.path().join("run.cfg"), config).expect("the file can be written");
-    let mut translate = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    let output = translate
-        .args(["tla", &format!("{}.tla", name(model))])
-        .current_dir(directory.path())
-        .output();
-    let output = output.expect("the command runs");
-    assert!(output.status.success(), "{}", text(&output));
+    let output = mpcal_build(&format!("tla {}.tla", name(model))).run_in(directory.path());
+    output.assert_success();
     directory
 }

@@ -4,11 +4,11 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
+use mpcal_test_support::CommandExt;
 use mpcal_tests::fixture::Fixture;
 use mpcal_tests::tier::sample;
-use mpcal_tests::{copy_of_models, distinct_states, fixtures, text, Tools};
+use mpcal_tests::{copy_of_models, distinct_states, fixtures, mpcal_build, text, Tools};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -24,11 +24,7 @@ fn workspace() -> TempDir {
 }
 
 fn mpcal(directory: &Path, arguments: &str) -> std::process::Output {
-    Command::new(env!("CARGO_BIN_EXE_mpcal"))
-        .args(arguments.split_whitespace())
-        .current_dir(directory)
-        .output()
-        .unwrap()
+    mpcal_build(arguments).run_in(directory)
 }
 
 fn verify(directory: &Path, arguments: &str) -> Value {

@@ -4,13 +4,13 @@
 //! messages, and crashes.
 
 use std::fs;
-use std::process::Command;
 use std::time::Duration;
 
 use mpcal_check::linearizability::{linearize, Object, Operation, Verdict};
 use mpcal_runtime::value::Value;
+use mpcal_test_support::{CommandExt, OutputExt};
 use mpcal_tests::recorded::{log_of, write, Record, StepSpec};
-use mpcal_tests::{fixtures, text};
+use mpcal_tests::{fixtures, mpcal_build, text};
 
 /// Each log is valid, and becomes invalid when a value in its last step is changed.
 #[test]
@@ -104,13 +104,9 @@ fn hard_logs_are_validated_correctly() {
         fs::write(directory.path().join("m.tla"), model).expect("the file can be written");
         let check = |steps: &[StepSpec]| {
             write(&directory.path().join("1.steps"), &log_of(steps));
-            let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-            let output = command
-                .args(["trace", "check", "m.tla", "1.steps"])
-                .current_dir(directory.path())
-                .output();
-            let output = output.expect("the command runs");
-            (output.status.code(), text(&output))
+            mpcal_build("trace check m.tla 1.steps")
+                .run_in(directory.path())
+                .code_and_text()
         };
         let (code, printed) = check(&steps);
         let is_explained = code == Some(0)
@@ -139,16 +135,11 @@ fn check(block: &str, logs: &[(&str, &str)], extra_arguments: &[&str]) -> (Optio
     for (file, text) in [("m.tla", &*model)].iter().chain(logs) {
         fs::write(directory.path().join(file), text).expect("the file can be written");
     }
-    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    command
-        .args(["trace", "check", "m.tla"])
+    mpcal_build("trace check m.tla")
         .args(extra_arguments)
-        .args(logs.iter().map(|(file, _)| file));
-    let output = command
-        .current_dir(directory.path())
-        .output()
-        .expect("the command runs");
-    (output.status.code(), text(&output))
+        .args(logs.iter().map(|(file, _)| file))
+        .run_in(directory.path())
+        .code_and_text()
 }
 
 /// Formats a step of process `A(1)` as one line of a JSON step log.
@@ -335,12 +326,8 @@ EXTENDS Integers
         }
         write(&directory.path().join(format!("{at}.steps")), &records);
     }
-    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    let output = command
-        .args(["trace", "check", "--max-states", "5000", "m.tla", "."])
-        .current_dir(&directory)
-        .output();
-    let printed = text(&output.expect("the command runs"));
+    let output = mpcal_build("trace check --max-states 5000 m.tla .").run_in(&directory);
+    let printed = text(&output);
     assert!(
         printed.contains("crashes rolled back 59 of the recorded steps"),
         "{printed}"
@@ -418,12 +405,8 @@ EXTENDS Integers, Sequences
         }
         write(&directory.path().join(format!("{at}.steps")), &records);
     }
-    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    let output = command
-        .args(["trace", "check", "--max-states", "3000", "m.tla", "."])
-        .current_dir(&directory)
-        .output();
-    let printed = text(&output.expect("the command runs"));
+    let output = mpcal_build("trace check --max-states 3000 m.tla .").run_in(&directory);
+    let printed = text(&output);
     assert!(
         printed.contains("crashes rolled back 20 of the recorded steps"),
         "{printed}"
@@ -499,11 +482,7 @@ fn black_box_histories_are_valid_exactly_if_linearizable() {
             }
         }
         write("history.jsonl", &lines);
-        let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-        command
-            .args(["trace", "check", "register.tla", "history.jsonl"])
-            .current_dir(directory.path());
-        let output = command.output().expect("the command runs");
+        let output = mpcal_build("trace check register.tla history.jsonl").run_in(directory.path());
         let is_linearizable = matches!(
             linearize(&Register, &history, Duration::MAX),
             Verdict::Linearizable(_)

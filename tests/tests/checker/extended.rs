@@ -3,22 +3,17 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
+use mpcal_test_support::{CommandExt, OutputExt};
 use mpcal_tests::tier::{is_nightly, is_sampled};
-use mpcal_tests::{copy_of_models, fixtures, text, Tools};
+use mpcal_tests::{copy_of_models, fixtures, mpcal_build, Tools};
 
 /// The properties that TLC 2.15 cannot check, because it accepts only constants as arguments of a temporal formula.
 const BEYOND_TLC: [&str; 3] = ["HoldsPassed", "FailsPassed", "FailsEither"];
 
 /// Runs the command in `directory` and returns its exit code and output.
 fn mpcal(directory: &Path, arguments: &str) -> (Option<i32>, String) {
-    let output = Command::new(env!("CARGO_BIN_EXE_mpcal"))
-        .args(arguments.split(' '))
-        .current_dir(directory)
-        .output();
-    let output = output.expect("the command runs");
-    (output.status.code(), text(&output))
+    mpcal_build(arguments).run_in(directory).code_and_text()
 }
 
 /// Asserts that the given properties of `MC.tla` hold, or that they are violated if `holds` is `false`.

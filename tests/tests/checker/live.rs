@@ -1,10 +1,12 @@
 //! Tests of `mpcal-build explore`: its operations, its reloading, and the requests that it refuses.
 
 use std::fs;
-use std::io::{BufRead, BufReader, Read, Write};
+use std::io::{BufRead, Read, Write};
 use std::net::TcpStream;
-use std::process::{Child, Command, Stdio};
+use std::process::Stdio;
 
+use mpcal_test_support::{CommandExt, Process};
+use mpcal_tests::mpcal_build;
 use mpcal_tests::page::{list, Page};
 use serde_json::{json, Value};
 use tempfile::TempDir;
@@ -12,32 +14,21 @@ use tempfile::TempDir;
 use crate::pages::{module, CLOCK};
 
 struct Explorer {
-    child: Child,
+    _server: Process,
     directory: TempDir,
     address: String,
     token: String,
     page: Page,
 }
 
-impl Drop for Explorer {
-    fn drop(&mut self) {
-        let _ = self.child.kill().and_then(|()| self.child.wait());
-    }
-}
-
 impl Explorer {
     fn start(directory: TempDir) -> Self {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-        command
-            .args(["explore", "m.tla"])
+        let mut server = mpcal_build("explore m.tla")
             .current_dir(directory.path())
             .stdout(Stdio::piped())
-            .stderr(Stdio::null());
-        let mut child = command.spawn().unwrap();
-        let mut line = String::new();
-        BufReader::new(child.stdout.as_mut().unwrap())
-            .read_line(&mut line)
-            .unwrap();
+            .stderr(Stdio::null())
+            .start();
+        let line = server.lines().recv().unwrap();
         let url = line
             .trim()
             .strip_prefix("open http://")
@@ -46,7 +37,7 @@ impl Explorer {
             .map(|(address, token)| (address.to_owned(), token.to_owned()))
             .unwrap_or_default();
         let mut explorer = Self {
-            child,
+            _server: server,
             directory,
             address,
             token,

@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
 use mpcal_check::liveness::{violated, Formula, Lasso, Property};
 use mpcal_check::{
@@ -10,9 +9,10 @@ use mpcal_check::{
     System, Verdict, Worker,
 };
 use mpcal_runtime::value::{EvalError, Value};
+use mpcal_test_support::CommandExt;
 use mpcal_tests::generate::RandomSource;
 use mpcal_tests::tier::{is_nightly, is_sampled, scale};
-use mpcal_tests::{fixtures, Tools};
+use mpcal_tests::{fixtures, mpcal_build, Tools};
 
 include!(concat!(env!("OUT_DIR"), "/liveness.rs"));
 
@@ -370,12 +370,10 @@ fn verify(property: &str) -> bool {
         format!("SPECIFICATION Spec\nPROPERTY {property}\n"),
     )
     .expect("a file can be written");
-    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    command
-        .args(["verify", "--allow-deadlock", "--config"])
+    let output = mpcal_build("verify --allow-deadlock --config")
         .arg(&config)
-        .arg(fixtures("liveness/turns.tla"));
-    let output = command.output().expect("the command runs");
+        .arg(fixtures("liveness/turns.tla"))
+        .run();
     let printed = mpcal_tests::text(&output);
     let is_violation = printed.contains(&format!("property {property} is violated"));
     assert_eq!(

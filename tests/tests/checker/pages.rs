@@ -2,10 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::io::Write;
 use std::net::SocketAddr;
 use std::path::Path;
-use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use mpcal_check::simulation::{Fault, Faults};
@@ -13,9 +11,10 @@ use mpcal_runtime::host::Listener;
 use mpcal_runtime::resource::MailboxConfig;
 use mpcal_runtime::value::Value;
 use mpcal_runtime::Error;
+use mpcal_test_support::CommandExt;
 use mpcal_tests::page::{list, Page};
 use mpcal_tests::recorded::{log_of, write, StepSpec};
-use mpcal_tests::{pair, text};
+use mpcal_tests::{mpcal_build, pair, text};
 use mpcal_view::{Json, Origin, Outcome, OutcomeKind, Run, Step};
 use serde_json::json;
 use tempfile::TempDir;
@@ -33,24 +32,11 @@ pub fn module(body: &str, configuration: &str) -> TempDir {
 
 /// Runs a command with `--html` and the standard input `input`, and returns its page and its output.
 fn page(directory: &TempDir, arguments: &str, input: &str) -> (Page, String) {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    command
-        .args(arguments.split(' '))
+    let output = mpcal_build(arguments)
         .args(["--html", "m.html"])
-        .current_dir(directory.path());
-    let mut child = command
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .unwrap();
-    child
-        .stdin
-        .take()
-        .unwrap()
-        .write_all(input.as_bytes())
-        .unwrap();
-    let output = text(&child.wait_with_output().unwrap());
+        .current_dir(directory.path())
+        .run_with_input(input);
+    let output = text(&output);
     let path = directory.path().join("m.html");
     assert!(path.exists(), "{output}");
     (Page::read(&path), output)
@@ -356,12 +342,8 @@ fn a_step_log_is_shown_with_the_step_that_the_model_rejects() {
     };
     write(&directory.path().join("1.steps"), &log_of(&steps(1)));
     // Scripts may take the existence of the file for a failure.
-    let mut check = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    let valid = check
-        .args("trace check --html m.html m.tla 1.steps".split(' '))
-        .current_dir(directory.path())
-        .output();
-    assert!(valid.unwrap().status.success() && !directory.path().join("m.html").exists());
+    let valid = mpcal_build("trace check --html m.html m.tla 1.steps").run_in(directory.path());
+    assert!(valid.status.success() && !directory.path().join("m.html").exists());
     let (shown, _) = page(&directory, "trace show 1.steps", "");
     fs::write(directory.path().join("m.cfg"), "INVARIANT Unseen").unwrap();
     let (violation, _) = page(&directory, "trace check m.tla 1.steps", "");
@@ -404,12 +386,7 @@ fn a_page_does_not_replace_an_input() {
         ("verify --html m.cfg m.tla", "m.cfg"),
     ] {
         let before = fs::read(directory.path().join(file)).unwrap();
-        let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-        let output = command
-            .args(arguments.split(' '))
-            .current_dir(directory.path())
-            .output()
-            .unwrap();
+        let output = mpcal_build(arguments).run_in(directory.path());
         assert!(
             !output.status.success() && text(&output).contains("must not replace"),
             "{}",

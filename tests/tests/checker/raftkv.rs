@@ -6,11 +6,11 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::time::Instant;
 
+use mpcal_test_support::{CommandExt, OutputExt};
 use mpcal_tests::tier::{is_nightly, scale};
-use mpcal_tests::{copy_of_models, files, root, Tools};
+use mpcal_tests::{copy_of_models, files, mpcal_build, root, Tools};
 use serde_json::Value;
 
 /// A bug that is injected into the model by replacing a piece of its text.
@@ -247,17 +247,8 @@ fn prepare(fault: &Fault) -> tempfile::TempDir {
 
 /// Translates the model in `directory` to TLA+.
 fn translate(directory: &Path) {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    let translated = command
-        .args(["tla", "raftkv.tla"])
-        .current_dir(directory)
-        .output();
-    let translated = translated.expect("the command runs");
-    assert!(
-        translated.status.success(),
-        "{}",
-        mpcal_tests::text(&translated)
-    );
+    let translated = mpcal_build("tla raftkv.tla").run_in(directory);
+    translated.assert_success();
 }
 
 /// Runs `mpcal-build verify` on the model in `directory`, asserts that it fails, and returns its JSON report.
@@ -271,18 +262,11 @@ fn verify(directory: &Path, flags: &[&str]) -> Value {
         "run.cfg",
         "raftkv.tla",
     ];
-    let output = Command::new(env!("CARGO_BIN_EXE_mpcal"))
+    let output = mpcal_build("")
         .args(arguments)
         .args(flags)
-        .current_dir(directory)
-        .output();
-    let output = output.expect("the command runs");
-    assert_eq!(
-        output.status.code(),
-        Some(1),
-        "{}",
-        mpcal_tests::text(&output)
-    );
+        .run_in(directory);
+    output.assert_exit(1, "");
     serde_json::from_slice(&output.stdout).expect("the output is JSON")
 }
 
@@ -358,11 +342,8 @@ fn assert_configurations_hold(is_slow: bool) {
             continue;
         }
 
-        let output = Command::new(env!("CARGO_BIN_EXE_mpcal"))
-            .args(["verify", "--config", &format!("{name}.cfg"), "raftkv.tla"])
-            .current_dir(example())
-            .output()
-            .expect("the command runs");
+        let output =
+            mpcal_build(&format!("verify --config {name}.cfg raftkv.tla")).run_in(example());
         assert!(
             output.status.success(),
             "{name}: {}",
@@ -442,12 +423,9 @@ fn assert_walks_pass(config: &str) {
     let walk_count = scale(100, 20_000);
     let flags = format!("--simulate --threads 2 --seed {seed} --walks {walk_count} --config simulation/{config}.cfg");
 
-    let output = Command::new(env!("CARGO_BIN_EXE_mpcal"))
-        .args(["verify", "raftkv.tla"])
+    let output = mpcal_build("verify raftkv.tla")
         .args(flags.split(' '))
-        .current_dir(root().join("raftkv"))
-        .output()
-        .expect("the command runs");
+        .run_in(root().join("raftkv"));
     let report = mpcal_tests::text(&output);
     assert!(
         output.status.success() && report.contains("partly checked: ElectionSafety"),

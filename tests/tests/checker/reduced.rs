@@ -3,10 +3,10 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
+use mpcal_test_support::{CommandExt, OutputExt};
 use mpcal_tests::tier::{is_sampled, scale};
-use mpcal_tests::{generate, sizes, text, Tools};
+use mpcal_tests::{generate, mpcal_build, sizes, text, Tools};
 use serde_json::Value;
 
 const MODEL: &str = r"---- MODULE reduced ----
@@ -70,22 +70,10 @@ const HEAD: &str =
 /// Writes `config` to `one.cfg` and runs `verify` on one thread. Returns `true` if it found no error, and its report.
 fn verify(directory: &Path, file: &str, config: &str) -> (bool, Value) {
     fs::write(directory.join("one.cfg"), config).expect("the file can be written");
-    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    command.args([
-        "verify",
-        "--allow-deadlock",
-        "--threads",
-        "1",
-        "--message-format",
-        "json",
-        "--config",
-        "one.cfg",
-        file,
-    ]);
-    let output = command
-        .current_dir(directory)
-        .output()
-        .expect("the command runs");
+    let output =
+        mpcal_build("verify --allow-deadlock --threads 1 --message-format json --config one.cfg")
+            .arg(file)
+            .run_in(directory);
     let report: Value = serde_json::from_slice(&output.stdout)
         .unwrap_or_else(|e| panic!("{config}: {e}: {}", text(&output)));
     (output.status.success(), report)
@@ -125,13 +113,8 @@ fn check_with_both(tools: &Tools, directory: &Path, file: &str, config: &str) ->
 
 fn translate(directory: &Path, file: &str, model: &str) {
     fs::write(directory.join(file), model).expect("the file can be written");
-    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    let output = command
-        .args(["tla", file])
-        .current_dir(directory)
-        .output()
-        .expect("the command runs");
-    assert!(output.status.success(), "{}", text(&output));
+    let output = mpcal_build("tla").arg(file).run_in(directory);
+    output.assert_success();
 }
 
 #[test]
@@ -186,12 +169,7 @@ fn liveness_under_symmetry_is_rejected() {
     fs::write(directory.path().join("reduced.tla"), MODEL).expect("the file can be written");
     let config = format!("{HEAD}CONSTANT Server = {{s1, s2}}\nSYMMETRY Servers\nPROPERTY Served\n");
     fs::write(directory.path().join("reduced.cfg"), config).expect("the file can be written");
-    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    let output = command
-        .args(["verify", "reduced.tla"])
-        .current_dir(directory.path())
-        .output();
-    let output = output.expect("the command runs");
+    let output = mpcal_build("verify reduced.tla").run_in(directory.path());
     assert!(
         !output.status.success()
             && text(&output).contains("Served cannot be checked under SYMMETRY"),

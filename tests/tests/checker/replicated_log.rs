@@ -1,10 +1,10 @@
 //! Model checks of mpcal-raft's library `ReplicatedLog`, and of its refinement by the model of Raft.
 
 use std::fs;
-use std::process::Command;
 
+use mpcal_test_support::CommandExt;
 use mpcal_tests::tier::is_nightly;
-use mpcal_tests::{root, text};
+use mpcal_tests::{mpcal_build, root, text};
 
 const CORRECT: &str = "no error was found";
 const NO_REFINEMENT: &str = "property Refines is violated";
@@ -25,11 +25,12 @@ fn expect(model: &str, flags: &str, entries: &[&str], verdict: &str) {
     let configuration = directory.path().join("changed.cfg");
     fs::write(&configuration, lines.join("\n")).unwrap();
 
-    let mut verify = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    verify
-        .args(["verify", "--config"])
-        .args([configuration, model]);
-    let output = text(&verify.args(flags.split_whitespace()).output().unwrap());
+    let output = text(
+        &mpcal_build("verify --config")
+            .args([configuration, model])
+            .args(flags.split_whitespace())
+            .run(),
+    );
     assert!(output.contains(verdict), "{entries:?}: {output}");
 }
 

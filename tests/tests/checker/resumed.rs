@@ -7,7 +7,8 @@ use std::process::{Command, Stdio};
 use std::thread;
 use std::time::Duration;
 
-use mpcal_tests::text;
+use mpcal_test_support::{CommandExt, OutputExt};
+use mpcal_tests::{mpcal_build, text};
 use serde_json::Value;
 
 /// A model with about half a million states.
@@ -34,15 +35,7 @@ Unfinished == \E p \in 1..3 : pc[p] # "Done"
 "#;
 
 fn command(directory: &Path, extra_arguments: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    command.args([
-        "verify",
-        "--message-format",
-        "json",
-        "--checkpoint",
-        "kept",
-        "long.tla",
-    ]);
+    let mut command = mpcal_build("verify --message-format json --checkpoint kept long.tla");
     if !extra_arguments.contains(&"--threads") {
         command.args(["--threads", "2"]);
     }
@@ -57,7 +50,7 @@ fn command(directory: &Path, extra_arguments: &[&str]) -> Command {
 /// Runs a search and returns its exit code and the deterministic parts of its report: the error, the number of distinct
 /// states, the `complete` flag and the length of the counterexample.
 fn run_search(command: &mut Command) -> (Option<i32>, [Value; 4]) {
-    let output = command.output().expect("the command runs");
+    let output = command.run();
     let report: Value =
         serde_json::from_slice(&output.stdout).unwrap_or_else(|e| panic!("{e}: {}", text(&output)));
     let length = report["behaviour"].as_array().map_or(0, Vec::len).into();
@@ -144,14 +137,8 @@ fn check_resumption(extra_arguments: &[&str]) {
 
     // An existing checkpoint file is not overwritten by accident.
     fs::write(path("kept"), "ten hours of work").expect("the file can be written");
-    let output = command(directory.path(), &[])
-        .output()
-        .expect("the command runs");
-    assert!(
-        output.status.code() == Some(2) && text(&output).contains("add `--resume`"),
-        "{}",
-        text(&output)
-    );
+    let output = command(directory.path(), &[]).run();
+    output.assert_exit(2, "add `--resume`");
     fs::remove_file(path("kept")).expect("the checkpoint exists");
 
     // Stop at a state limit twice, then run to the end.
@@ -193,9 +180,7 @@ fn check_resumption(extra_arguments: &[&str]) {
         let mut damaged = checkpoint.clone();
         damaged[at] ^= 4;
         fs::write(path("kept"), &damaged).expect("the file can be written");
-        let output = command(directory.path(), &["--resume"])
-            .output()
-            .expect("the command runs");
+        let output = command(directory.path(), &["--resume"]).run();
         assert!(
             output.status.code() == Some(2) && text(&output).contains("cannot resume"),
             "{at}: {}",
@@ -213,23 +198,15 @@ fn check_resumption(extra_arguments: &[&str]) {
         (last, next) = (next, next + 16 + u64::from_le_bytes(length) as usize);
     }
     fs::write(path("kept"), &checkpoint[..last]).expect("the file can be written");
-    let output = command(directory.path(), &["--resume"])
-        .output()
-        .expect("the command runs");
-    assert!(
-        output.status.code() == Some(2) && text(&output).contains("cannot resume"),
-        "{}",
-        text(&output)
-    );
+    let output = command(directory.path(), &["--resume"]).run();
+    output.assert_exit(2, "cannot resume");
     fs::write(path("kept"), &checkpoint).expect("the file can be written");
     fs::write(
         path("long.cfg"),
         "SPECIFICATION Spec\nINVARIANT Unfinished\n",
     )
     .expect("the file can be written");
-    let output = command(directory.path(), &["--resume"])
-        .output()
-        .expect("the command runs");
+    let output = command(directory.path(), &["--resume"]).run();
     assert!(
         text(&output).contains("another configuration"),
         "{}",

@@ -2,8 +2,9 @@
 //! `--graph`.
 
 use std::fs;
-use std::process::Command;
 
+use mpcal_test_support::{CommandExt, OutputExt};
+use mpcal_tests::mpcal_build;
 use serde_json::Value;
 
 use crate::traps::{module, mpcal};
@@ -139,15 +140,8 @@ fn graphviz_draws_a_graph() {
 #[test]
 fn a_picture_without_graphviz_is_an_error() {
     let directory = module(COUNTS, "P == x < 2", "INVARIANT P");
-    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    command
-        .args(["verify", "--graph", "m.svg", "m.tla"])
-        .current_dir(&directory)
-        .env("PATH", directory.path());
-    let output = command.output().expect("the command runs");
-    let report = mpcal_tests::text(&output);
-    assert!(
-        output.status.code() == Some(2) && report.contains("a picture needs Graphviz"),
-        "{report}"
-    );
+    let output = mpcal_build("verify --graph m.svg m.tla")
+        .env("PATH", directory.path())
+        .run_in(&directory);
+    output.assert_exit(2, "a picture needs Graphviz");
 }

@@ -7,10 +7,11 @@ use std::process::Command;
 
 use mpcal_runtime::value::steps::HEAD;
 use mpcal_runtime::value::Value;
+use mpcal_test_support::{CommandExt, OutputExt};
 use mpcal_tests::programs::{base_port, command, executables};
 use mpcal_tests::recorded::{log, read, write, Access, LoggedStep, Record};
 use mpcal_tests::tier::{sample, scale};
-use mpcal_tests::{example_directory, files, root, text, Tools};
+use mpcal_tests::{example_directory, files, mpcal_build, root, text, Tools};
 
 /// A run of an example, with the settings that are needed to validate its step logs.
 struct Run {
@@ -233,10 +234,8 @@ impl Run {
         directory: &Path,
         extra_arguments: &[&str],
     ) -> (Option<i32>, serde_json::Value) {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-        command
-            .args(["trace", "check", "--message-format", "json", "--config"])
-            .arg(directory.join("trace.cfg"));
+        let mut command = mpcal_build("trace check --message-format json --config");
+        command.arg(directory.join("trace.cfg"));
         let open = self.open.iter().flat_map(|variable| ["--open", variable]);
         let without = self
             .without
@@ -248,7 +247,7 @@ impl Run {
             .args(extra_arguments)
             .arg(self.module())
             .arg(directory);
-        let output = command.output().expect("the command runs");
+        let output = command.run();
         let report = serde_json::from_slice(&output.stdout);
         (
             output.status.code(),
@@ -613,18 +612,14 @@ fn logs_of_faulty_raftkv_servers_are_rejected() {
 /// Returns `true` if TLC finds a behaviour of the model that matches the step logs in `directory`.
 fn is_explained_by_tlc(run: &Run, tools: &Tools, directory: &Path) -> bool {
     let file = format!("{}.tla", run.example);
-    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    command
-        .args(["trace", "tla", "--config"])
-        .arg(directory.join("trace.cfg"));
-    let output = command
+    let output = mpcal_build("trace tla --config")
+        .arg(directory.join("trace.cfg"))
         .arg("--directory")
         .arg(directory.join("tlc"))
         .arg(run.module())
         .arg(directory)
-        .output();
-    let output = output.expect("the command runs");
-    assert!(output.status.success(), "{}", text(&output));
+        .run();
+    output.assert_success();
     tools.translate(&directory.join("tlc"), &file);
     let printed = tools.check(
         &directory.join("tlc"),
@@ -686,16 +681,12 @@ fn harvest_keeps_distinct_runs() {
         &format!("--consumers 3 --items 40 --base-port {}", base_port()),
     );
     let harvest = |program: &Command| {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-        command
-            .args(["trace", "harvest", "-n", "3", "--directory"])
+        mpcal_build("trace harvest -n 3 --directory")
             .arg(directory.path().join("runs"))
-            .arg("--");
-        command
+            .arg("--")
             .arg(program.get_program())
             .args(program.get_args())
-            .output()
-            .expect("the command runs")
+            .run()
     };
     let output = harvest(&example);
     let printed = text(&output);
@@ -719,12 +710,9 @@ fn harvest_keeps_distinct_runs() {
 fn step_logs_export_to_shiviz_itf_and_html() {
     let run = &RUNS[1];
     let directory = run.record();
-    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    let output = command
-        .args(["trace", "show", "--shiviz"])
+    let output = mpcal_build("trace show --shiviz")
         .arg(directory.path())
-        .output()
-        .expect("the command runs");
+        .run();
     let printed = text(&output);
     let events: Vec<&str> = printed.lines().skip(2).collect();
     assert!(
@@ -791,13 +779,10 @@ fn malformed_step_logs_are_rejected() {
     let path = directory.path().join("1.steps");
     let check = |bytes: &[u8]| {
         fs::write(&path, bytes).expect("the file can be written");
-        let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-        let output = command
-            .args(["trace", "show"])
+        mpcal_build("trace show")
             .arg(directory.path())
-            .output()
-            .expect("the command runs");
-        (output.status.code(), text(&output))
+            .run()
+            .code_and_text()
     };
     let frame = |frame: &[u8]| log(&[&(frame.len() as u32).to_le_bytes(), frame].concat());
     for (bytes, expected) in [
@@ -831,13 +816,11 @@ fn blocked_attempts_are_recorded_on_request() {
         .output();
     assert!(output.expect("the example runs").status.success());
     let show = |more: &[&str]| {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-        let output = command
-            .args(["trace", "show"])
+        let output = mpcal_build("trace show")
             .args(more)
             .arg(directory.path())
-            .output();
-        text(&output.expect("the command runs"))
+            .run();
+        text(&output)
     };
     let printed = show(&[]);
     assert!(
@@ -848,23 +831,18 @@ fn blocked_attempts_are_recorded_on_request() {
     let lines = show(&["--message-format", "json"]);
     let file = directory.path().join("steps.jsonl");
     fs::write(&file, &lines).expect("the file can be written");
-    let mut check = Command::new(env!("CARGO_BIN_EXE_mpcal"));
     let config = directory.path().join("trace.cfg");
     fs::write(
         &config,
         "SPECIFICATION Spec CONSTANTS NumClients = 2 defaultInitValue = defaultInitValue",
     )
     .expect("the file can be written");
-    check
-        .args(["trace", "check", "--config"])
-        .arg(config)
-        .arg(root().join("examples/locksvc/locksvc.tla"));
     for logs in [directory.path(), &file] {
-        let output = Command::new(check.get_program())
-            .args(check.get_args())
+        let output = mpcal_build("trace check --config")
+            .arg(&config)
+            .arg(root().join("examples/locksvc/locksvc.tla"))
             .arg(logs)
-            .output()
-            .expect("the command runs");
+            .run();
         assert!(output.status.success(), "{}\n{lines}", text(&output));
     }
 }

@@ -2,11 +2,10 @@
 //! and lines.
 
 use std::fs;
-use std::io::Write;
 use std::path::Path;
-use std::process::{Command, Stdio};
 
-use mpcal_tests::text;
+use mpcal_test_support::{CommandExt, OutputExt};
+use mpcal_tests::{mpcal_build, text};
 
 /// A model in which two processes call a procedure that indexes a tuple out of bounds.
 const OUTSIDE: &str = r#"---- MODULE outside ----
@@ -82,22 +81,11 @@ EXTENDS Naturals
 fn explain(name: &str, model: &str, tlc_output: &str) -> (Option<i32>, String) {
     let directory = tempfile::tempdir().expect("a directory can be made");
     fs::write(directory.path().join(name), model).expect("a file can be written");
-    let mut child = Command::new(env!("CARGO_BIN_EXE_mpcal"))
-        .args(["explain-trace", name])
+    mpcal_build("explain-trace")
+        .arg(name)
         .current_dir(directory.path())
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .expect("the command runs");
-    child
-        .stdin
-        .take()
-        .expect("stdin is piped")
-        .write_all(tlc_output.as_bytes())
-        .expect("the command reads stdin");
-    let output = child.wait_with_output().expect("the command exits");
-    (output.status.code(), text(&output))
+        .run_with_input(tlc_output)
+        .code_and_text()
 }
 
 #[test]
@@ -295,11 +283,8 @@ fn output_of_a_real_tlc_run_is_explained() {
         "SPECIFICATION Spec\nCONSTANT defaultInitValue = defaultInitValue\n",
     );
     let run = |directory: &Path| {
-        let command = Command::new(env!("CARGO_BIN_EXE_mpcal"))
-            .args(["tlc", "outside.tla", "--", "-deadlock", "-workers", "1"])
-            .current_dir(directory)
-            .output();
-        text(&command.expect("the command runs"))
+        let output = mpcal_build("tlc outside.tla -- -deadlock -workers 1").run_in(directory);
+        text(&output)
     };
     let explanation = run(directory.path());
     assert!(

@@ -2,9 +2,9 @@
 //! verdicts.
 
 use std::fs;
-use std::process::Command;
 
-use mpcal_tests::{text, Tools};
+use mpcal_test_support::{CommandExt, OutputExt};
+use mpcal_tests::{mpcal_build, Tools};
 
 /// Creates a directory with `m.tla`, made of an MPCal block and definitions, and its configuration `m.cfg`.
 pub fn module(block: &str, definitions: &str, config: &str) -> tempfile::TempDir {
@@ -21,14 +21,10 @@ pub fn module(block: &str, definitions: &str, config: &str) -> tempfile::TempDir
 
 /// Runs `mpcal-build` on `m.tla` in `directory`, and returns its exit code and output.
 pub fn mpcal(directory: &tempfile::TempDir, arguments: &str) -> (Option<i32>, String) {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    let output = command
-        .args(arguments.split(' '))
+    mpcal_build(arguments)
         .arg("m.tla")
-        .current_dir(directory)
-        .output();
-    let output = output.expect("the command runs");
-    (output.status.code(), text(&output))
+        .run_in(directory)
+        .code_and_text()
 }
 
 /// Returns `true` if `verify` finds that `property` holds under `specification`, a formula that may mention `Spec`.

@@ -5,13 +5,13 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
+use mpcal_test_support::CommandExt;
 use mpcal_tests::tier::{is_nightly, is_sampled, sample, scale};
 use mpcal_tests::{
-    copy_of_models, depth_matches_tlc, files, fixtures, name, root, sizes, text, Tools,
+    copy_of_models, depth_matches_tlc, files, fixtures, mpcal_build, name, root, sizes, text, Tools,
 };
 use parking_lot::Mutex;
 use serde_json::{json, Value};
@@ -26,19 +26,10 @@ fn verify(
     config: &str,
     extra_arguments: &[&str],
 ) -> (Option<i32>, Value) {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    command
-        .args([
-            "verify",
-            "--message-format",
-            "json",
-            "--config",
-            config,
-            file,
-        ])
+    let output = mpcal_build("verify --message-format json --config")
+        .args([config, file])
         .args(extra_arguments)
-        .current_dir(directory);
-    let output = command.output().expect("the command runs");
+        .run_in(directory);
     // A model that cannot be explored produces diagnostics instead of a JSON report.
     let report = serde_json::from_slice(&output.stdout)
         .unwrap_or_else(|_| json!({ "error": text(&output) }));
@@ -50,12 +41,7 @@ fn verify(
 fn prepare(model: &Path) -> tempfile::TempDir {
     let directory = copy_of_models(model.parent().expect("a file is in a directory"));
     let file = format!("{}.tla", name(model));
-    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    let output = command
-        .args(["tla", &file])
-        .current_dir(directory.path())
-        .output()
-        .expect("the command runs");
+    let output = mpcal_build("tla").arg(&file).run_in(directory.path());
     assert!(output.status.success(), "{file}: {}", text(&output));
     directory
 }
@@ -226,12 +212,9 @@ fn seam_violations_are_detected() {
         );
         fs::write(directory.path().join(&file), text.replacen(right, wrong, 1))
             .expect("the file can be written");
-        let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-        let output = command
-            .args(["verify", "--allow-deadlock", &file])
-            .current_dir(directory.path())
-            .output();
-        let output = output.expect("the command runs");
+        let output = mpcal_build("verify --allow-deadlock")
+            .arg(&file)
+            .run_in(directory.path());
         let printed = mpcal_tests::text(&output);
         assert!(
             output.status.code() == Some(1) && printed.contains(expected),
@@ -424,9 +407,7 @@ fn each_form_of_input_is_checked_or_rejected() {
     ] {
         fs::write(directory.path().join("m.tla"), model(definitions)).expect("the file can be written");
         fs::write(directory.path().join("m.cfg"), format!("{config}\n")).expect("the file can be written");
-        let output =
-            Command::new(env!("CARGO_BIN_EXE_mpcal")).args(["verify", "m.tla"]).current_dir(directory.path()).output();
-        let output = output.expect("the command runs");
+        let output = mpcal_build("verify m.tla").run_in(directory.path());
         let printed = text(&output);
         assert!(output.status.code() == Some(code) && printed.contains(expected), "{definitions}; {config}: {printed}");
     }
@@ -546,12 +527,7 @@ fn subtle_models_match_tlc(tools: Option<&Tools>) {
         let Some(tools) = tools.filter(|_| is_sampled(index, 11)) else {
             continue;
         };
-        let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-        let output = command
-            .args(["tla", "m.tla"])
-            .current_dir(directory.path())
-            .output()
-            .expect("the command runs");
+        let output = mpcal_build("tla m.tla").run_in(directory.path());
         assert!(output.status.success(), "{block}: {}", text(&output));
         let printed = tools.check(directory.path(), "m.tla", "m.cfg");
         assert_eq!(
@@ -570,11 +546,8 @@ fn beginner_mistakes_are_explained() {
     let run_verify = |model: &str, config: &str| {
         fs::write(directory.path().join("m.tla"), model).expect("the file can be written");
         fs::write(directory.path().join("m.cfg"), config).expect("the file can be written");
-        let output = Command::new(env!("CARGO_BIN_EXE_mpcal"))
-            .args(["verify", "m.tla"])
-            .current_dir(directory.path())
-            .output();
-        text(&output.expect("the command runs"))
+        let output = mpcal_build("verify m.tla").run_in(directory.path());
+        text(&output)
     };
     let model = "---- MODULE m ----
 EXTENDS Integers, Sequences

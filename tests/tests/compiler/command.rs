@@ -1,37 +1,24 @@
 //! Tests of the command line: exit codes, in-place rewriting, malformed input, and the output of the subcommands.
 
 use std::fs;
-use std::io::{BufRead, BufReader, Write};
+use std::io::{BufRead, BufReader};
 use std::path::Path;
-use std::process::{Command, Output, Stdio};
+use std::process::{Output, Stdio};
 
+use mpcal_test_support::{CommandExt, OutputExt};
 use mpcal_tests::tier::{is_nightly, scale};
-use mpcal_tests::{fixtures, text};
+use mpcal_tests::{fixtures, mpcal_build, text};
 
 fn mpcal(directory: &Path, arguments: &[&str]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_mpcal"))
-        .args(arguments)
-        .current_dir(directory)
-        .output()
-        .expect("the command runs")
+    mpcal_build("").args(arguments).run_in(directory)
 }
 
 /// Runs the command with `input` on standard input, and returns its exit code and standard output.
 fn run_with_input(directory: &Path, arguments: &[&str], input: &str) -> (Option<i32>, String) {
-    let mut child = Command::new(env!("CARGO_BIN_EXE_mpcal"))
+    let output = mpcal_build("")
         .args(arguments)
         .current_dir(directory)
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .spawn()
-        .expect("the command runs");
-    child
-        .stdin
-        .take()
-        .expect("stdin is piped")
-        .write_all(input.as_bytes())
-        .expect("the command reads stdin");
-    let output = child.wait_with_output().expect("the command exits");
+        .run_with_input(input);
     (
         output.status.code(),
         String::from_utf8(output.stdout).expect("the output is UTF-8"),
@@ -115,11 +102,7 @@ fn tla_is_written_in_place_or_to_a_separate_module() {
     let read = |file: &str| fs::read_to_string(directory.path().join(file)).unwrap();
     let before = model(directory.path());
     let stale = mpcal(directory.path(), &["tla", "--check", "macros.tla"]);
-    assert!(
-        stale.status.code() == Some(1) && text(&stale).contains("+Init =="),
-        "{}",
-        text(&stale)
-    );
+    stale.assert_exit(1, "+Init ==");
     assert_eq!(read("macros.tla"), before);
     for _ in 0..2 {
         assert_eq!(
@@ -172,7 +155,7 @@ fn tla_is_written_in_place_or_to_a_separate_module() {
         directory.path(),
         &["tla", "--separate", "System", "macros.tla"],
     );
-    assert!(separate.status.success(), "{}", text(&separate));
+    separate.assert_success();
     assert_eq!(read("macros.tla"), bare);
     assert!(
         read("System.tla").contains("\nEXTENDS macros"),
@@ -185,11 +168,7 @@ fn tla_is_written_in_place_or_to_a_separate_module() {
         directory.path(),
         &["tla", "--separate", "Other", "macros.tla"],
     );
-    assert!(
-        refused.status.code() == Some(1) && text(&refused).contains("`cells` is not known here"),
-        "{}",
-        text(&refused)
-    );
+    refused.assert_exit(1, "`cells` is not known here");
     assert!(!directory.path().join("Other.tla").exists());
 }
 
@@ -230,9 +209,7 @@ fn a_saved_file_is_translated_again() {
     let directory = tempfile::tempdir().unwrap();
     let untranslated = model(directory.path());
     let path = directory.path().join("macros.tla");
-    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    let mut child = command
-        .args(["tla", "--watch"])
+    let mut child = mpcal_build("tla --watch")
         .arg(&path)
         .stdout(Stdio::piped())
         .spawn()
@@ -294,8 +271,7 @@ fn exit_codes_distinguish_model_errors_from_usage_errors() {
 /// A closed standard output, as with `| head`, is not an error and prints no message.
 #[test]
 fn a_broken_pipe_is_not_an_error() {
-    let mut child = Command::new(env!("CARGO_BIN_EXE_mpcal"))
-        .args(["rust", "procedures.tla"])
+    let mut child = mpcal_build("rust procedures.tla")
         .current_dir(fixtures("models"))
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
@@ -316,8 +292,7 @@ fn a_broken_pipe_is_not_an_error() {
 fn a_saved_file_is_checked_again() {
     let directory = tempfile::tempdir().unwrap();
     let valid = model(directory.path());
-    let mut child = Command::new(env!("CARGO_BIN_EXE_mpcal"))
-        .args(["watch", "macros.tla"])
+    let mut child = mpcal_build("watch macros.tla")
         .current_dir(directory.path())
         .stdout(Stdio::piped())
         .stderr(Stdio::null())
@@ -351,7 +326,7 @@ fn a_file_is_written_whole_and_an_error_names_it() {
     model(directory.path());
     for _ in 0..2 {
         let output = mpcal(directory.path(), &["rust", "macros.tla", "-o", "macros.rs"]);
-        assert!(output.status.success(), "{}", text(&output));
+        output.assert_success();
         let shown = mpcal(directory.path(), &["rust", "macros.tla"]);
         assert_eq!(
             fs::read(directory.path().join("macros.rs")).unwrap(),
@@ -417,11 +392,7 @@ fn modules_beside_the_file_are_extended() {
     };
     write("main.tla", &main("Twice"));
     let output = mpcal(directory.path(), &["rust", "main.tla"]);
-    assert!(
-        output.status.success() && text(&output).contains("pub fn twice(&self, x: i64)"),
-        "{}",
-        text(&output)
-    );
+    output.assert_exit(0, "pub fn twice(&self, x: i64)");
     write("main.tla", &main("Bad"));
     let report = text(&mpcal(directory.path(), &["check", "main.tla"]));
     assert!(
@@ -444,7 +415,7 @@ fn modules_beside_the_file_are_extended() {
         directory.path(),
         &["check", "--include", "shared", "main.tla"],
     );
-    assert!(output.status.success(), "{}", text(&output));
+    output.assert_success();
     write(
         "shared/lib.tla",
         "---- MODULE lib ----\nEXTENDS Naturals, other\nTwice(x) == 2 * x\n====\n",
@@ -686,16 +657,10 @@ fn walk_takes_steps_interactively() {
 
 fn tlc_is_run_and_its_counterexample_explained(tools: Option<&mpcal_tests::Tools>) {
     let directory = tempfile::tempdir().unwrap();
-    let bare = Command::new(env!("CARGO_BIN_EXE_mpcal"))
-        .args(["tlc", "race.tla"])
+    let bare = mpcal_build("tlc race.tla")
         .env_remove("TLA2TOOLS_JAR")
-        .output();
-    let bare = bare.unwrap();
-    assert!(
-        bare.status.code() == Some(2) && text(&bare).contains("set TLA2TOOLS_JAR"),
-        "{}",
-        text(&bare)
-    );
+        .run();
+    bare.assert_exit(2, "set TLA2TOOLS_JAR");
     if tools.is_none() {
         return;
     }
@@ -716,7 +681,7 @@ fn tlc_is_run_and_its_counterexample_explained(tools: Option<&mpcal_tests::Tools
     // In CI, `configurations.rs` covers a run of TLC that finds no error.
     if is_nightly() {
         let output = mpcal(directory.path(), &["tlc", "race.tla", "--", "-deadlock"]);
-        assert_eq!(output.status.code(), Some(0), "{}", text(&output));
+        output.assert_success();
     }
     // `--config` is passed on to TLC, even if the file is in another directory.
     fs::create_dir(directory.path().join("more")).unwrap();
@@ -853,17 +818,17 @@ fn values_of_several_types_widen_to_a_union() {
 fn a_warning_can_be_denied() {
     let fixture = mpcal_tests::fixtures("errors");
     let output = mpcal(&fixture, &["types", "untyped-field.tla"]);
-    assert_eq!(output.status.code(), Some(0), "{}", text(&output));
+    output.assert_success();
     let output = mpcal(
         &fixture,
         &["types", "--deny", "untyped", "untyped-field.tla"],
     );
-    assert_eq!(output.status.code(), Some(1), "{}", text(&output));
+    output.assert_exit(1, "");
     assert!(
         text(&output).contains("error[untyped]: the field `content` of `note` has no single type")
     );
     let output = mpcal(&fixture, &["types", "--deny", "typo", "untyped-field.tla"]);
-    assert_eq!(output.status.code(), Some(2), "{}", text(&output));
+    output.assert_exit(2, "");
 }
 
 /// `--config` names a configuration that is not next to the model. That configuration decides which constants are model
@@ -885,7 +850,7 @@ fn a_configuration_can_be_named() {
         directory.path(),
         &["types", "--config", "none.cfg", "optional.tla"],
     );
-    assert_eq!(output.status.code(), Some(2), "{}", text(&output));
+    output.assert_exit(2, "");
 }
 
 /// Types that double in size with each definition do not take exponential time or space.

@@ -5,9 +5,10 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
+use mpcal_test_support::CommandExt;
 use mpcal_tests::expressions::NAMES;
 use mpcal_tests::tier::sample;
-use mpcal_tests::{fixtures, fuzz, required_path, root, Tools};
+use mpcal_tests::{fixtures, fuzz, mpcal_build, required_path, root, Tools};
 
 const MODULES: &[&str] = &[
     "SequencesExt",
@@ -126,12 +127,7 @@ fn the_tlc_command_supplies_the_built_in_modules() {
         "SPECIFICATION Spec INVARIANT Inv",
     )
     .unwrap();
-    let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    let output = command
-        .args(["tlc", "--tlc-jar", "tools.jar", "M.tla"])
-        .current_dir(&directory)
-        .output()
-        .unwrap();
+    let output = mpcal_build("tlc --tlc-jar tools.jar M.tla").run_in(&directory);
     let text = mpcal_tests::text(&output);
     assert!(
         output.status.code() == Some(1) && text.contains("Inv") && text.contains("last = 2"),

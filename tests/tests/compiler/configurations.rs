@@ -6,12 +6,12 @@
 use std::collections::HashMap;
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
 use fastrand::Rng;
 use mpcal_build::Config;
+use mpcal_test_support::CommandExt;
 use mpcal_tests::tier::scale;
-use mpcal_tests::{required_path, Tools};
+use mpcal_tests::{mpcal_build, required_path, Tools};
 
 /// The keywords that take one name. Every supported version of TLC knows these and the keywords in `LISTS`.
 const SINGLE: [&str; 5] = ["SPECIFICATION", "INIT", "NEXT", "VIEW", "SYMMETRY"];
@@ -161,25 +161,12 @@ fn tlc_finds_modules_in_included_directories() {
         fs::write(path, text).unwrap();
     }
     // The included directory is relative to the working directory, but TLC runs in the model's directory.
-    let output = Command::new(env!("CARGO_BIN_EXE_mpcal"))
-        .args([
-            "tlc",
-            "--pluscal",
-            "--include",
-            "missing",
-            "--include",
-            "lib",
-            "model/M.tla",
-            "--",
-            "-tool",
-        ])
+    let output = mpcal_build("tlc --pluscal --include missing --include lib model/M.tla -- -tool")
         .env(
             "TLA2TOOLS_JAR",
             required_path("TLA2TOOLS_JAR").canonicalize().unwrap(),
         )
-        .current_dir(directory.path())
-        .output()
-        .unwrap();
+        .run_in(directory.path());
     let text = String::from_utf8_lossy(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{text}");
     assert!(
@@ -205,13 +192,10 @@ fn tlc_validates_the_configuration_that_it_is_given() {
         fs::write(directory.path().join(name), text).unwrap();
     }
     for (name, code) in [("good.cfg", 0), ("bad", 1)] {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-        let output = command
-            .arg("tlc")
+        let output = mpcal_build("tlc")
             .arg(directory.path().join("M.tla"))
             .args(["--", "-config", name])
-            .output()
-            .unwrap();
+            .run();
         let text = mpcal_tests::text(&output);
         assert_eq!(
             (output.status.code(), text.contains("bad.cfg")),

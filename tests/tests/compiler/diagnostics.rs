@@ -5,10 +5,10 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::process::Command;
 
+use mpcal_test_support::CommandExt;
 use mpcal_tests::fixture::Fixture;
-use mpcal_tests::{check_blessed, fixtures};
+use mpcal_tests::{check_blessed, fixtures, mpcal_build};
 
 /// Runs the command on a fixture, and returns the code and line of each diagnostic together with the rendered report.
 fn run(fixture: &Fixture) -> (Vec<(String, u64)>, String) {
@@ -23,13 +23,11 @@ fn run(fixture: &Fixture) -> (Vec<(String, u64)>, String) {
         .chain(extra_arguments)
         .collect();
     let mpcal = |extra: &[&str]| {
-        Command::new(env!("CARGO_BIN_EXE_mpcal"))
+        mpcal_build("")
             .args(&command)
             .args(extra)
             .arg(path.file_name().unwrap_or_default())
-            .current_dir(path.parent().unwrap_or(path))
-            .output()
-            .expect("the command runs")
+            .run_in(path.parent().unwrap_or(path))
     };
     // Fixtures are named after diagnostic codes, which are not valid module names.
     let is_relevant = |code: &str| code != "module-name" || name == "module-name";
@@ -116,10 +114,7 @@ fn each_rule_is_reported_on_its_line() {
 
 #[test]
 fn each_code_has_a_fixture_and_an_explanation() {
-    let output = Command::new(env!("CARGO_BIN_EXE_mpcal"))
-        .arg("explain")
-        .output()
-        .expect("the command runs");
+    let output = mpcal_build("explain").run();
     let codes: BTreeSet<String> = String::from_utf8_lossy(&output.stdout)
         .lines()
         .map(str::to_owned)
@@ -136,10 +131,7 @@ fn each_code_has_a_fixture_and_an_explanation() {
         .collect();
     assert!(missing.is_empty(), "no fixture for {missing:?}");
     for code in codes {
-        let printed = Command::new(env!("CARGO_BIN_EXE_mpcal"))
-            .args(["explain", &code])
-            .output()
-            .expect("the command runs");
+        let printed = mpcal_build("explain").arg(&code).run();
         assert!(
             printed.status.success() && printed.stdout.len() > 20,
             "{code}"

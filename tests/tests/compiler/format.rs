@@ -2,21 +2,19 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use mpcal_build::Config;
+use mpcal_test_support::CommandExt;
 use mpcal_tests::fixture::Fixture;
 use mpcal_tests::tier::{sample, scale};
-use mpcal_tests::{copy_of_models, examples, fixtures, generate, text};
+use mpcal_tests::{copy_of_models, examples, fixtures, generate, mpcal_build, text};
 
 fn mpcal(arguments: &[&str], path: &Path) -> (bool, String) {
-    let output = Command::new(env!("CARGO_BIN_EXE_mpcal"))
-        .arg("--include")
+    let output = mpcal_build("--include")
         .arg(fixtures("models/modules"))
         .args(arguments)
         .arg(path)
-        .output()
-        .expect("the command runs");
+        .run();
     (output.status.success(), text(&output))
 }
 

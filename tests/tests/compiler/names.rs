@@ -6,20 +6,16 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
+use mpcal_test_support::CommandExt;
 use mpcal_tests::tier::{sample, scale};
-use mpcal_tests::Tools;
+use mpcal_tests::{mpcal_build, Tools};
 
 /// Writes a module and translates it in place. Returns `true` if that succeeded, and the command's output.
 fn pluscal(directory: &Path, name: &str, text: &str) -> (bool, String) {
     let file = format!("{name}.tla");
     fs::write(directory.join(&file), text).expect("a file can be written");
-    let output = Command::new(env!("CARGO_BIN_EXE_mpcal"))
-        .args(["pluscal", &file])
-        .current_dir(directory)
-        .output();
-    let output = output.expect("the command runs");
+    let output = mpcal_build("pluscal").arg(&file).run_in(directory);
     (output.status.success(), mpcal_tests::text(&output))
 }
 
@@ -282,15 +278,8 @@ fn a_clashing_name_is_renamed_or_rejected(tools: Option<&Tools>) {
         }
     }
     let files = cases.iter().map(|c| format!("{}.tla", c.module));
-    let output = Command::new(env!("CARGO_BIN_EXE_mpcal"))
-        .arg("pluscal")
-        .args(files)
-        .current_dir(directory.path())
-        .output();
-    let report = format!(
-        "\n{}",
-        mpcal_tests::text(&output.expect("the command runs"))
-    );
+    let output = mpcal_build("pluscal").args(files).run_in(directory.path());
+    let report = format!("\n{}", mpcal_tests::text(&output));
     let mut failures = Vec::new();
     let mut written = BTreeSet::new();
     for case in &cases {

@@ -1,9 +1,9 @@
 //! A comparison of `verify --crashes` with TLC on both translations.
 
 use std::fs;
-use std::process::Command;
 
-use mpcal_tests::{copy_of_models, distinct_states, root};
+use mpcal_test_support::CommandExt;
+use mpcal_tests::{copy_of_models, distinct_states, mpcal_build, root};
 
 #[test]
 #[cfg_attr(not(tlc), ignore = "needs TLA2TOOLS_JAR and Java")]
@@ -28,15 +28,9 @@ fn tlc_finds_the_same_states_with_crashes() {
         .unwrap();
         let run = |command: &str| {
             let arguments = format!("{command} --crashes 2 {model}.tla");
-            let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-            let output = command
-                .args(arguments.split(' '))
-                .current_dir(directory.path())
-                .output()
-                .unwrap();
+            let output = mpcal_build(&arguments).run_in(directory.path());
 
-            let text =
-                String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+            let text = mpcal_tests::text(&output);
             assert!(output.status.success(), "{arguments}: {text}");
             text
         };

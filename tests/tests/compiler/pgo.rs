@@ -5,9 +5,9 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
-use mpcal_tests::{distinct_states, required_path, text, Tools};
+use mpcal_test_support::CommandExt;
+use mpcal_tests::{distinct_states, mpcal_build, required_path, text, Tools};
 
 /// Appends every module below `directory` that has an MPCal block to `found`.
 fn models(directory: &Path, found: &mut Vec<PathBuf>) {
@@ -115,11 +115,7 @@ fn name(path: &Path) -> &str {
 }
 
 fn run(directory: &Path, arguments: &[&str]) -> (bool, String) {
-    let output = Command::new(env!("CARGO_BIN_EXE_mpcal"))
-        .args(arguments)
-        .current_dir(directory)
-        .output();
-    let output = output.expect("the command runs");
+    let output = mpcal_build("").args(arguments).run_in(directory);
     (output.status.success(), text(&output))
 }
 

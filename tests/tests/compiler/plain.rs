@@ -53,11 +53,9 @@ fn fixtures_match_pcal_trans() {
             fs::write(side.join(format!("{name}.tla")), text).expect("a file can be written");
             fs::write(side.join("all.cfg"), CONFIGURATION).expect("a file can be written");
         }
-        let command = env!("CARGO_BIN_EXE_mpcal");
         let directory = directory.path();
         let twice = TranslationComparison {
             tools: &tools,
-            command,
             directory,
             name,
             root: name,

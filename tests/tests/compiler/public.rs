@@ -12,10 +12,11 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::Mutex;
 
 use mpcal_compiler::{convert, Source};
+use mpcal_test_support::CommandExt;
 use mpcal_tests::checkers::Checkers;
 use mpcal_tests::scratch::Scratch;
 use mpcal_tests::twice::{TranslationComparison, Verdict};
-use mpcal_tests::{corpus_seconds, Tools};
+use mpcal_tests::{corpus_seconds, mpcal_build, Tools};
 
 /// A published module that contains a PlusCal algorithm.
 struct PublishedAlgorithm {
@@ -233,7 +234,6 @@ fn published_algorithms_are_verified_as_by_tlc() {
     let seconds = corpus_seconds();
     let checkers = Checkers {
         tools: &tools,
-        command: env!("CARGO_BIN_EXE_mpcal"),
         seconds,
     };
     let mut verdicts = Vec::new();
@@ -431,7 +431,7 @@ fn published_algorithms_compile_to_rust() {
 
 /// Runs the command with `TLA_LIBRARY` on its search path. Returns `true` if it succeeded, and its output.
 pub(crate) fn mpcal(directory: &Path, arguments: &[&str]) -> (bool, String) {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
+    let mut command = mpcal_build("");
     command.args(arguments).current_dir(directory);
     for library in std::env::var_os("TLA_LIBRARY")
         .iter()
@@ -439,7 +439,7 @@ pub(crate) fn mpcal(directory: &Path, arguments: &[&str]) -> (bool, String) {
     {
         command.arg("--include").arg(library);
     }
-    let output = command.output().expect("the command runs");
+    let output = command.run();
     (output.status.success(), mpcal_tests::text(&output))
 }
 
@@ -457,7 +457,6 @@ fn compare(tools: &Tools, published: &PublishedAlgorithm, seconds: u32) -> Vec<(
         lay_out(published, directory.path());
         let twice = TranslationComparison {
             tools,
-            command: env!("CARGO_BIN_EXE_mpcal"),
             directory: directory.path(),
             name: &name,
             root: &root,

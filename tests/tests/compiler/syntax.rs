@@ -3,8 +3,9 @@
 use std::fs;
 use std::path::Path;
 
+use mpcal_test_support::CommandExt;
 use mpcal_tests::tier::is_nightly;
-use mpcal_tests::{files, fixtures, Tools};
+use mpcal_tests::{files, fixtures, mpcal_build, Tools};
 
 /// The verdicts that start a line of a syntax fixture. A `!` marks a snippet on which SANY is known to be wrong.
 const VERDICTS: [&str; 4] = ["ok", "no", "ok!", "no!"];
@@ -270,11 +271,9 @@ fn chain(kind: &str, parts: usize) -> String {
 fn chains_may_exceed_the_nesting_limit(tools: Option<&Tools>) {
     let directory = tempfile::tempdir().expect("a directory can be made");
     let run = |command: &str| {
-        let mpcal = std::process::Command::new(env!("CARGO_BIN_EXE_mpcal"))
-            .args([command, "chain.tla"])
-            .current_dir(directory.path())
-            .output()
-            .expect("the command runs");
+        let mpcal = mpcal_build(command)
+            .arg("chain.tla")
+            .run_in(directory.path());
         (mpcal.status.success(), mpcal_tests::text(&mpcal))
     };
     for kind in ["sum", "difference", "else if", "ELSE IF"] {

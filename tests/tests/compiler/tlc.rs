@@ -3,21 +3,17 @@
 use std::collections::HashMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::time::Instant;
 
+use mpcal_test_support::CommandExt;
 use mpcal_tests::fixture::Fixture;
 use mpcal_tests::tier::{is_nightly, sample};
-use mpcal_tests::{distinct_states, examples, files, fixtures, name, root, Tools};
+use mpcal_tests::{distinct_states, examples, files, fixtures, mpcal_build, name, root, Tools};
 
 /// Runs `mpcal-build` and asserts that it succeeds.
 #[track_caller]
 fn command(directory: &Path, arguments: &[&str]) {
-    let output = Command::new(env!("CARGO_BIN_EXE_mpcal"))
-        .args(arguments)
-        .current_dir(directory)
-        .output();
-    let output = output.expect("the command runs");
+    let output = mpcal_build("").args(arguments).run_in(directory);
     assert!(
         output.status.success(),
         "{arguments:?}: {}",
@@ -514,11 +510,7 @@ fn examples_hold_and_their_faults_are_found(tools: Option<&Tools>) {
             has_fault,
             "add a fault of {name} that TLC must find to FAULTS"
         );
-        let fresh = Command::new(env!("CARGO_BIN_EXE_mpcal"))
-            .args(["pluscal", "--check"])
-            .arg(&example)
-            .output();
-        let fresh = fresh.expect("the command runs");
+        let fresh = mpcal_build("pluscal --check").arg(&example).run();
         assert!(
             fresh.status.success(),
             "{name} is stale: {}",
@@ -546,18 +538,15 @@ fn examples_hold_and_their_faults_are_found(tools: Option<&Tools>) {
             // TLC takes several seconds for each example, so CI runs only `verify`, on a part of the correct model.
             if !is_nightly() && fault.example != "echo" {
                 fs::write(directory.path().join(&config), settings).expect("a file can be written");
-                let mut verify = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-                verify
-                    .args(["verify", "--allow-deadlock", "--config", &config, &file])
-                    .current_dir(directory.path());
-                let output = verify
+                let output = mpcal_build("verify --allow-deadlock --config")
+                    .args([&config, &file])
                     .args(if is_correct {
                         &["--max-states", "5000"][..]
                     } else {
                         &[]
                     })
-                    .output();
-                let printed = mpcal_tests::text(&output.expect("the command runs"));
+                    .run_in(directory.path());
+                let printed = mpcal_tests::text(&output);
                 assert!(printed.contains(" distinct, depth "), "{file}: {printed}");
                 assert_eq!(
                     printed.contains("no error was found"),
@@ -600,17 +589,9 @@ mpcal_tests::test_with_tlc!(examples_hold_and_their_faults_are_found);
 /// Asserts that `mpcal-build verify` also finds a violation, with a counterexample that is no longer than the one in
 /// `tlc_output`.
 fn assert_verify_agrees(directory: &Path, file: &str, tlc_output: &str) {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    command
-        .args([
-            "verify",
-            "--allow-deadlock",
-            "--message-format",
-            "json",
-            file,
-        ])
-        .current_dir(directory);
-    let output = command.output().expect("the command runs");
+    let output = mpcal_build("verify --allow-deadlock --message-format json")
+        .arg(file)
+        .run_in(directory);
     let report: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
     let our_length = report["behaviour"].as_array().map_or(0, Vec::len);
     let tlc_length = tlc_output.matches("\nState ").count();

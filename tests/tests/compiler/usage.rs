@@ -3,18 +3,15 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
-use std::process::{Command, Output};
+use std::process::Output;
 
+use mpcal_test_support::{CommandExt, OutputExt};
 use mpcal_tests::tier::sample;
-use mpcal_tests::{files, fixtures, root, text};
+use mpcal_tests::{files, fixtures, mpcal_build, root, text};
 use serde_json::Value;
 
 fn mpcal(directory: &Path, arguments: &[&str]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_mpcal"))
-        .args(arguments)
-        .current_dir(directory)
-        .output()
-        .expect("the command runs")
+    mpcal_build("").args(arguments).run_in(directory)
 }
 
 /// Parses each line of standard error as JSON.
@@ -96,10 +93,7 @@ fn check_accepts_a_rust_only_model() {
     let block = "--mpcal M { archetype A(ref x) { start: x := 1; } }";
     fs::write(directory.path().join("m.tla"), block).unwrap();
     let output = mpcal(directory.path(), &["check", "m.tla"]);
-    assert_eq!(
-        (output.status.code(), text(&output)),
-        (Some(0), String::new())
-    );
+    assert_eq!(output.code_and_text(), (Some(0), String::new()));
     assert_eq!(
         mpcal(directory.path(), &["check", "--only", "pluscal", "m.tla"])
             .status
@@ -214,7 +208,7 @@ fn a_link_stays_a_link() {
         &["rust", "macros.tla", "-o", "new.rs"],
     ] {
         let output = mpcal(directory.path(), arguments);
-        assert!(output.status.success(), "{}", text(&output));
+        output.assert_success();
     }
     assert!(fs::read_link(at("macros.tla")).is_ok() && fs::read_link(at("new.rs")).is_ok());
     assert!(fs::read_to_string(at("real/macros.tla"))
@@ -225,7 +219,7 @@ fn a_link_stays_a_link() {
         .contains("pub struct"));
     // A special file such as `/dev/null` is written to, not replaced.
     let output = mpcal(directory.path(), &["rust", "macros.tla", "-o", "/dev/null"]);
-    assert!(output.status.success(), "{}", text(&output));
+    output.assert_success();
     assert!(!fs::metadata("/dev/null").unwrap().is_file());
 }
 
@@ -247,11 +241,7 @@ fn a_read_only_file_is_left_alone() {
         fs::write(&file, text_before).unwrap();
         lock(true);
         let output = mpcal(directory.path(), arguments);
-        assert!(
-            output.status.code() == Some(2) && text(&output).contains("the file is read-only"),
-            "{}",
-            text(&output)
-        );
+        output.assert_exit(2, "the file is read-only");
         assert_eq!(&fs::read_to_string(&file).unwrap(), text_before);
         lock(false);
     }
@@ -268,11 +258,7 @@ fn a_read_only_file_is_left_alone() {
     // The copy is read-only too.
     fs::copy(&file, directory.path().join("locked.rs")).unwrap();
     let output = mpcal(directory.path(), &["rust", "macros.tla", "-o", "locked.rs"]);
-    assert!(
-        output.status.code() == Some(2) && text(&output).contains("the file is read-only"),
-        "{}",
-        text(&output)
-    );
+    output.assert_exit(2, "the file is read-only");
     lock(false);
 }
 
@@ -307,11 +293,7 @@ fn tlc_changes_only_the_translations() {
         directory.path(),
         &["tlc", "--pluscal", "macros.tla", "--", "-deadlock"],
     );
-    assert!(
-        output.status.code() == Some(1) && text(&output).contains("Never is violated"),
-        "{}",
-        text(&output)
-    );
+    output.assert_exit(1, "Never is violated");
     let names = |folder: &str| -> BTreeSet<String> {
         let entries = fs::read_dir(at(folder)).unwrap();
         entries
@@ -344,7 +326,7 @@ fn tlc_changes_only_the_translations() {
 fn init_points_the_crate_at_a_checkout() {
     let directory = tempfile::tempdir().unwrap();
     let output = mpcal(directory.path(), &["init", "first"]);
-    assert!(output.status.success(), "{}", text(&output));
+    output.assert_success();
     let manifest = fs::read_to_string(directory.path().join("first/Cargo.toml")).unwrap();
     for name in ["mpcal-runtime", "mpcal-build"] {
         let path = root().canonicalize().unwrap().join(name);
@@ -372,7 +354,7 @@ fn templates_are_self_contained() {
             directory.path(),
             &["init", template, "--template", template],
         );
-        assert!(output.status.success(), "{}", text(&output));
+        output.assert_success();
         let made = directory.path().join(template);
         let manifest: toml::Table = fs::read_to_string(made.join("Cargo.toml"))
             .unwrap()
@@ -400,11 +382,11 @@ fn templates_are_self_contained() {
             }
         }
         let output = mpcal(&made, &["check", &format!("{example}.tla")]);
-        assert!(output.status.success(), "{}", text(&output));
+        output.assert_success();
     }
 
     let output = mpcal(directory.path(), &["verify", "raft/raft_lemmas.tla"]);
-    assert!(output.status.success(), "{}", text(&output));
+    output.assert_success();
 }
 
 #[test]

@@ -4,11 +4,11 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use mpcal_runtime::NodeConfig;
+use mpcal_test_support::CommandExt;
 use mpcal_tests::document::{CodeBlock, Document};
-use mpcal_tests::{check_blessed, files, fixtures, root, transcript, Tools};
+use mpcal_tests::{check_blessed, files, fixtures, mpcal_build, root, transcript, Tools};
 
 /// Returns the chapters of the book, in the order of its table of contents.
 fn chapters() -> Vec<Document> {
@@ -184,7 +184,7 @@ fn with_free_ports(mut document: Document) -> Document {
 
 #[cfg(unix)]
 fn documented_commands_print_the_output_shown(tools: Option<&Tools>) {
-    let command = env!("CARGO_BIN_EXE_mpcal");
+    let command = mpcal_tests::mpcal_build_path();
     let first = env!("CARGO_BIN_EXE_first");
     let failures: Vec<_> = documents()
         .map(with_free_ports)
@@ -278,11 +278,8 @@ fn diagnostics_index_is_up_to_date() {
                     can be made errors:\n`--deny CODE`, or `Config::deny` in a build script.\n"
             .to_owned();
     let explain = |arguments: &[&str]| {
-        let output = Command::new(env!("CARGO_BIN_EXE_mpcal"))
-            .arg("explain")
-            .args(arguments)
-            .output();
-        String::from_utf8(output.expect("the command runs").stdout).expect("the output is UTF-8")
+        let output = mpcal_build("explain").args(arguments).run();
+        String::from_utf8(output.stdout).expect("the output is UTF-8")
     };
     for code in explain(&[]).lines() {
         text += &format!("\n## {code}\n\n{}", explain(&[code]));

@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::env::consts::EXE_SUFFIX;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use mpcal_compiler::names::{standard_operators, Meaning};
 use mpcal_compiler::{Compilation, Options, Source};
 use mpcal_runtime::NodeConfig;
+use mpcal_test_support::CommandExt;
 use mpcal_tests::document::Document;
-use mpcal_tests::{check_blessed, root};
+use mpcal_tests::{check_blessed, mpcal_build, root};
 
 const COMMANDS_INTRODUCTION: &str = "\
 # Commands
@@ -77,14 +77,14 @@ fn files_below(directory: &Path, extension: &str) -> Vec<PathBuf> {
 
 /// Returns the `--help` output of the subcommand whose words are `path`, or of `mpcal-build` if `path` is empty.
 fn help(path: &[&str]) -> String {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
+    let mut command = mpcal_build("");
     // The page must not depend on the terminal of the developer who regenerates it.
     command
         .args(path)
         .arg("--help")
         .env("COLUMNS", "100")
         .env("NO_COLOR", "1");
-    let output = command.output().expect("the command runs");
+    let output = command.run();
     assert!(
         output.status.success(),
         "`--help` failed for the subcommand {path:?}"

@@ -8,69 +8,30 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::io::{BufRead, BufReader, Write};
-use std::net::{SocketAddr, TcpListener};
+use std::io::{BufRead, Write};
 use std::path::PathBuf;
-use std::process::{Child, Command, Stdio};
-use std::sync::mpsc::{channel, Receiver, RecvTimeoutError};
+use std::process::{Command, Stdio};
+use std::sync::mpsc::RecvTimeoutError;
 use std::time::{Duration, Instant};
 
+use mpcal_test_support::{env_number, Cluster, Process};
 use mpcal_tests::tier::scale;
 
 const LIMIT: Duration = Duration::from_secs(60);
 
-/// Returns the number in an environment variable, or `None` if it is unset or malformed.
-fn env_number(variable: &str) -> Option<u64> {
-    std::env::var(variable).ok()?.parse().ok()
-}
-
-struct Process {
-    child: Child,
-    /// The process's output: the recovered log, then one acknowledged amount per line.
-    lines: Receiver<String>,
-}
-
-impl Drop for Process {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
-}
-
-struct Cluster {
-    directory: tempfile::TempDir,
-    addresses: Vec<SocketAddr>,
-    processes: Vec<Option<Process>>,
+/// Three `replica` processes with the ids 1 to 3. Each prints its recovered log, then one acknowledged amount per line.
+struct Ledger {
+    cluster: Cluster,
     rng: fastrand::Rng,
 }
 
-impl Cluster {
-    fn new() -> Self {
-        // Find free ports by binding and releasing them. Another program is unlikely to take them before the processes
-        // do.
-        let listeners: Vec<TcpListener> = (0..3)
-            .map(|_| TcpListener::bind("127.0.0.1:0").expect("a port is free"))
-            .collect();
-        let addresses = listeners
-            .iter()
-            .map(|l| l.local_addr().expect("the listener has an address"))
-            .collect();
-        let directory = tempfile::tempdir().expect("a directory can be made");
-        let rng = fastrand::Rng::with_seed(env_number("SEED").unwrap_or(42));
-        Self {
-            directory,
-            addresses,
-            processes: vec![None, None, None],
-            rng,
-        }
-    }
-
+impl Ledger {
     fn file(&self, id: usize) -> PathBuf {
-        self.directory.path().join(format!("{id}.wal"))
+        self.cluster.path(&format!("{id}.wal"))
     }
 
     /// Spawns process `id`. If `space` is set, its files are limited to that many blocks of 512 bytes.
-    fn command(&self, id: usize, space: Option<u64>) -> Child {
+    fn spawn(&mut self, id: usize, space: Option<u64>) -> &mut Process {
         // Simulate a full disk with the shell's file size limit: a write is cut short and the process dies.
         let limit = space.map_or(String::new(), |blocks| {
             format!("ulimit -c 0; ulimit -f {blocks}; ")
@@ -81,30 +42,18 @@ impl Cluster {
             .arg(format!("{limit}exec \"$0\" \"$@\""))
             .arg(env!("CARGO_BIN_EXE_replica"));
         command.arg(id.to_string()).arg(self.file(id));
-        command.args(self.addresses.iter().map(ToString::to_string));
+        command.args(self.cluster.addresses.iter().map(ToString::to_string));
         command
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped());
-        command.spawn().expect("the process starts")
+        self.cluster.start(id - 1, &mut command)
     }
 
     /// Starts process `id` and returns the amounts that it recovered, or `None` if the `space` limit killed it first.
     fn start(&mut self, id: usize, space: Option<u64>) -> Option<Vec<i64>> {
-        let mut child = self.command(id, space);
-        let output = BufReader::new(child.stdout.take().expect("the stream is piped"));
-        let (sender, lines) = channel();
-        std::thread::spawn(move || {
-            for line in output.lines().map_while(Result::ok) {
-                if sender.send(line).is_err() {
-                    return;
-                }
-            }
-        });
-        let process = Process { child, lines };
-        let first = process.lines.recv_timeout(LIMIT);
-        self.processes[id - 1] = Some(process);
-        match first {
+        let process = self.spawn(id, space);
+        match process.lines().recv_timeout(LIMIT) {
             Ok(first) => {
                 let recovered = first.strip_prefix("found ").unwrap_or_default();
                 Some(
@@ -117,23 +66,16 @@ impl Cluster {
             Err(RecvTimeoutError::Disconnected) if space.is_some() => None,
             Err(error) => panic!(
                 "node {id} does not start: {error}: {}",
-                self.take_stderr(id)
+                take_stderr(process)
             ),
         }
     }
 
-    /// Kills process `id` and returns its standard error.
-    fn take_stderr(&mut self, id: usize) -> String {
-        let Some(mut process) = self.processes[id - 1].take() else {
-            return String::new();
-        };
-        let _ = process.child.kill();
-        std::io::read_to_string(process.child.stderr.take().expect("the stream is piped"))
-            .unwrap_or_default()
-    }
-
-    fn kill(&mut self, id: usize) {
-        self.processes[id - 1] = None;
+    /// Kills process `id`. If it is the leader, returns the unread acknowledgements that it printed before it died.
+    fn kill(&mut self, id: usize) -> Vec<i64> {
+        let mut leader = self.cluster.kill(id - 1).filter(|_| id == 1);
+        let lines = leader.iter_mut().flat_map(Process::lines);
+        lines.filter_map(|line| line.parse().ok()).collect()
     }
 
     /// Appends a partial, unacknowledged record to the log, as a power failure would leave it.
@@ -166,15 +108,16 @@ impl Cluster {
         let bit = self.rng.u64(..8);
         bad[at] ^= 1 << bit;
         fs::write(self.file(id), bad).expect("the file can be written");
-        let mut child = self.command(id, None);
-        let mut first = String::new();
-        let _ =
-            BufReader::new(child.stdout.take().expect("the stream is piped")).read_line(&mut first);
-        assert_eq!(first, "", "a flip in byte {at} of {bytes} was not detected");
-        let output = child.wait_with_output().expect("the process exits");
-        let stderr = String::from_utf8_lossy(&output.stderr);
+        let process = self.spawn(id, None);
+        let first = process.lines().recv().ok();
+        assert_eq!(
+            first, None,
+            "a flip in byte {at} of {bytes} was not detected"
+        );
+        let status = process.wait().expect("the process exits");
+        let stderr = take_stderr(process);
         assert!(
-            !output.status.success() && stderr.contains("error"),
+            !status.success() && stderr.contains("error"),
             "a flip in byte {at} of {bytes} was not detected: {stderr}"
         );
         fs::write(self.file(id), good).expect("the file can be written");
@@ -182,34 +125,17 @@ impl Cluster {
 
     /// Submits an amount to the leader. The amount may be lost if the leader crashes.
     fn write(&mut self, amount: i64) {
-        if let Some(leader) = &mut self.processes[0] {
-            let stdin = leader.child.stdin.as_mut().expect("the stream is piped");
-            let _ = writeln!(stdin, "{amount}");
-            let _ = stdin.flush();
-        }
+        let _ = self.cluster.node(0).send(&amount.to_string());
     }
 
     /// Returns the amounts acknowledged since the last call. If there are none, waits up to `wait` for one.
-    fn answers(&self, wait: Duration) -> Vec<i64> {
-        let Some(leader) = &self.processes[0] else {
-            return Vec::new();
-        };
-        let mut answers: Vec<i64> = leader
-            .lines
-            .try_iter()
-            .map(|l| l.parse().expect("the process prints numbers"))
-            .collect();
-        // Block only if nothing was pending. The line received while blocking is an acknowledgement too.
-        if answers.is_empty() {
-            answers.extend(
-                leader
-                    .lines
-                    .recv_timeout(wait)
-                    .ok()
-                    .map(|l| l.parse::<i64>().expect("the process prints numbers")),
-            );
-        }
-        answers
+    fn answers(&mut self, wait: Duration) -> Vec<i64> {
+        let lines = self.cluster.node(0).lines();
+        let first = lines.recv_timeout(wait).into_iter();
+        first
+            .chain(lines.try_iter())
+            .map(|line| line.parse().expect("the process prints numbers"))
+            .collect()
     }
 
     /// Submits an amount while all processes are up, and waits until it is acknowledged.
@@ -226,12 +152,21 @@ impl Cluster {
     }
 }
 
+/// Kills `process` and returns its standard error.
+fn take_stderr(process: &mut Process) -> String {
+    process.stop();
+    std::io::read_to_string(process.stderr.take().expect("the stream is piped")).unwrap_or_default()
+}
+
 #[test]
 fn acknowledged_writes_survive_crashes() {
     let crashes = env_number("CRASHES").unwrap_or(scale(20, 60));
-    let mut cluster = Cluster::new();
+    let mut ledger = Ledger {
+        cluster: Cluster::new(3),
+        rng: fastrand::Rng::with_seed(env_number("SEED").unwrap_or(42)),
+    };
     for id in 1..=3 {
-        assert_eq!(cluster.start(id, None), Some(Vec::new()));
+        assert_eq!(ledger.start(id, None), Some(Vec::new()));
     }
     let mut next = 1;
     let mut answered = BTreeSet::new();
@@ -240,80 +175,59 @@ fn acknowledged_writes_survive_crashes() {
     let mut full = 0;
     for _ in 0..crashes {
         // Submit a burst of writes, so that some are still unacknowledged at the next crash.
-        for _ in 0..cluster.rng.u64(..40) {
-            cluster.write(next);
+        for _ in 0..ledger.rng.u64(..40) {
+            ledger.write(next);
             next += 1;
         }
-        let pause = Duration::from_micros(cluster.rng.u64(..80_000));
+        let pause = Duration::from_micros(ledger.rng.u64(..80_000));
         let until = Instant::now() + pause;
         while Instant::now() < until {
-            answered.extend(cluster.answers(until.saturating_duration_since(Instant::now())));
+            answered.extend(ledger.answers(until.saturating_duration_since(Instant::now())));
         }
-        let id = cluster.rng.usize(1..=3);
-        // Collect every acknowledgement that the process printed before it died.
-        if let Some(process) = &mut cluster.processes[id - 1] {
-            process.child.kill().expect("the process can be killed");
-            process.child.wait().expect("the process exits");
-        }
-        if id == 1 {
-            while let Some(Ok(line)) = cluster.processes[0]
-                .as_ref()
-                .map(|p| p.lines.recv_timeout(Duration::from_secs(5)))
-            {
-                answered.extend(line.parse::<i64>());
-            }
-        }
-        cluster.kill(id);
-        match cluster.rng.u64(..6) {
+        let id = ledger.rng.usize(1..=3);
+        answered.extend(ledger.kill(id));
+        match ledger.rng.u64(..6) {
             0 => {
-                cluster.tear_log(id);
+                ledger.tear_log(id);
                 torn += 1;
             }
             1 => {
-                cluster.assert_bit_flip_is_detected(id);
+                ledger.assert_bit_flip_is_detected(id);
                 flipped += 1;
             }
             // Restart with a nearly full disk, which kills the process at startup or on a later write.
             2 => {
-                let length = fs::metadata(cluster.file(id)).map_or(0, |m| m.len());
-                let space = length / 512 + cluster.rng.u64(..4);
-                cluster.start(id, Some(space));
+                let length = fs::metadata(ledger.file(id)).map_or(0, |m| m.len());
+                let space = length / 512 + ledger.rng.u64(..4);
+                ledger.start(id, Some(space));
                 for _ in 0..30 {
-                    cluster.write(next);
+                    ledger.write(next);
                     next += 1;
                 }
                 std::thread::sleep(Duration::from_millis(20));
-                answered.extend(cluster.answers(Duration::ZERO));
-                if id == 1 {
-                    let process = cluster.processes[0]
-                        .as_mut()
-                        .expect("the leader was started");
-                    let _ = process.child.kill();
-                    let _ = process.child.wait();
-                    answered.extend(process.lines.iter().filter_map(|l| l.parse::<i64>().ok()));
-                }
-                cluster.kill(id);
+                answered.extend(ledger.answers(Duration::ZERO));
+                answered.extend(ledger.kill(id));
                 full += 1;
             }
             _ => {}
         }
-        let recovered = cluster.start(id, None).expect("the process starts");
+        let recovered = ledger.start(id, None).expect("the process starts");
         if id == 1 {
             let recovered: BTreeSet<i64> = recovered.into_iter().collect();
             let lost: Vec<_> = answered.difference(&recovered).collect();
             assert!(lost.is_empty(), "{lost:?} were acknowledged and then lost");
         }
-        if cluster.rng.u64(..4) == 0 {
-            cluster.assert_progress(next, &mut answered);
+        if ledger.rng.u64(..4) == 0 {
+            ledger.assert_progress(next, &mut answered);
             next += 1;
         }
     }
     // In the end, every log must be a prefix of the leader's, and at least one follower must have all of it.
-    cluster.assert_progress(next, &mut answered);
+    ledger.assert_progress(next, &mut answered);
     let logs: Vec<Vec<i64>> = (1..=3)
         .map(|id| {
-            cluster.kill(id);
-            cluster.start(id, None).expect("the process starts")
+            ledger.kill(id);
+            ledger.start(id, None).expect("the process starts")
         })
         .collect();
     let behind = logs.iter().filter(|log| **log != logs[0]).count();

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::io::{self, BufRead, BufReader, Write};
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -14,6 +14,7 @@ use mpcal_runtime::resource::{Durable, MailboxConfig, Mailboxes};
 use mpcal_runtime::value::{Seq, Str};
 use mpcal_runtime::wal::{Part, Storage, Wal, WalConfig};
 use mpcal_runtime::{conformance, MappingMacro, Node};
+use mpcal_test_support::{env_number, CommandExt};
 use mpcal_tests::generate::RandomSource;
 use mpcal_tests::ledger::Ledger;
 use mpcal_tests::pair;
@@ -690,23 +691,10 @@ async fn long_log_is_compacted() {
     assert_eq!((total, items.len()), (1000, 1000));
 }
 
-/// A child process that is killed on drop, so that it cannot outlive the test.
-struct KillOnDrop(Child);
-
-impl Drop for KillOnDrop {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
-
 /// A process that is killed at random moments recovers every write that it acknowledged.
 #[test]
 fn killed_process_loses_no_acknowledged_write() {
-    let rounds = std::env::var("CRASHES")
-        .ok()
-        .and_then(|n| n.parse().ok())
-        .unwrap_or(40);
+    let rounds = env_number("CRASHES").unwrap_or(40);
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("wal");
     let mut numbers = RandomSource::new(7);
@@ -718,9 +706,9 @@ fn killed_process_loses_no_acknowledged_write() {
             .arg(&path)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped());
-        let mut process = KillOnDrop(command.spawn().expect("the process starts"));
-        let mut requests = process.0.stdin.take().unwrap();
-        let mut lines = BufReader::new(process.0.stdout.take().unwrap()).lines();
+        let mut process = command.start();
+        let mut requests = process.stdin.take().unwrap();
+        let mut lines = BufReader::new(process.stdout.take().unwrap()).lines();
         let first = lines
             .next()
             .expect("the process prints its recovered state")

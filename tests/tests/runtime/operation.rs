@@ -1,9 +1,11 @@
 //! Tests of operating a node: TOML configuration, supervision, metrics, readiness notification and shutdown.
 
 use std::collections::BTreeMap;
-use std::io::{BufRead, BufReader};
+use std::io::BufRead;
 use std::path::Path;
 use std::process::{Command, Stdio};
+
+use mpcal_test_support::{free_port, CommandExt};
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::Arc;
 use std::time::Duration;
@@ -149,12 +151,7 @@ fn locked_log_error_names_the_owning_process() {
 #[tokio::test]
 async fn nodes_start_from_files() {
     let directory = tempfile::tempdir().unwrap();
-    let ports: Vec<u16> = (0..2)
-        .map(|_| std::net::TcpListener::bind("127.0.0.1:0").unwrap())
-        .collect::<Vec<_>>()
-        .iter()
-        .map(|listener| listener.local_addr().unwrap().port())
-        .collect();
+    let ports = [free_port(), free_port()];
     std::fs::write(
         directory.path().join("secret"),
         "correct horse battery staple\n",
@@ -451,23 +448,15 @@ fn process_reports_readiness_and_stops_on_a_signal() {
             .env("NOTIFY_SOCKET", directory.path().join("notify"))
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
-            .spawn()
-            .unwrap();
-        let mut first = String::new();
-        BufReader::new(process.stdout.take().unwrap())
-            .read_line(&mut first)
-            .unwrap();
+            .start();
+        let first = process.lines().recv().unwrap();
         assert_eq!(first.trim(), "found");
         let mut notification = [0; 64];
         let length = socket
             .recv(&mut notification)
             .expect("the process reports readiness");
         assert_eq!(&notification[..length], b"READY=1");
-        let sent = Command::new("kill")
-            .args([&format!("-{signal}"), &process.id().to_string()])
-            .status()
-            .unwrap();
-        assert!(sent.success());
+        process.signal(signal);
         let status = process.wait().unwrap();
         assert!(status.success(), "after {signal}: {status}");
     }

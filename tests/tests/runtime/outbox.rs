@@ -5,43 +5,37 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::io::{BufRead, BufReader, Write};
+use std::io::{BufRead, Write};
 use std::net::{SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
-use std::sync::mpsc::{channel, Receiver, RecvTimeoutError};
+use std::process::{Command, Stdio};
+use std::sync::mpsc::RecvTimeoutError;
 use std::time::{Duration, Instant};
 
 use mpcal_runtime::host::Listener;
 use mpcal_runtime::resource::{Delivery, MailboxConfig, Mailboxes};
 use mpcal_runtime::wal::{Wal, WalConfig};
 use mpcal_runtime::{conformance, Abort, Identity, MappingMacro, NodeConfig};
+use mpcal_test_support::{env_number, free_address, CommandExt, Process};
 use mpcal_tests::pair::LIMIT;
 use mpcal_tests::tier::scale;
 use tokio::time::{sleep, timeout};
 
 /// One of two `courier` processes that send each other consecutive numbers, starting at 1.
-struct Process {
-    child: Child,
-    lines: Receiver<String>,
+struct Courier {
+    child: Process,
     /// The count of numbers that the process is known to have received.
     count: i64,
 }
 
-impl Drop for Process {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
-}
-
-impl Process {
+impl Courier {
     /// Reads the process's output for `wait`, and asserts that it continues the sequence without gaps or duplicates.
     fn check_output(&mut self, wait: Duration) {
         let until = Instant::now() + wait;
         loop {
             match self
-                .lines
+                .child
+                .lines()
                 .recv_timeout(until.saturating_duration_since(Instant::now()))
             {
                 Ok(line) => {
@@ -66,12 +60,7 @@ struct Pair {
 
 impl Pair {
     fn new(seed: u64) -> Self {
-        // Find free ports by binding and releasing them. Another program is unlikely to take them before the processes
-        // do.
-        let listeners = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").expect("a port is free"));
-        let addresses = listeners
-            .each_ref()
-            .map(|l| l.local_addr().expect("the listener has an address"));
+        let addresses = [free_address(), free_address()];
         let rng = fastrand::Rng::with_seed(seed);
         Self {
             directory: tempfile::tempdir().expect("a directory can be made"),
@@ -85,7 +74,7 @@ impl Pair {
     }
 
     /// Starts process `id`, and asserts that it recovers the `printed` numbers that it reported before it crashed.
-    fn start(&self, id: usize, last: i64, printed: i64) -> Process {
+    fn start(&self, id: usize, last: i64, printed: i64) -> Courier {
         let mut command = Command::new(env!("CARGO_BIN_EXE_courier"));
         command
             .arg(id.to_string())
@@ -94,23 +83,13 @@ impl Pair {
         command
             .args(self.addresses.map(|a| a.to_string()))
             .stdout(Stdio::piped());
-        let mut child = command.spawn().expect("the process starts");
-        let output = BufReader::new(child.stdout.take().expect("the stream is piped"));
-        let (sender, lines) = channel();
-        std::thread::spawn(move || {
-            for line in output.lines().map_while(Result::ok) {
-                if sender.send(line).is_err() {
-                    return;
-                }
-            }
-        });
-        let mut process = Process {
-            child,
-            lines,
+        let mut process = Courier {
+            child: command.start(),
             count: 0,
         };
         let first = process
-            .lines
+            .child
+            .lines()
             .recv_timeout(LIMIT)
             .unwrap_or_else(|e| panic!("node {id} does not start: {e}"));
         let recovered = first
@@ -157,14 +136,8 @@ impl Pair {
 
 #[test]
 fn messages_survive_crashes_of_both_ends() {
-    let number = |name: &str, default| {
-        std::env::var(name)
-            .ok()
-            .and_then(|n| n.parse().ok())
-            .unwrap_or(default)
-    };
-    let deaths = number("DEATHS", scale(20, 60));
-    let seed = number("SEED", 42);
+    let deaths = env_number("DEATHS").unwrap_or(scale(20, 60));
+    let seed = env_number("SEED").unwrap_or(42);
     println!("seed {seed}");
     let mut pair = Pair::new(seed);
     let mut last = 100;
@@ -189,8 +162,7 @@ fn messages_survive_crashes_of_both_ends() {
         let mut printed = [0; 2];
         for id in &dead {
             let mut process = processes[*id].take().expect("the process is running");
-            process.child.kill().expect("the process can be killed");
-            process.child.wait().expect("the process exits");
+            process.child.stop();
             // Collect every number that the process printed before it died.
             process.check_output(Duration::from_millis(20));
             printed[*id] = process.count;

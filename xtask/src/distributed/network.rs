@@ -4,11 +4,12 @@
 //! through which they reach each other. Nothing is attached to the machine's own network.
 
 use std::io::{BufRead, BufReader};
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use anyhow::{ensure, Context, Result};
+use mpcal_test_support::free_address;
 
 /// The last byte of the relay's address.
 const RELAY_HOST: u8 = 254;
@@ -106,12 +107,8 @@ impl Network {
                 .map(|own| (0..count as u8).map(|other| line(own, other)).collect())
                 .collect());
         }
-        let listeners = (0..count).map(|_| TcpListener::bind((Ipv4Addr::LOCALHOST, 0)));
-        let listeners = listeners.collect::<Result<Vec<_>, _>>()?;
-        let lines = listeners
-            .iter()
-            .map(|listener| Ok(format!("{}\n", listener.local_addr()?)));
-        Ok(vec![lines.collect::<Result<String>>()?; count])
+        let lines = (0..count).map(|_| format!("{}\n", free_address()));
+        Ok(vec![lines.collect(); count])
     }
 
     /// Returns a command that runs `program` in the place of `process`.

@@ -8,13 +8,12 @@ mod outcome;
 mod routes;
 mod tlc;
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::Instant;
 
 use anyhow::{ensure, Context, Result};
+use mpcal_test_support::Campaign;
 
 use self::generate::Case;
 use self::outcome::Outcome;
@@ -37,11 +36,11 @@ pub(super) struct Specs {
 }
 
 /// The two checkers, and the number of specifications with each property so far.
-struct Campaign {
+struct Comparison {
     checker: PathBuf,
     routes: Vec<Route>,
     tlc: Tlc,
-    tally: BTreeMap<String, u64>,
+    campaign: Campaign,
 }
 
 impl Specs {
@@ -60,21 +59,19 @@ impl Specs {
             }
         };
 
-        let start = Instant::now();
         let scratch = target_directory().join(format!("fuzz/specs-{}", self.seed));
         let tlc = Tlc::new(std::path::absolute(jar)?, scratch.join("java"));
-        let mut campaign = Campaign {
+        let mut comparison = Comparison {
             checker,
             routes: self.routes.clone(),
             tlc,
-            tally: BTreeMap::new(),
+            campaign: Campaign::new(self.seed, self.count, self.seconds),
         };
         let mut difference_count = 0;
 
-        let seeds = self.seed..self.seed.saturating_add(self.count);
-        for seed in seeds.take_while(|_| start.elapsed().as_secs() < self.seconds) {
+        for seed in comparison.campaign.seeds() {
             let directory = scratch.join(seed.to_string());
-            let difference = campaign.compare(&Case::generate(seed), &directory);
+            let difference = comparison.compare(&Case::generate(seed), &directory);
             match difference.with_context(|| format!("cannot check {}", directory.display()))? {
                 Some(difference) => {
                     println!("{}: {difference}", directory.display());
@@ -84,19 +81,16 @@ impl Specs {
             }
         }
 
-        println!("from seed {}, in {:.0?}:", self.seed, start.elapsed());
-        for (property, count) in &campaign.tally {
-            println!("{count:>8} {property}");
-        }
+        println!("{}", comparison.campaign);
         println!("{difference_count:>8} differences without a warning");
         ensure!(difference_count == 0, "`verify` differs from TLC");
         Ok(())
     }
 }
 
-impl Campaign {
+impl Comparison {
     fn count(&mut self, property: impl Into<String>) {
-        *self.tally.entry(property.into()).or_default() += 1;
+        self.campaign.record(property);
     }
 
     /// Checks `case` in `directory`, and describes the differences from TLC that have no warning.

@@ -2,9 +2,10 @@
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
 use futures_util::{stream, StreamExt, TryStreamExt};
+use mpcal_test_support::{CommandExt, Process};
 use raftkv::etcd::api::maintenance_client::MaintenanceClient;
 use raftkv::etcd::api::watch_client::WatchClient;
 use raftkv::etcd::api::watch_request::RequestUnion;
@@ -20,16 +21,9 @@ const FORMAT_1: &[u8] = include_bytes!("format-1.backup");
 
 /// A cluster of one server. Dropping it kills the server.
 struct Single {
-    process: Child,
+    _process: Process,
     url: String,
     client: Client,
-}
-
-impl Drop for Single {
-    fn drop(&mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
-    }
 }
 
 impl Single {
@@ -58,9 +52,9 @@ impl Single {
         let process = command
             .stdin(Stdio::null())
             .stderr(File::create(directory.join(format!("{data}.log")))?)
-            .spawn()?;
+            .start();
         let server = Self {
-            process,
+            _process: process,
             url,
             client: Client::at(format!("127.0.0.1:{port}").parse()?),
         };

@@ -102,12 +102,12 @@ fn an_error_has_its_line_and_column() {
 
 #[cfg(unix)]
 mod program {
-    use std::net::{SocketAddr, TcpListener};
+    use std::net::SocketAddr;
     use std::path::Path;
     use std::process::Stdio;
-    use std::sync::atomic::{AtomicU32, Ordering};
 
     use anyhow::{Context, Result};
+    use mpcal_test_support::free_address;
     use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWriteExt, BufReader, Lines};
     use tokio::process::{Child, ChildStderr, ChildStdout, Command};
     use tokio::time::timeout;
@@ -188,19 +188,6 @@ mod program {
         }
     }
 
-    /// Returns an unused address. Its port is below the ephemeral range, so that no other test's socket takes it meanwhile.
-    fn free_address() -> Result<SocketAddr> {
-        const FIRST_PORT: u16 = 4000;
-        const PORT_COUNT: u32 = 2000;
-        static NEXT: AtomicU32 = AtomicU32::new(0);
-
-        let listener = (0..PORT_COUNT).find_map(|_| {
-            let number = std::process::id() + NEXT.fetch_add(1, Ordering::Relaxed);
-            TcpListener::bind(("127.0.0.1", FIRST_PORT + (number % PORT_COUNT) as u16)).ok()
-        });
-        Ok(listener.context("no port is free")?.local_addr()?)
-    }
-
     #[tokio::test]
     async fn the_printed_cluster_can_be_read() -> Result<()> {
         let printed = Command::new(PROGRAM)
@@ -237,10 +224,10 @@ mod program {
     #[tokio::test]
     async fn nodes_talk_only_with_the_same_secret_and_authority() -> Result<()> {
         let [server, first, second, third] = [
-            free_address()?,
-            free_address()?,
-            free_address()?,
-            free_address()?,
+            free_address(),
+            free_address(),
+            free_address(),
+            free_address(),
         ];
         let text = format!(
             "node = [
@@ -299,7 +286,7 @@ mod program {
         for id in 0..3 {
             text += &format!(
                 "[[node]]\nname = 'n{id}'\naddress = '{}'\nprocesses = [{id}]\n",
-                free_address()?
+                free_address()
             );
         }
         std::fs::write(&file, text)?;
@@ -348,8 +335,8 @@ mod program {
     async fn a_node_survives_a_kill_follows_its_peer_and_serves_metrics() -> Result<()> {
         let directory = tempfile::tempdir()?;
         let file = directory.path().join("cluster.toml");
-        let own = free_address()?;
-        let metrics = free_address()?;
+        let own = free_address();
+        let metrics = free_address();
         let write = |server: SocketAddr| {
             let server = format!(
                 "[[node]]\nname = 'server'\naddress = '{server}'\nprocesses = ['server']\n"
@@ -360,7 +347,7 @@ mod program {
                 format!("{server}{client}metrics = '{metrics}'\n[constants]\nNumClients = 1"),
             )
         };
-        write(free_address()?)?;
+        write(free_address())?;
         let mut server = Program::node(&file, "server").await?;
         let mut client = Program::node(&file, "client").await?;
         assert_eq!(client.ask("\"acquire\"").await?, "\"granted\"");
@@ -369,7 +356,7 @@ mod program {
         line_with(&mut server.log, "is blocked at").await?;
 
         server.child.kill().await?;
-        write(free_address()?)?;
+        write(free_address())?;
         let mut server = Program::node(&file, "server").await?;
         client.signal("-HUP").await?;
         line_with(&mut client.log, "updated the peers").await?;

@@ -107,9 +107,7 @@ async fn a_replica_reaches_a_peer_that_joins_later() -> Result<()> {
     let mut late = cluster.nodes.pop().expect("there are two nodes");
     let mut running = deployment.start_all(&cluster).await?;
 
-    late.address = std::net::TcpListener::bind("127.0.0.1:0")?
-        .local_addr()?
-        .into();
+    late.address = mpcal_test_support::free_address().into();
     let mut cluster = running.cluster().clone();
     cluster.nodes.push(late);
     let joined = deployment.start(&cluster, "sensor-south").await?;

@@ -91,9 +91,7 @@ async fn a_peer_can_join_while_the_others_run() -> Result<()> {
     let mut late = cluster.nodes.pop().expect("there are three nodes");
     let running = deployment.start_all(&cluster).await?;
 
-    late.address = std::net::TcpListener::bind("127.0.0.1:0")?
-        .local_addr()?
-        .into();
+    late.address = mpcal_test_support::free_address().into();
     let mut cluster = running.cluster().clone();
     cluster.nodes.push(late);
     running

@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 use std::{env, thread};
 
 use anyhow::{ensure, Context, Result};
+use mpcal_test_support::java;
 
 use super::model::{read_lossy, Model};
 use super::outcome::{Outcome, Report, Verdict};
@@ -202,11 +203,8 @@ impl Checkers {
         }
         let class_path = self.class_path()?;
         let outcome = self.check(model, limit, |temporary| {
-            let mut java = Command::new("java");
-            // TLC unpacks the standard modules into the temporary directory, so concurrent runs cannot share one.
-            java.args(jvm.flags())
-                .arg(format!("-Djava.io.tmpdir={}", temporary.display()));
-            java.args([COMPOSITION, "-cp"]).arg(&class_path);
+            let mut java = java(&class_path, temporary);
+            java.args(jvm.flags()).arg(COMPOSITION);
             java.args(["tlc2.TLC", "-noGenerateSpecTE", "-metadir"])
                 .arg(temporary.join("states"))
                 .args(&model.flags);
@@ -227,12 +225,9 @@ impl Checkers {
         limit: Duration,
     ) -> Result<Outcome> {
         let class_path = self.class_path()?;
-        let (outcome, _) = self.execute(limit, |_| {
-            let mut java = Command::new("java");
-            java.args(Jvm::QuickStart.flags())
-                .arg("-cp")
-                .arg(&class_path)
-                .arg("pcal.trans");
+        let (outcome, _) = self.execute(limit, |temporary| {
+            let mut java = java(&class_path, temporary);
+            java.args(Jvm::QuickStart.flags()).arg("pcal.trans");
             java.args(flags)
                 .arg(&model.module)
                 .current_dir(&model.directory);

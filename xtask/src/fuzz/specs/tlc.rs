@@ -1,11 +1,12 @@
 //! TLC as the fuzzer's oracle. One JVM checks many specifications, because starting it takes longer than a check.
 
 use std::fs;
-use std::io::{BufRead, BufReader, Write};
+use std::io::BufRead;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result};
+use mpcal_test_support::{java, Process};
 
 use super::outcome::Outcome;
 use crate::repository::root;
@@ -18,7 +19,7 @@ pub(super) struct Tlc {
     /// The directory into which TLC unpacks its standard modules.
     scratch: PathBuf,
     /// The running `Batch.java`.
-    jvm: Option<Child>,
+    jvm: Option<Process>,
     check_count: u32,
 }
 
@@ -40,19 +41,14 @@ impl Tlc {
             java.arg(root().join("xtask/java/Batch.java"))
                 .stdin(Stdio::piped())
                 .stdout(Stdio::piped());
-            self.jvm = Some(java.spawn().context("cannot run java")?);
+            self.jvm = Some(Process::spawn(&mut java).context("cannot run java")?);
         }
         self.check_count += 1;
 
         let jvm = self.jvm.as_mut().expect("the first check starts a JVM");
-        writeln!(
-            jvm.stdin.as_mut().expect("the input is piped"),
-            "{}",
-            directory.display()
-        )?;
+        jvm.send(&directory.to_string_lossy())?;
 
-        let mut answer = String::new();
-        BufReader::new(jvm.stdout.as_mut().expect("the output is piped")).read_line(&mut answer)?;
+        let answer = jvm.lines().recv().unwrap_or_default();
         let code = answer
             .trim()
             .parse()
@@ -80,16 +76,13 @@ impl Tlc {
     fn java(&self) -> Result<Command> {
         fs::create_dir_all(&self.scratch)?;
 
-        let mut java = Command::new("java");
+        let mut java = java(&self.jar, &self.scratch);
         java.args([
             "-Xmx512m",
             "-XX:+UseSerialGC",
             "-XX:TieredStopAtLevel=1",
             "-XX:+DisableExplicitGC",
         ]);
-        java.arg(format!("-Djava.io.tmpdir={}", self.scratch.display()))
-            .arg("-cp")
-            .arg(&self.jar);
         Ok(java)
     }
 
