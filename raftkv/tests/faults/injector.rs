@@ -211,9 +211,9 @@ async fn inject(
             "and all others were killed and restarted".to_owned()
         }
         Fault::Pause => {
-            servers.process(server).signal("STOP")?;
+            servers.process(server).signal("STOP");
             let time = hold(servers, rng).await?;
-            servers.process(server).signal("CONT")?;
+            servers.process(server).signal("CONT");
             format!("was paused for {time:.1?}")
         }
         Fault::Isolate => format!(

@@ -69,7 +69,7 @@ async fn run(system: System, directory: &Path) -> Result<()> {
 
     servers.spawn(leader)?;
     first.wait_for(&mut servers, "/replica").await?;
-    second.process.signal("STOP")?;
+    second.process.signal("STOP");
     first.wait_until_primary(&mut servers, leader).await?;
     println!(
         "the first node has taken the key back, after the lease of the paused second node expired"
@@ -189,10 +189,8 @@ impl Node {
 
 impl Drop for Node {
     fn drop(&mut self) {
-        let _ = self
-            .process
-            .signal("CONT")
-            .and_then(|()| self.process.signal("TERM"));
+        self.process.signal("CONT");
+        self.process.signal("TERM");
         let start = Instant::now();
         while self.process.status().is_none() && start.elapsed() < TIMEOUT {
             std::thread::sleep(Duration::from_millis(50));

@@ -2,16 +2,16 @@
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitStatus, Stdio};
+use std::process::{Command, ExitStatus, Stdio};
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result};
 
 /// The number of lines of a log that an error message quotes.
 const QUOTED_LINES: usize = 8;
 
 /// A child process. Dropping it kills the process.
 pub struct Process {
-    child: Child,
+    child: mpcal_test_support::Process,
     log: PathBuf,
 }
 
@@ -34,8 +34,7 @@ impl Process {
             .stdin(Stdio::null())
             .stdout(output.try_clone()?)
             .stderr(output);
-        let child = command
-            .spawn()
+        let child = mpcal_test_support::Process::spawn(command)
             .with_context(|| format!("cannot run {}", command.get_program().display()))?;
         Ok(Self { child, log })
     }
@@ -64,17 +63,10 @@ impl Process {
     }
 
     /// Sends a signal, such as `STOP`, unless the process has exited.
-    pub fn signal(&mut self, signal: &str) -> Result<()> {
+    pub fn signal(&mut self, signal: &str) {
         if self.status().is_none() {
-            let sent = Command::new("kill")
-                .args(["-s", signal, &self.id().to_string()])
-                .status();
-            ensure!(
-                sent.context("cannot run `kill`")?.success(),
-                "cannot send SIG{signal}"
-            );
+            self.child.signal(signal);
         }
-        Ok(())
     }
 
     /// Allows or blocks writes to files by changing the file size limit. Returns `true` on success.
@@ -92,8 +84,7 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
+        self.child.stop();
         // libfaketime removes its shared memory only on a clean exit.
         for name in ["faketime_shm_", "sem.faketime_sem_"] {
             let _ = fs::remove_file(format!("/dev/shm/{name}{}", self.id()));

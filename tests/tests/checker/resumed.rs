@@ -71,21 +71,16 @@ fn run_search(command: &mut Command) -> (Option<i32>, [Value; 4]) {
 fn interrupt(mut command: Command, checkpoint: &Path, signal: &str) -> Option<i32> {
     let _ = fs::remove_file(checkpoint);
     let mut child = command.spawn().expect("the command runs");
-    let id = child.id().to_string();
-    let send = |signal: &str| {
-        _ = Command::new("kill")
-            .args([signal, &id])
-            .status()
-            .expect("`kill` runs")
-    };
+    let id = child.id();
+    let send = |signal: &str| mpcal_test_support::signal(id, signal);
     while child.try_wait().expect("the child can be polled").is_none() {
-        send("-STOP");
+        send("STOP");
         thread::sleep(Duration::from_millis(300));
         let has_checkpoint = checkpoint.exists();
         has_checkpoint
             .then_some(signal)
             .into_iter()
-            .chain(["-CONT"])
+            .chain(["CONT"])
             .for_each(send);
         if has_checkpoint {
             break;
@@ -159,7 +154,7 @@ fn check_resumption(extra_arguments: &[&str]) {
     );
 
     // Ctrl-C and `kill -9`, after a checkpoint has been written.
-    for (signal, code) in [("-INT", Some(130)), ("-KILL", None)] {
+    for (signal, code) in [("INT", Some(130)), ("KILL", None)] {
         // On a busy machine the signal may come too late.
         let mut exit_codes =
             (0..5).map(|_| interrupt(command(directory.path(), &[]), &path("kept"), signal));

@@ -143,8 +143,10 @@ fn port_in_use_is_reported() {
 #[cfg(unix)]
 mod roles {
     use std::io::{BufRead, BufReader};
-    use std::process::{Child, ChildStderr, ChildStdout, Command, Stdio};
-    use std::time::{Duration, Instant};
+    use std::process::{ChildStderr, ChildStdout, Stdio};
+    use std::time::Duration;
+
+    use mpcal_test_support::CommandExt;
 
     use super::{base_port, command, executables};
 
@@ -152,7 +154,7 @@ mod roles {
     const LIMIT: Duration = Duration::from_secs(20);
 
     struct Process {
-        child: Child,
+        child: mpcal_test_support::Process,
         output: BufReader<ChildStdout>,
         messages: BufReader<ChildStderr>,
     }
@@ -163,8 +165,7 @@ mod roles {
             let mut child = command
                 .stdout(Stdio::piped())
                 .stderr(Stdio::piped())
-                .spawn()
-                .expect("the example starts");
+                .start();
             let output = BufReader::new(child.stdout.take().expect("stdout is piped"));
             let messages = BufReader::new(child.stderr.take().expect("stderr is piped"));
             Self {
@@ -199,43 +200,21 @@ mod roles {
         /// output.
         #[track_caller]
         fn interrupt(mut self) -> String {
-            let sent = Command::new("kill")
-                .args(["-INT", &self.child.id().to_string()])
-                .status()
-                .expect("kill runs");
-            assert!(sent.success());
+            self.child.signal("INT");
             self.wait()
         }
 
         /// Waits for the process to exit and asserts that it succeeded. Returns its remaining output.
         #[track_caller]
         fn wait(&mut self) -> String {
-            let started = Instant::now();
-            let status = loop {
-                if let Some(status) = self
-                    .child
-                    .try_wait()
-                    .expect("the child's status is readable")
-                {
-                    break status;
-                }
-                assert!(
-                    started.elapsed() < LIMIT,
-                    "the process did not exit within {LIMIT:?}"
-                );
-                std::thread::sleep(Duration::from_millis(10));
-            };
+            let status = self
+                .child
+                .wait_within(LIMIT)
+                .expect("the process exits in time");
             let mut rest = String::new();
             while self.output.read_line(&mut rest).expect("stdout is UTF-8") > 0 {}
             assert!(status.success(), "{status}: {rest}");
             rest
-        }
-    }
-
-    impl Drop for Process {
-        fn drop(&mut self) {
-            let _ = self.child.kill();
-            let _ = self.child.wait();
         }
     }
 

@@ -178,12 +178,9 @@ mod program {
             line_with(&mut self.output, "").await
         }
 
-        async fn signal(&self, name: &str) -> Result<()> {
+        fn signal(&self, name: &str) -> Result<()> {
             let id = self.child.id().context("the program has exited")?;
-            Command::new("kill")
-                .args([name, &id.to_string()])
-                .status()
-                .await?;
+            mpcal_test_support::signal(id, name);
             Ok(())
         }
     }
@@ -216,7 +213,7 @@ mod program {
             r#"expected "acquire" or "release", found 7"#,
         )
         .await?;
-        program.signal("-INT").await?;
+        program.signal("INT")?;
         assert!(program.child.wait().await?.success());
         Ok(())
     }
@@ -352,13 +349,13 @@ mod program {
         let mut client = Program::node(&file, "client").await?;
         assert_eq!(client.ask("\"acquire\"").await?, "\"granted\"");
 
-        server.signal("-USR1").await?;
+        server.signal("USR1")?;
         line_with(&mut server.log, "is blocked at").await?;
 
         server.child.kill().await?;
         write(free_address())?;
         let mut server = Program::node(&file, "server").await?;
-        client.signal("-HUP").await?;
+        client.signal("HUP")?;
         line_with(&mut client.log, "updated the peers").await?;
         assert_eq!(client.ask("\"release\"").await?, "\"released\"");
         assert_eq!(client.ask("\"acquire\"").await?, "\"granted\"");
@@ -372,7 +369,7 @@ mod program {
             "{response}"
         );
         for program in [&mut server, &mut client] {
-            program.signal("-TERM").await?;
+            program.signal("TERM")?;
             assert!(program.child.wait().await?.success());
         }
         Ok(())
