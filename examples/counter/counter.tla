@@ -9,6 +9,7 @@
 (* and commutative replicated data types" (2011). The replicas converge    *)
 (* even if updates are delayed, duplicated or reordered.                   *)
 (***************************************************************************)
+\* @edition: 2;
 EXTENDS Integers, Sequences, FiniteSets, TLC
 
 CONSTANTS
@@ -40,6 +41,7 @@ MergedCounts(ours, theirs) == [node \in Nodes |-> Max(ours[node], theirs[node])]
 (***************************************************************************)
 (* A counter that can also decrease (PN-Counter): two grow-only counters.  *)
 (***************************************************************************)
+\* @typeAlias: counts = { up: Int -> Int, down: Int -> Int };
 Balance(counts) == Sum(counts.up) - Sum(counts.down)
 
 Voted(counts, node, balance) ==
@@ -164,6 +166,7 @@ Then(states, state) == IF state = Now(states) THEN states ELSE Append(states, st
 
   variables
     looks = [node \in Nodes |-> <<Zero>>];
+    \* @type: Int -> Seq($counts);
     votes = [node \in Nodes |-> <<[up |-> Zero, down |-> Zero]>>];
     labels = [node \in Nodes |-> <<NoEntries>>];
     wishes = [left |-> Changes, looks |-> 0, votes |-> 0];

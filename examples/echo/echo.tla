@@ -1,5 +1,6 @@
 -------------------------------- MODULE echo --------------------------------
 \* An echo server: it returns each message to the caller that sent it.
+\* @edition: 2;
 EXTENDS Naturals, Sequences, TLC
 
 CONSTANTS NumCallers, Rounds

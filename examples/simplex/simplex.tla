@@ -9,6 +9,7 @@
 (* a slot without having voted to skip it votes to finalize the slot's     *)
 (* block.                                                                  *)
 (***************************************************************************)
+\* @edition: 2;
 EXTENDS Integers, Sequences, FiniteSets, TLC
 
 CONSTANTS

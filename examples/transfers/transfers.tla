@@ -9,6 +9,7 @@
 (* account. The effects of a step survive a crash completely or not at     *)
 (* all.                                                                    *)
 (***************************************************************************)
+\* @edition: 2;
 EXTENDS Integers, Sequences, FiniteSets, TLC
 
 CONSTANTS

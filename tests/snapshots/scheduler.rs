@@ -21,18 +21,21 @@
 #[allow(clippy::blocks_in_conditions, clippy::clone_on_copy, clippy::manual_map, clippy::needless_borrow,
     clippy::needless_question_mark, clippy::redundant_closure, clippy::unnecessary_to_owned,
     clippy::useless_conversion, reason = "the same code is generated for every type")]
+#[allow(clippy::manual_unwrap_or, clippy::manual_unwrap_or_default, clippy::match_single_binding,
+    clippy::needless_match, clippy::partialeq_to_none, clippy::unneeded_struct_pattern,
+    reason = "options, structs and enums are matched alike")]
 mod model {
     use ::mpcal_runtime::generated as rt;
 
     const _: () = rt::assert_version("0.1.4");
 
     /// The hash that identifies this model. A node rejects peers whose hash differs.
-    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0x13d5_ba91_3560_81ce);
+    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0x9e75_4512_e10b_7dc3);
     pub use self::opaque_types::*;
     mod opaque_types {
         use ::mpcal_runtime::generated as rt;
 
-        /// An element of `Payloads`, which holds `String`, scheduler.tla:7
+        /// An element of `Payloads`, which holds `String`, scheduler.tla:8
         pub type Payloads = rt::Opaque<String, PayloadsSet>;
 
         /// The marker type of the set `Payloads`.
@@ -49,15 +52,15 @@ mod model {
     #[derive(Clone, Debug, PartialEq, Eq, rt::Serialize, rt::Deserialize)]
     #[serde(crate = "rt::serde")]
     pub struct Constants {
-        /// `Payloads`, scheduler.tla:7
+        /// `Payloads`, scheduler.tla:8
         pub payloads: rt::Set<Payloads>,
-        /// `Workers`, scheduler.tla:9
+        /// `Workers`, scheduler.tla:10
         pub workers: rt::Set<i64>,
-        /// `NumCoordinators`, scheduler.tla:10
+        /// `NumCoordinators`, scheduler.tla:11
         pub num_coordinators: i64,
-        /// `MaxJobs`, scheduler.tla:10
+        /// `MaxJobs`, scheduler.tla:11
         pub max_jobs: i64,
-        /// `MaxFaults`, scheduler.tla:10
+        /// `MaxFaults`, scheduler.tla:11
         pub max_faults: i64,
     }
 
@@ -99,7 +102,7 @@ mod model {
             rt::identity_of(MODEL_HASH, &(&self.num_coordinators,))
         }
 
-        /// `Coordinators == 1..NumCoordinators`, scheduler.tla:14
+        /// `Coordinators == 1..NumCoordinators`, scheduler.tla:15
         pub fn coordinators(&self) -> rt::Eval<rt::Set<i64>> {
             rt::range(1, self.num_coordinators)
         }
@@ -123,18 +126,15 @@ mod model {
 
         /// The replicated state. `running` maps each busy worker to its grant, and `token` counts the grants.
         ///
-        /// `Initial == [queue |-> <<>>, running |-> <<>>, token |-> 0, accepted |-> 0, finished |-> 0]`, scheduler.tla:18
-        pub fn initial(&self) -> rt::Eval<StateRead> {
-            Ok(StateRead {
+        /// `Initial == [queue |-> <<>>, running |-> <<>>, token |-> 0, accepted |-> 0, finished |-> 0]`, scheduler.tla:19
+        pub fn initial(&self) -> StateRead {
+            StateRead {
                 queue: rt::Seq::<Record3>::new(),
-                running: rt::convert::<
-                    rt::Seq<rt::Value>,
-                    rt::Function<i64, Grant>,
-                >(&rt::Seq::<rt::Value>::new())?,
+                running: rt::Function::<i64, Grant>::new(),
                 token: 0,
                 accepted: 0,
                 finished: 0,
-            })
+            }
         }
 
         /// `LogCommit`, ReplicatedLog.tla:15
@@ -187,12 +187,12 @@ mod model {
             Ok(changed)
         }
 
-        /// `MayClaim(s, w) == s.queue # <<>> /\ w \notin DOMAIN s.running`, scheduler.tla:20
+        /// `MayClaim(s, w) == s.queue # <<>> /\ w \notin DOMAIN s.running`, scheduler.tla:21
         pub fn may_claim(&self, s: &StateRead, w: i64) -> bool {
             !s.queue.is_empty() && s.running.get(&w).is_none()
         }
 
-        /// `Accept`, scheduler.tla:23
+        /// `Accept`, scheduler.tla:24
         pub fn accept(&self, s: StateRead, payload: &Payloads) -> rt::Eval<StateRead> {
             Ok(StateRead {
                 queue: rt::append(
@@ -207,7 +207,7 @@ mod model {
             })
         }
 
-        /// `Grant`, scheduler.tla:26
+        /// `Grant`, scheduler.tla:27
         pub fn grant(&self, s: StateRead, w: i64) -> rt::Eval<StateRead> {
             Ok(StateRead {
                 running: rt::with_entry(
@@ -224,12 +224,12 @@ mod model {
             })
         }
 
-        /// `Holds(s, w, token) == w \in DOMAIN s.running /\ s.running[w].token = token`, scheduler.tla:21
+        /// `Holds(s, w, token) == w \in DOMAIN s.running /\ s.running[w].token = token`, scheduler.tla:22
         pub fn holds(&self, s: &StateRead, w: i64, token: i64) -> rt::Eval<bool> {
             Ok(s.running.get(&w).is_some() && s.running.at(&w)?.token == token)
         }
 
-        /// `Finish(s, w) == [s EXCEPT !.running = Without(@, w), !.finished = @ + 1]`, scheduler.tla:31
+        /// `Finish(s, w) == [s EXCEPT !.running = Without(@, w), !.finished = @ + 1]`, scheduler.tla:32
         pub fn finish(&self, s: StateRead, w: i64) -> rt::Eval<StateRead> {
             Ok(StateRead {
                 running: self.without(s.running, w),
@@ -238,7 +238,7 @@ mod model {
             })
         }
 
-        /// `Without(f, key) == [other \in (DOMAIN f) \ {key} |-> f[other]]`, scheduler.tla:15
+        /// `Without(f, key) == [other \in (DOMAIN f) \ {key} |-> f[other]]`, scheduler.tla:16
         pub fn without(
             &self,
             f: rt::Function<i64, Grant>,
@@ -247,7 +247,7 @@ mod model {
             rt::without_key(f, &key)
         }
 
-        /// `Requeue(s, w) == [s EXCEPT !.running = Without(@, w), !.queue = Append(@, s.running[w].job)]`, scheduler.tla:32
+        /// `Requeue(s, w) == [s EXCEPT !.running = Without(@, w), !.queue = Append(@, s.running[w].job)]`, scheduler.tla:33
         pub fn requeue(&self, s: StateRead, w: i64) -> rt::Eval<StateRead> {
             Ok(StateRead {
                 running: self.without(s.running.clone(), w),
@@ -256,7 +256,7 @@ mod model {
             })
         }
 
-        /// `Settled(log, reports) == log = EmptyLog(Coordinators) /\ \A c \in Coordinators : reports[c] = <<>>`, scheduler.tla:137
+        /// `Settled(log, reports) == log = EmptyLog(Coordinators) /\ \A c \in Coordinators : reports[c] = <<>>`, scheduler.tla:138
         pub fn settled(
             &self,
             log: &rt::Function<i64, Log>,
@@ -352,6 +352,17 @@ mod model {
     }
     rt::record!(Record3 { id = "id", payload = "payload" });
 
+    /// A record `[job, token]`.
+    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    #[derive(rt::Serialize, rt::Deserialize)]
+    #[serde(crate = "rt::serde")]
+    pub struct Grant {
+        #[serde(deserialize_with = "rt::field_of::<Grant, _, _>")]
+        pub job: Record3,
+        pub token: i64,
+    }
+    rt::record!(Grant { job = "job", token = "token" });
+
     /// A record `[accepted, finished, queue, running, token]`.
     #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
     #[derive(rt::Serialize, rt::Deserialize)]
@@ -371,28 +382,6 @@ mod model {
         running = "running",
         token = "token"
     });
-
-    /// A record `[job, token]`.
-    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-    #[derive(rt::Serialize, rt::Deserialize)]
-    #[serde(crate = "rt::serde")]
-    pub struct Grant {
-        #[serde(deserialize_with = "rt::field_of::<Grant, _, _>")]
-        pub job: Record3,
-        pub token: i64,
-    }
-    rt::record!(Grant { job = "job", token = "token" });
-
-    /// A record `[job, requestId]`.
-    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-    #[derive(rt::Serialize, rt::Deserialize)]
-    #[serde(crate = "rt::serde")]
-    pub struct RepliesRecord {
-        #[serde(deserialize_with = "rt::field_of::<RepliesRecord, _, _>")]
-        pub job: i64,
-        pub request_id: i64,
-    }
-    rt::record!(RepliesRecord { job = "job", request_id = "requestId" });
 
     /// A record with several possible shapes, distinguished by the field `kind`.
     #[derive(Clone, Debug, PartialEq, Eq, Hash, rt::Serialize, rt::Deserialize)]
@@ -421,6 +410,17 @@ mod model {
         Claim { from = "from" } with "kind" = MessageKind::Claim,
         Done { from = "from", token = "token" } with "kind" = MessageKind::Done
     });
+
+    /// A record `[job, requestId]`.
+    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    #[derive(rt::Serialize, rt::Deserialize)]
+    #[serde(crate = "rt::serde")]
+    pub struct Reply {
+        #[serde(deserialize_with = "rt::field_of::<Reply, _, _>")]
+        pub job: i64,
+        pub request_id: i64,
+    }
+    rt::record!(Reply { job = "job", request_id = "requestId" });
 
     /// A record with several possible shapes, distinguished by the field `status`.
     #[derive(Clone, Debug, PartialEq, Eq, Hash, rt::Serialize, rt::Deserialize)]
@@ -496,12 +496,6 @@ mod model {
     }
     rt::tags!(ResultStatus { Failed = "failed", Ok = "ok", Timeout = "timeout" });
 
-    #[doc(hidden)]
-    pub use self::MessageKind as ReportsReadKind;
-
-    #[doc(hidden)]
-    pub use self::Message as ReportsRead;
-
     /// A log that all replicas read in the same order.
     ///
     /// Initial value: `EmptyLog(Replicas)`, where `Replicas` are the processes that map the variable.
@@ -529,7 +523,7 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `serve`, scheduler.tla:51
+            /// `serve`, scheduler.tla:52
             Serve,
             Done,
         }
@@ -539,11 +533,11 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `busy = FALSE`, scheduler.tla:49
+            /// `busy = FALSE`, scheduler.tla:50
             pub busy: bool,
         }
 
-        /// Archetype `Coordinator`, scheduler.tla:46
+        /// Archetype `Coordinator`, scheduler.tla:47
         pub struct Coordinator {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
@@ -554,7 +548,7 @@ mod model {
             grants: rt::Resource<i64, Grant>,
             overdue: rt::Resource<i64, bool>,
             requests: rt::Resource<(), Request>,
-            replies: rt::Resource<(), RepliesRecord>,
+            replies: rt::Resource<(), Reply>,
         }
 
         /// The resources and values that `Coordinator::new` takes.
@@ -588,7 +582,7 @@ mod model {
                     impl rt::Bound<i64, Grant> + LossyLink,
                     impl rt::Bound<i64, bool> + Timeout,
                     impl rt::Bound<(), Request> + Requests,
-                    impl rt::Bound<(), RepliesRecord> + Replies,
+                    impl rt::Bound<(), Reply> + Replies,
                 >,
             ) -> rt::Eval<Self> {
                 Ok(Self {
@@ -608,7 +602,7 @@ mod model {
                 })
             }
 
-            /// `serve`, scheduler.tla:51
+            /// `serve`, scheduler.tla:52
             //   while (TRUE) {
             //     either {
             //       with (request = requests) {
@@ -655,7 +649,7 @@ mod model {
                 match section.either_enabled(&[true, !self.state.busy, true, true]) {
                     0 => {
                         let request = self.requests.read(section, &())?;
-                        section.guard(!self.state.busy, "~busy", "scheduler.tla:41:11")?;
+                        section.guard(!self.state.busy, "~busy", "scheduler.tla:42:11")?;
                         self.state.busy = true;
                         let value = Entry::Submit {
                             origin: self.id,
@@ -676,14 +670,14 @@ mod model {
                 Ok(Label::Serve)
             }
 
-            /// A branch of `serve`, scheduler.tla:57
+            /// A branch of `serve`, scheduler.tla:58
             fn serve_branch_2(&mut self, section: &mut rt::Section) -> rt::Step<()> {
-                section.guard(!self.state.busy, "~busy", "scheduler.tla:58:17")?;
+                section.guard(!self.state.busy, "~busy", "scheduler.tla:59:17")?;
                 let m = self.reports.read(section, &self.id)?;
                 match &m {
                     Message::Done { from, token: m_token, .. } => {
                         // propose([kind |-> "finish", origin |-> self, worker |-> m.from, token |-> m.token])
-                        section.guard(!self.state.busy, "~busy", "scheduler.tla:41:11")?;
+                        section.guard(!self.state.busy, "~busy", "scheduler.tla:42:11")?;
                         self.state.busy = true;
                         let value = Entry::Finish {
                             origin: self.id,
@@ -697,7 +691,7 @@ mod model {
                         if self.constants.may_claim(&state, *from) {
                             // propose([kind |-> "grant", origin |-> self, worker |-> m.from])
                             section
-                                .guard(!self.state.busy, "~busy", "scheduler.tla:41:11")?;
+                                .guard(!self.state.busy, "~busy", "scheduler.tla:42:11")?;
                             self.state.busy = true;
                             let value = Entry::Grant {
                                 origin: self.id,
@@ -710,7 +704,7 @@ mod model {
                 Ok(())
             }
 
-            /// A branch of `serve`, scheduler.tla:66
+            /// A branch of `serve`, scheduler.tla:67
             fn serve_branch_3(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let state = self.state_resource.read(section, &self.id)?;
                 let running = state.running.clone();
@@ -721,9 +715,9 @@ mod model {
                         &|w, subscriber| Ok(self.overdue.is_pending(subscriber, w)),
                     )?;
                 let overdue = self.overdue.read(section, &w)?;
-                section.guard(overdue, "overdue[w]", "scheduler.tla:68:19")?;
+                section.guard(overdue, "overdue[w]", "scheduler.tla:69:19")?;
                 // propose([kind |-> "expire", origin |-> self, worker |-> w, token |-> running[w].token])
-                section.guard(!self.state.busy, "~busy", "scheduler.tla:41:11")?;
+                section.guard(!self.state.busy, "~busy", "scheduler.tla:42:11")?;
                 self.state.busy = true;
                 let value = Entry::Expire {
                     origin: self.id,
@@ -736,7 +730,7 @@ mod model {
 
             /// Every replica applies every entry, and the one that proposed it answers.
             ///
-            /// A branch of `serve`, scheduler.tla:71
+            /// A branch of `serve`, scheduler.tla:72
             fn every_replica_applies_every_entry(
                 &mut self,
                 section: &mut rt::Section,
@@ -753,7 +747,7 @@ mod model {
                             .accept(s.clone()?, &entry_request.payload)?;
                         self.state_resource.write(section, &self.id, value)?;
                         if *origin == self.id {
-                            let value = RepliesRecord {
+                            let value = Reply {
                                 request_id: entry_request.request_id,
                                 job: rt::add(rt::needed(&s)?.accepted, 1)?,
                             };
@@ -809,7 +803,7 @@ mod model {
             Grants: rt::Bound<i64, Grant> + LossyLink,
             Overdue: rt::Bound<i64, bool> + Timeout,
             RequestsResource: rt::Bound<(), Request> + Requests,
-            RepliesResource: rt::Bound<(), RepliesRecord> + Replies
+            RepliesResource: rt::Bound<(), Reply> + Replies
         );
     }
     pub use coordinator::{Coordinator, CoordinatorParameters};
@@ -820,9 +814,9 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `idle`, scheduler.tla:99
+            /// `idle`, scheduler.tla:100
             Idle,
-            /// `work`, scheduler.tla:111
+            /// `work`, scheduler.tla:112
             Work,
             Done,
         }
@@ -832,13 +826,13 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `contact = 1`, scheduler.tla:97
+            /// `contact = 1`, scheduler.tla:98
             pub contact: i64,
-            /// `fence = 0`, scheduler.tla:97
+            /// `fence = 0`, scheduler.tla:98
             pub fence: i64,
         }
 
-        /// Archetype `Worker`, scheduler.tla:96
+        /// Archetype `Worker`, scheduler.tla:97
         pub struct Worker {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
@@ -884,7 +878,7 @@ mod model {
                 })
             }
 
-            /// `idle`, scheduler.tla:99
+            /// `idle`, scheduler.tla:100
             //   either {
             //     with (grant = grants[self]) {
             //       fence := grant.token;
@@ -906,7 +900,7 @@ mod model {
                     }
                     _ => {
                         let poll = self.poll.read(section, &())?;
-                        section.guard(poll, "poll", "scheduler.tla:106:15")?;
+                        section.guard(poll, "poll", "scheduler.tla:107:15")?;
                         self.state.contact = rt::add(
                             rt::modulo(
                                 self.state.contact,
@@ -921,7 +915,7 @@ mod model {
                 }
             }
 
-            /// `work`, scheduler.tla:111
+            /// `work`, scheduler.tla:112
             //   with (result = execute) {
             //     if (result.status = "ok") {
             //       reports[contact] := [kind |-> "done", from |-> self, token |-> fence];
@@ -1275,7 +1269,7 @@ mod model {
                     .assert(
                         value,
                         "Timeout(ref faults, Settled /\\ \\A w \\in Workers : pc[w] = \"Done\" \\/ (pc[w] = \"idle\" /\\ grants[w] = <<>>))",
-                        "scheduler.tla:145:28",
+                        "scheduler.tla:146:28",
                     )?;
                 variable = variable;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
@@ -1352,7 +1346,7 @@ mod model {
                     .assert(
                         false,
                         "Requests({[requestId |-> requests, payload |-> p] : p \\in Payloads})",
-                        "scheduler.tla:147:26",
+                        "scheduler.tla:148:26",
                     )?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
@@ -1379,22 +1373,18 @@ mod model {
 
         /// An in-memory resource that runs the mapping macro `Replies` over the variable `replies`.
         pub struct RepliesOverReplies {
-            variable: rt::Shared<rt::Set<RepliesRecord>>,
+            variable: rt::Shared<rt::Set<Reply>>,
             constants: ::std::sync::Arc<Constants>,
         }
 
         impl rt::MappingMacro for RepliesOverReplies {
             type Index = ();
-            type Read = RepliesRecord;
-            type Write = RepliesRecord;
-            fn read(
-                &mut self,
-                section: &mut rt::Section,
-                (): &(),
-            ) -> rt::Step<RepliesRecord> {
+            type Read = Reply;
+            type Write = Reply;
+            fn read(&mut self, section: &mut rt::Section, (): &()) -> rt::Step<Reply> {
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "Replies", "scheduler.tla:148:25")?;
+                section.assert(false, "Replies", "scheduler.tla:149:25")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -1402,18 +1392,18 @@ mod model {
                 &mut self,
                 section: &mut rt::Section,
                 (): &(),
-                value: RepliesRecord,
+                value: Reply,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.clone();
                 variable = rt::union(
                     &variable,
-                    &rt::Set::<RepliesRecord>::from([value.clone()]),
+                    &rt::Set::<Reply>::from([value.clone()]),
                 );
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }
         }
-        rt::over_variable!(RepliesOverReplies: Replies, rt::Set<RepliesRecord>);
+        rt::over_variable!(RepliesOverReplies: Replies, rt::Set<Reply>);
 
         /// An in-memory resource that runs the mapping macro `Timeout` over the variable `poll`.
         pub struct TimeoutOverPoll {
@@ -1477,7 +1467,7 @@ mod model {
                     .assert(
                         value,
                         "Timeout(ref faults, Settled /\\ MayClaim(state[1], self))",
-                        "scheduler.tla:153:22",
+                        "scheduler.tla:154:22",
                     )?;
                 variable = variable;
                 *self.variable.get_mut(section) = variable;
@@ -1597,29 +1587,29 @@ mod model {
         /// The model's global variables, held in memory.
         #[derive(Clone)]
         pub struct Variables {
-            /// `log = EmptyLog(Coordinators)`, scheduler.tla:124
+            /// `log = EmptyLog(Coordinators)`, scheduler.tla:125
             pub log: rt::Shared<rt::Function<i64, Log>>,
-            /// `state = [c \in Coordinators |-> Initial]`, scheduler.tla:126
+            /// `state = [c \in Coordinators |-> Initial]`, scheduler.tla:127
             pub state: rt::Shared<rt::Function<i64, StateRead>>,
-            /// `reports = [c \in Coordinators |-> <<>>]`, scheduler.tla:127
+            /// `reports = [c \in Coordinators |-> <<>>]`, scheduler.tla:128
             pub reports: rt::Shared<
                 rt::Function<i64, rt::Function<i64, rt::Seq<Message>>>,
             >,
-            /// `grants = [w \in Workers |-> <<>>]`, scheduler.tla:128
+            /// `grants = [w \in Workers |-> <<>>]`, scheduler.tla:129
             pub grants: rt::Shared<rt::Function<i64, rt::Function<i64, rt::Seq<Grant>>>>,
-            /// `overdue = [w \in Workers |-> FALSE]`, scheduler.tla:129
+            /// `overdue = [w \in Workers |-> FALSE]`, scheduler.tla:130
             pub overdue: rt::Shared<rt::Function<i64, bool>>,
-            /// `poll = FALSE`, scheduler.tla:130
+            /// `poll = FALSE`, scheduler.tla:131
             pub poll: rt::Shared<bool>,
-            /// `execute = <<>>`, scheduler.tla:131
+            /// `execute = <<>>`, scheduler.tla:132
             pub execute: rt::Shared<rt::Function<i64, Grant>>,
-            /// `requests = MaxJobs`, scheduler.tla:132
+            /// `requests = MaxJobs`, scheduler.tla:133
             pub requests: rt::Shared<i64>,
-            /// `replies = {}`, scheduler.tla:133
-            pub replies: rt::Shared<rt::Set<RepliesRecord>>,
-            /// `faults = MaxFaults`, scheduler.tla:134
+            /// `replies = {}`, scheduler.tla:134
+            pub replies: rt::Shared<rt::Set<Reply>>,
+            /// `faults = MaxFaults`, scheduler.tla:135
             pub faults: rt::Shared<i64>,
-            /// `pc = Settled /\ \A w \in Workers : pc[w] = "Done" \/ (pc[w] = "idle" /\ grants[w] = <<>>)`, scheduler.tla:146
+            /// `pc = Settled /\ \A w \in Workers : pc[w] = "Done" \/ (pc[w] = "idle" /\ grants[w] = <<>>)`, scheduler.tla:147
             pub pc: rt::Shared<rt::Function<i64, rt::Str>>,
         }
 
@@ -1629,39 +1619,23 @@ mod model {
                 let log = constants.empty_log(&constants.coordinators()?)?;
                 let state = rt::function(
                     &constants.coordinators()?,
-                    |c| -> rt::Eval<StateRead> { constants.initial() },
+                    |c| Ok(constants.initial()),
                 )?;
                 let reports = rt::function(
                     &constants.coordinators()?,
-                    |c| -> rt::Eval<rt::Function<i64, rt::Seq<Message>>> {
-                        rt::convert::<
-                            rt::Seq<rt::Value>,
-                            rt::Function<i64, rt::Seq<Message>>,
-                        >(&rt::Seq::<rt::Value>::new())
-                    },
+                    |c| Ok(rt::Function::<i64, rt::Seq<Message>>::new()),
                 )?;
                 let grants = rt::function(
                     &constants.workers,
-                    |w| -> rt::Eval<rt::Function<i64, rt::Seq<Grant>>> {
-                        rt::convert::<
-                            rt::Seq<rt::Value>,
-                            rt::Function<i64, rt::Seq<Grant>>,
-                        >(&rt::Seq::<rt::Value>::new())
-                    },
+                    |w| Ok(rt::Function::<i64, rt::Seq<Grant>>::new()),
                 )?;
                 let overdue = rt::function(&constants.workers, |w| Ok(false))?;
                 let poll = false;
-                let execute = rt::convert::<
-                    rt::Seq<rt::Value>,
-                    rt::Function<i64, Grant>,
-                >(&rt::Seq::<rt::Value>::new())?;
+                let execute = rt::Function::<i64, Grant>::new();
                 let requests = constants.max_jobs;
-                let replies = rt::Set::<RepliesRecord>::new();
+                let replies = rt::Set::<Reply>::new();
                 let faults = constants.max_faults;
-                let pc = rt::convert::<
-                    rt::Seq<rt::Value>,
-                    rt::Function<i64, rt::Str>,
-                >(&rt::Seq::<rt::Value>::new())?;
+                let pc = rt::Function::<i64, rt::Str>::new();
                 Ok(Self {
                     log: rt::Shared::new(log),
                     state: rt::Shared::new(state),
@@ -1774,7 +1748,7 @@ mod model {
             pub poll: bool,
             pub execute: rt::Function<i64, Grant>,
             pub requests: i64,
-            pub replies: rt::Set<RepliesRecord>,
+            pub replies: rt::Set<Reply>,
             pub faults: i64,
             pub pc: rt::Function<i64, rt::Str>,
         }
@@ -1880,9 +1854,7 @@ mod model {
 
         /// Replaces the standard resource of `replies`, a `Replies`.
         #[must_use]
-        pub fn bind_replies<
-            T: Replies<Index = (), Read = RepliesRecord, Write = RepliesRecord>,
-        >(
+        pub fn bind_replies<T: Replies<Index = (), Read = Reply, Write = Reply>>(
             self,
             make: impl Fn(
                 &rt::deploy::BindContext<Constants, i64>,
@@ -1973,7 +1945,7 @@ mod model {
         }
     }
 
-    /// A handle to a running process `coordinator`, scheduler.tla:140
+    /// A handle to a running process `coordinator`, scheduler.tla:141
     #[derive(Clone)]
     pub struct CoordinatorHandle(rt::deploy::Process<Constants, i64>);
     rt::wiring::handle!(CoordinatorHandle, "coordinator", i64);
@@ -1989,14 +1961,12 @@ mod model {
         /// Returns the client that sends `requests` and waits for `replies`. Fails if the program has replaced the resource.
         pub fn requests(
             &self,
-        ) -> rt::deploy::Result<rt::wiring::ClientHandle<Request, RepliesRecord>> {
+        ) -> rt::deploy::Result<rt::wiring::ClientHandle<Request, Reply>> {
             self.0.handle("requests")
         }
 
         /// Returns the receiver of `replies` after `unpair_requests`. Fails if the program has replaced the resource.
-        pub fn replies(
-            &self,
-        ) -> rt::deploy::Result<rt::wiring::OutputReceiver<RepliesRecord>> {
+        pub fn replies(&self) -> rt::deploy::Result<rt::wiring::OutputReceiver<Reply>> {
             self.0.handle("replies")
         }
 
@@ -2013,7 +1983,7 @@ mod model {
         }
     }
 
-    /// A handle to a running process `worker`, scheduler.tla:150
+    /// A handle to a running process `worker`, scheduler.tla:151
     #[derive(Clone)]
     pub struct WorkerHandle(rt::deploy::Process<Constants, i64>);
     rt::wiring::handle!(WorkerHandle, "worker", i64);
@@ -2034,24 +2004,14 @@ mod model {
             let state = rt::wiring::initial_value(
                 "Scheduler",
                 "state",
-                || rt::function(
-                    &constants.coordinators()?,
-                    |c| -> rt::Eval<StateRead> { constants.initial() },
-                ),
+                || rt::function(&constants.coordinators()?, |c| Ok(constants.initial())),
             )?;
             let overdue = rt::wiring::initial_value(
                 "Scheduler",
                 "overdue",
                 || rt::function(&constants.workers, |w| Ok(false)),
             )?;
-            let execute = rt::wiring::initial_value(
-                "Scheduler",
-                "execute",
-                || rt::convert::<
-                    rt::Seq<rt::Value>,
-                    rt::Function<i64, Grant>,
-                >(&rt::Seq::<rt::Value>::new()),
-            )?;
+            let execute = rt::Function::<i64, Grant>::new();
             let faults = constants.max_faults;
             Ok(Self {
                 state: rt::Shared::new(state),
@@ -2073,10 +2033,7 @@ mod model {
             let state = rt::wiring::initial_value(
                 "Scheduler",
                 "state",
-                || rt::function(
-                    &constants.coordinators()?,
-                    |c| -> rt::Eval<StateRead> { constants.initial() },
-                ),
+                || rt::function(&constants.coordinators()?, |c| Ok(constants.initial())),
             )?;
             let overdue = rt::wiring::initial_value(
                 "Scheduler",
@@ -2133,7 +2090,7 @@ mod model {
                         requests: process
                             .parameter("requests")
                             .over("requests")
-                            .requests_with::<RepliesRecord>("replies")?,
+                            .requests_with::<Reply>("replies")?,
                         replies: process
                             .parameter("replies")
                             .over("replies")

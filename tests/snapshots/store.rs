@@ -21,18 +21,21 @@
 #[allow(clippy::blocks_in_conditions, clippy::clone_on_copy, clippy::manual_map, clippy::needless_borrow,
     clippy::needless_question_mark, clippy::redundant_closure, clippy::unnecessary_to_owned,
     clippy::useless_conversion, reason = "the same code is generated for every type")]
+#[allow(clippy::manual_unwrap_or, clippy::manual_unwrap_or_default, clippy::match_single_binding,
+    clippy::needless_match, clippy::partialeq_to_none, clippy::unneeded_struct_pattern,
+    reason = "options, structs and enums are matched alike")]
 mod model {
     use ::mpcal_runtime::generated as rt;
 
     const _: () = rt::assert_version("0.1.4");
 
     /// The hash that identifies this model. A node rejects peers whose hash differs.
-    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0x96cc_be21_d617_adfa);
+    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0x91ab_fe5d_d378_0091);
 
-    /// `Put == "put"`, store.tla:15
+    /// `Put == "put"`, store.tla:16
     pub const PUT: rt::Str = rt::Str::literal("put");
 
-    /// `Get == "get"`, store.tla:16
+    /// `Get == "get"`, store.tla:17
     pub const GET: rt::Str = rt::Str::literal("get");
 
     /// The model's constants, with its operators as methods. A method fails wherever TLC reports an error.
@@ -43,13 +46,13 @@ mod model {
         pub commands: rt::Set<Command>,
         /// `Places`, agreement.tla:11
         pub places: i64,
-        /// `NumReplicas`, store.tla:10
+        /// `NumReplicas`, store.tla:11
         pub num_replicas: i64,
-        /// `NumClients`, store.tla:10
+        /// `NumClients`, store.tla:11
         pub num_clients: i64,
-        /// `Rounds`, store.tla:10
+        /// `Rounds`, store.tla:11
         pub rounds: i64,
-        /// `Crashes`, store.tla:10
+        /// `Crashes`, store.tla:11
         pub crashes: i64,
     }
 
@@ -81,14 +84,14 @@ mod model {
             rt::identity_of(MODEL_HASH, &(&self.num_replicas,))
         }
 
-        /// `Clients == 1..NumClients`, store.tla:13
+        /// `Clients == 1..NumClients`, store.tla:14
         pub fn clients(&self) -> rt::Eval<rt::Set<i64>> {
             rt::range(1, self.num_clients)
         }
 
         /// The newest version that any client has seen.
         ///
-        /// `Newest`, store.tla:40
+        /// `Newest`, store.tla:41
         pub fn newest(&self, clients: &rt::Function<i64, Clients>) -> rt::Eval<i64> {
             rt::scan(
                     &rt::big_union(
@@ -108,7 +111,7 @@ mod model {
 
         /// In model checking, each client alternates between a put and a get.
         ///
-        /// `CommandOf`, store.tla:34
+        /// `CommandOf`, store.tla:35
         pub fn command_of(&self, client: i64, number: i64) -> rt::Eval<Command> {
             Ok(Command {
                 client,
@@ -126,12 +129,12 @@ mod model {
             self.commands.clone()
         }
 
-        /// `NoEntries == [key \in {} |-> Missing]`, store.tla:21
-        pub fn no_entries(&self) -> rt::Eval<rt::Function<rt::Str, Entry>> {
-            rt::function(&rt::Set::<rt::Str>::new(), |key| Ok(self.missing()))
+        /// `NoEntries == [key \in {} |-> Missing]`, store.tla:22
+        pub fn no_entries(&self) -> rt::Function<rt::Str, Entry> {
+            rt::Function::<rt::Str, Entry>::new()
         }
 
-        /// `Missing == [value |-> "", version |-> 0]`, store.tla:20
+        /// `Missing == [value |-> "", version |-> 0]`, store.tla:21
         pub fn missing(&self) -> Entry {
             Entry {
                 value: rt::Str::literal(""),
@@ -141,18 +144,12 @@ mod model {
 
         /// A session holds the number and the result of a client's last applied command, for deduplication.
         ///
-        /// `NoSessions == [client \in {} |-> [number |-> 0, outcome |-> Missing]]`, store.tla:30
-        pub fn no_sessions(&self) -> rt::Eval<rt::Function<i64, Session>> {
-            rt::function(
-                &rt::Set::<i64>::new(),
-                |client| Ok(Session {
-                    number: 0,
-                    outcome: self.missing(),
-                }),
-            )
+        /// `NoSessions == [client \in {} |-> [number |-> 0, outcome |-> Missing]]`, store.tla:31
+        pub fn no_sessions(&self) -> rt::Function<i64, Session> {
+            rt::Function::<i64, Session>::new()
         }
 
-        /// `IsDone`, store.tla:31
+        /// `IsDone`, store.tla:32
         pub fn is_done(
             &self,
             sessions: &rt::Function<i64, Session>,
@@ -166,7 +163,7 @@ mod model {
 
         /// The result of a command: the entry that a get reads or a put writes.
         ///
-        /// `Outcome`, store.tla:25
+        /// `Outcome`, store.tla:26
         pub fn outcome(
             &self,
             entries: &rt::Function<rt::Str, Entry>,
@@ -185,7 +182,7 @@ mod model {
             )
         }
 
-        /// `Lookup(entries, key) == IF key \in DOMAIN entries THEN entries[key] ELSE Missing`, store.tla:22
+        /// `Lookup(entries, key) == IF key \in DOMAIN entries THEN entries[key] ELSE Missing`, store.tla:23
         pub fn lookup(
             &self,
             entries: &rt::Function<rt::Str, Entry>,
@@ -197,7 +194,7 @@ mod model {
             }
         }
 
-        /// `Replicas == 1..NumReplicas`, store.tla:12
+        /// `Replicas == 1..NumReplicas`, store.tla:13
         pub fn replicas(&self) -> rt::Eval<rt::Set<i64>> {
             rt::range(1, self.num_replicas)
         }
@@ -331,7 +328,7 @@ mod model {
 
     /// A client has one outstanding command at a time. It may resubmit that command, possibly to another replica.
     ///
-    /// Mapping macro `Wish`, store.tla:49. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Wish`, store.tla:50. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Wish`",
         label = "the parameter is mapped via `Wish`",
@@ -341,7 +338,7 @@ mod model {
 
     /// Passes an answer to its client. An answer that the client no longer waits for is dropped.
     ///
-    /// Mapping macro `Answer`, store.tla:69. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Answer`, store.tla:70. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Answer`",
         label = "the parameter is mapped via `Answer`",
@@ -349,7 +346,7 @@ mod model {
     )]
     pub trait Answer: rt::MappingMacro {}
 
-    /// Marker trait for the receiving end of the seam `agreement`, store.tla:135
+    /// Marker trait for the receiving end of the seam `agreement`, store.tla:136
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not an end of this version of the seam `agreement`",
         label = "the parameter is mapped via `Decided` of the seam",
@@ -359,7 +356,7 @@ mod model {
 
     impl<S: rt::Data, H: rt::Data> Decided for rt::Hears<8984006494377739587u64, S, H> {}
 
-    /// Marker trait for the sending end of the seam `agreement`, store.tla:135
+    /// Marker trait for the sending end of the seam `agreement`, store.tla:136
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not an end of this version of the seam `agreement`",
         label = "the parameter is mapped via `Asked` of the seam",
@@ -376,7 +373,7 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `serve`, store.tla:84
+            /// `serve`, store.tla:85
             Serve,
             Done,
         }
@@ -386,22 +383,20 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `applied = 0`, store.tla:82
+            /// `applied = 0`, store.tla:83
             pub applied: i64,
-            /// `entries = NoEntries`, store.tla:82
+            /// `entries = NoEntries`, store.tla:83
             pub entries: rt::Function<rt::Str, Entry>,
-            /// `sessions = NoSessions`, store.tla:82
+            /// `sessions = NoSessions`, store.tla:83
             pub sessions: rt::Function<i64, Session>,
         }
 
         /// A crash erases a replica's whole state. The replica rebuilds it by receiving all decisions again.
         ///
-        /// Archetype `Replica`, store.tla:81
+        /// Archetype `Replica`, store.tla:82
         pub struct Replica {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
-            no_entries: rt::Memo<Constants, rt::Eval<rt::Function<rt::Str, Entry>>>,
-            no_sessions: rt::Memo<Constants, rt::Eval<rt::Function<i64, Session>>>,
             state: State,
             wish: rt::Resource<(), Command>,
             answer: rt::Resource<(), AnswerRecord>,
@@ -441,13 +436,11 @@ mod model {
                 Ok(Self {
                     id,
                     constants: constants.clone(),
-                    no_entries: rt::Memo::new(constants, Constants::no_entries),
-                    no_sessions: rt::Memo::new(constants, Constants::no_sessions),
                     state: State {
                         label: Label::Serve,
                         applied: 0,
-                        entries: constants.no_entries()?,
-                        sessions: constants.no_sessions()?,
+                        entries: constants.no_entries(),
+                        sessions: constants.no_sessions(),
                     },
                     wish: rt::Resource::mapped("wish", parameters.wish),
                     answer: rt::Resource::mapped("answer", parameters.answer),
@@ -457,7 +450,7 @@ mod model {
                 })
             }
 
-            /// `serve`, store.tla:84
+            /// `serve`, store.tla:85
             //   while (TRUE) {
             //     either {
             //       with (command = wish) {
@@ -536,10 +529,10 @@ mod model {
                     }
                     _ => {
                         let crash = self.crash.read(section, &())?;
-                        section.guard(crash, "crash", "store.tla:111:17")?;
+                        section.guard(crash, "crash", "store.tla:112:17")?;
                         self.state.applied = 0;
-                        self.state.entries = self.no_entries.try_get()?.clone();
-                        self.state.sessions = self.no_sessions.try_get()?.clone();
+                        self.state.entries = self.constants.no_entries();
+                        self.state.sessions = self.constants.no_sessions();
                         Ok(Label::Serve)
                     }
                 }
@@ -584,7 +577,7 @@ mod model {
             pub label: Label,
         }
 
-        /// Archetype `consensus`, store.tla:135
+        /// Archetype `consensus`, store.tla:136
         pub struct Consensus {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
@@ -740,7 +733,7 @@ mod model {
                 value: Command,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.clone();
-                section.assert(false, "FALSE", "store.tla:64:14")?;
+                section.assert(false, "FALSE", "store.tla:65:14")?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }
@@ -764,7 +757,7 @@ mod model {
             ) -> rt::Step<AnswerRecord> {
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "store.tla:71:14")?;
+                section.assert(false, "FALSE", "store.tla:72:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -907,7 +900,7 @@ mod model {
                 value: bool,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.clone();
-                section.assert(!value, "Crash(ref crashes)", "store.tla:133:23")?;
+                section.assert(!value, "Crash(ref crashes)", "store.tla:134:23")?;
                 variable = false;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
@@ -935,13 +928,13 @@ mod model {
         /// The model's global variables, held in memory.
         #[derive(Clone)]
         pub struct Variables {
-            /// `clients = [client \in Clients |-> [number |-> 0, waits |-> FALSE, version |-> 0, known |-> 0]]`, store.tla:118
+            /// `clients = [client \in Clients |-> [number |-> 0, waits |-> FALSE, version |-> 0, known |-> 0]]`, store.tla:119
             pub clients: rt::Shared<rt::Function<i64, Clients>>,
-            /// `crash = FALSE`, store.tla:119
+            /// `crash = FALSE`, store.tla:120
             pub crash: rt::Shared<bool>,
-            /// `crashes = Crashes`, store.tla:120
+            /// `crashes = Crashes`, store.tla:121
             pub crashes: rt::Shared<i64>,
-            /// `agreement = [Decided |-> {}, Asked |-> {}]`, store.tla:135
+            /// `agreement = [Decided |-> {}, Asked |-> {}]`, store.tla:136
             pub agreement: rt::Shared<Said>,
         }
 
@@ -1088,7 +1081,7 @@ mod model {
         }
     }
 
-    /// A handle to a running process `replica`, store.tla:122
+    /// A handle to a running process `replica`, store.tla:123
     #[derive(Clone)]
     pub struct ReplicaHandle(rt::deploy::Process<Constants, i64>);
     rt::wiring::handle!(ReplicaHandle, "replica", i64);

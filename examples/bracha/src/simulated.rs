@@ -10,7 +10,7 @@ use mpcal_check::simulation::{self, Faults};
 
 use crate::model::MemberHandle;
 use crate::node::{self, deliveries, NODES};
-use crate::{check, liar, LIAR};
+use crate::workload::{check, liar, LIAR};
 
 #[test]
 fn honest_nodes_agree_under_faults() {

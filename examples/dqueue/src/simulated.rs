@@ -8,8 +8,8 @@ use anyhow::ensure;
 use mpcal_check::simulation::{self, Faults};
 use tokio::time::sleep;
 
-use crate::all_done;
 use crate::model::{self, Constants};
+use crate::workload::all_done;
 
 const CONSTANTS: Constants = Constants {
     num_consumers: 3,

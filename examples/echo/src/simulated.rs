@@ -8,7 +8,7 @@ use mpcal_check::simulation::{self, Faults};
 use tokio::time::sleep;
 
 use crate::model::{self, caller, CallerHandle};
-use crate::CONSTANTS;
+use crate::workload::CONSTANTS;
 
 #[test]
 fn every_caller_is_answered_under_faults() {

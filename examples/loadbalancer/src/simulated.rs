@@ -9,7 +9,7 @@ use std::time::Duration;
 use mpcal_check::simulation::{self, Faults};
 
 use crate::nodes::{describe, CLIENTS, SERVERS};
-use crate::workload::{files, Workload};
+use crate::workload::downloads::{files, Workload};
 
 #[test]
 fn downloads_are_never_mixed_under_faults() {

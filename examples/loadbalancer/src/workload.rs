@@ -1,135 +1,90 @@
-//! The workload: clients download files that exist in two versions, and check that each download matches one version.
+//! The built-in workload and its command line.
+//!
+//! By default, the program runs every role in one process. It kills one server during the run and restarts it with
+//! newer files. `loadbalancer ID` runs a single process.
 
+pub mod downloads;
+
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use anyhow::{bail, Result};
-use fastrand::Rng;
-use mpcal_runtime::value::Str;
-use parking_lot::Mutex;
-use tokio::sync::watch;
-use tokio::task::JoinSet;
-use tokio::time::sleep;
+use anyhow::Result;
+use clap::{value_parser, Parser};
 
-use crate::files::{split, Files};
-use crate::model::ClientHandle;
-use crate::nodes::fetch;
+use self::downloads::Workload;
+use crate::model::BALANCER;
+use crate::nodes::{describe, CLIENTS, SERVERS};
+use crate::{console, files};
 
-const FILES: u64 = 4;
+/// Serve files from three load-balanced servers over TCP on loopback, and kill one server during the run
+#[derive(Parser)]
+#[command(after_help = loopback::CLUSTER_HELP)]
+struct Arguments {
+    /// Run only this process: 0 is the balancer, 1 to 3 are servers, and 4 to 7 are clients that read file names from
+    /// standard input
+    #[arg(value_parser = value_parser!(i64).range(BALANCER..=SERVERS + CLIENTS))]
+    process: Option<i64>,
 
-/// Generates the old or the new content of file number `file`.
-fn content(file: u64, is_new: bool) -> Vec<u8> {
-    let mut random = Rng::with_seed(2 * file + u64::from(is_new));
-    let mut content = vec![0; random.usize(..200_000)];
-    random.fill(&mut content);
-    content
-}
-
-/// Generates all files, in their old or their new version.
-pub fn files(is_new: bool) -> Files {
-    (0..FILES)
-        .map(|file| {
-            (
-                Str::from(format!("file-{file}")),
-                split(&content(file, is_new)),
-            )
-        })
-        .collect()
-}
-
-/// A fixed number of downloads that the clients share, and their results.
-pub struct Workload {
+    /// Number of downloads
+    #[arg(long, value_name = "N", default_value_t = 100, value_parser = value_parser!(u64).range(1..=100_000_000))]
     fetches: u64,
-    requested: watch::Sender<u64>,
-    results: Mutex<Results>,
+
+    /// Directory to serve when running a single server
+    #[arg(long, value_name = "DIRECTORY", default_value = ".")]
+    files: PathBuf,
+
+    /// The first of 8 consecutive ports on 127.0.0.1
+    #[arg(long, value_name = "PORT", default_value_t = 8700, value_parser = value_parser!(u16).range(1..=64_000))]
+    base_port: u16,
 }
 
-/// The results of the completed downloads.
-#[derive(Default)]
-struct Results {
-    bytes: usize,
-    /// The number of downloads that returned the old version.
-    old: u64,
-    /// The number of downloads that returned the new version.
-    new: u64,
-    errors: u64,
+/// Runs the workload as the command line says.
+#[tokio::main]
+pub async fn main() -> Result<()> {
+    let Arguments {
+        process,
+        fetches,
+        files,
+        base_port,
+    } = Arguments::parse();
+    if process.is_none() {
+        return run_all(base_port, fetches).await;
+    }
+    let (deployment, cluster) = describe(base_port, move |_| files::read(&files))?;
+    loopback::launch(&deployment.serve_client(console::serve), cluster, process)
+        .await?
+        .run()
+        .await?;
+    Ok(())
 }
 
-impl Workload {
-    /// Creates a workload of `fetches` downloads.
-    pub fn new(fetches: u64) -> Self {
-        Self {
-            fetches,
-            requested: watch::Sender::new(0),
-            results: Mutex::default(),
-        }
-    }
-
-    /// Waits until the given number of thirds of all downloads have started. For example, `2` waits for two thirds.
-    pub async fn wait_for_thirds(&self, thirds: u64) -> Result<()> {
-        self.requested
-            .subscribe()
-            .wait_for(|requested| requested * 3 >= self.fetches * thirds)
-            .await?;
-        Ok(())
-    }
-
-    /// Runs the downloads on `clients` and prints the results. A random delay of up to `pause` precedes each
-    /// download.
-    pub async fn fetch(
-        self: &Arc<Self>,
-        clients: Vec<ClientHandle>,
-        pause: Duration,
-    ) -> Result<()> {
-        let started = Instant::now();
-        let mut tasks = JoinSet::new();
-        for client in clients {
-            tasks.spawn(self.clone().run_client(client, pause));
-        }
-        while let Some(done) = tasks.join_next().await {
-            done??;
-        }
-        let (
-            seconds,
-            Results {
-                bytes,
-                old,
-                new,
-                errors,
-            },
-        ) = (started.elapsed().as_secs_f64(), &*self.results.lock());
-        println!(
-            "{} files in {seconds:.2} s, {:.0} MB a second",
-            self.fetches,
-            *bytes as f64 / 1e6 / seconds
-        );
-        println!("{old} had the old version, {new} the new version, none mixed; {errors} failed");
-        Ok(())
-    }
-
-    async fn run_client(self: Arc<Self>, client: ClientHandle, pause: Duration) -> Result<()> {
-        let mut random = Rng::with_seed(client.id() as u64);
-        while self.requested.send_if_modified(|requested| {
-            let is_open = *requested < self.fetches;
-            *requested += u64::from(is_open);
-            is_open
-        }) {
-            sleep(pause.mul_f64(random.f64())).await;
-            let file = random.u64(..FILES);
-            let got = fetch(&client, &format!("file-{file}")).await;
-            let mut results = self.results.lock();
-            match got {
-                Err(_) => results.errors += 1,
-                Ok(got) => {
-                    results.bytes += got.len();
-                    match [false, true].map(|is_new| got == content(file, is_new)) {
-                        [true, _] => results.old += 1,
-                        [_, true] => results.new += 1,
-                        _ => bail!("the download of file-{file} matches neither version"),
-                    }
-                }
-            }
-        }
-        Ok(())
+/// Runs the balancer, the servers and the clients.
+///
+/// Server 1 is killed after a third of the downloads have started, and restarts with newer files after two thirds.
+async fn run_all(base_port: u16, fetches: u64) -> Result<()> {
+    let has_started = AtomicBool::new(false);
+    let load = move |id| {
+        Ok(downloads::files(
+            id == 1 && has_started.swap(true, Ordering::Relaxed),
+        ))
+    };
+    let (deployment, cluster) = describe(base_port, load)?;
+    let mut nodes = loopback::launch(&deployment, cluster, None).await?;
+    let workload = Arc::new(Workload::new(fetches));
+    let downloads = workload.fetch(nodes.processes(), Duration::ZERO);
+    let faults = async {
+        nodes.watch(workload.wait_for_thirds(1)).await?;
+        nodes.kill(1)?;
+        println!("server 1 was killed");
+        nodes.watch(workload.wait_for_thirds(2)).await?;
+        deployment.restart(&mut nodes, 1).await?;
+        println!("server 1 restarted with newer files");
+        nodes.watch(std::future::pending()).await
+    };
+    tokio::select! {
+        failed = faults => failed,
+        fetched = downloads => fetched,
     }
 }

@@ -1,24 +1,15 @@
 //! A centralized lock service over TCP.
 //!
-//! By default, the program runs a server and five clients in one process, each with its own sockets on loopback.
-//! `locksvc server` and `locksvc client ID` run them as separate processes.
+//! `locksvc --cluster cluster.toml --node NAME` runs one node. Without a cluster file, the [`workload`] runs.
 
-mod arguments;
-mod report;
 #[cfg(test)]
 mod simulated;
 mod work;
+mod workload;
 
-use std::sync::Arc;
+use std::process::{ExitCode, Termination};
 use std::time::Duration;
 
-use anyhow::{ensure, Result};
-use mpcal_runtime::resource::Shared;
-use mpcal_runtime::Counters;
-
-use crate::arguments::{Arguments, Role};
-use crate::model::{ClientHandle, Constants, Deployment, SERVER};
-use crate::report::Report;
 use crate::work::{Register, Work};
 
 /// The code generated from `locksvc.tla`.
@@ -26,60 +17,15 @@ mod model {
     mpcal_runtime::include_model!("locksvc");
 }
 
-// Only the lock holder has work to do at any time, so a second thread would only add wake-ups.
-#[tokio::main(flavor = "current_thread")]
-async fn main() -> Result<()> {
-    let arguments = Arguments::read();
-    let register = Register::new(
-        Duration::from_millis(arguments.work),
-        arguments.quiet || arguments.json,
-    );
-    let deployment = deployment(&arguments, register.clone());
-    let process = arguments.role.map(Role::id);
-    let mut nodes = loopback::launch(
-        &deployment,
-        deployment.loopback(arguments.base_port)?,
-        process,
-    )
-    .await?;
-    // The server never terminates, so wait only for the clients.
-    let counters = nodes.run_processes::<ClientHandle>().await?;
-    if process == Some(SERVER) {
-        return Ok(());
+fn main() -> ExitCode {
+    if loopback::is_workload() {
+        return workload::main().report();
     }
-    report(&register, counters, arguments.json)
-}
 
-/// Returns the nodes of the lock service, whose clients increment `register` while they hold the lock.
-fn deployment(arguments: &Arguments, register: Arc<Register>) -> Deployment {
-    let rounds = arguments.rounds;
+    let register = Register::new(Duration::from_millis(1), false);
     model::deployment()
-        .constants(Constants {
-            num_clients: arguments.clients,
-        })
         .bind_holding(move |client| Ok(Work::new(client.id(), register.clone())))
-        .bind_rounds(move |_| Ok(Shared::new(rounds)))
-}
-
-/// Prints the result. Fails if `register` has lost an update.
-fn report(register: &Register, counters: Counters, as_json: bool) -> Result<()> {
-    let report = Report::new(
-        register.operations(),
-        register.count(),
-        register.elapsed(),
-        counters,
-    );
-    if as_json {
-        println!("{}", serde_json::to_string(&report)?);
-    } else {
-        println!("{report}");
-    }
-    ensure!(
-        report.lost == 0,
-        "mutual exclusion was violated: {} updates were lost",
-        report.lost
-    );
-    Ok(())
+        .main()
 }
 
 #[cfg(test)]

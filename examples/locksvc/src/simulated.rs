@@ -9,9 +9,9 @@ use clap::Parser;
 use mpcal_check::simulation::{self, Faults};
 use tokio::time::sleep;
 
-use crate::arguments::Arguments;
-use crate::deployment;
 use crate::work::Register;
+use crate::workload::arguments::Arguments;
+use crate::workload::deployment;
 
 #[test]
 fn one_client_at_a_time_holds_the_lock_under_faults() {

@@ -17,8 +17,12 @@ pub async fn launch<M: Deployable>(
     mut cluster: Cluster<M::Constants>,
     process: Option<i64>,
 ) -> Result<RunningCluster<M::Constants>> {
-    (cluster.settings.peer_wait, cluster.settings.drain) =
-        (Duration::from_secs(9), Duration::from_secs(1));
+    cluster.settings.peer_wait = Duration::from_secs(9);
+    cluster.settings.drain = Duration::from_secs(1);
+
+    // Earlier releases compiled the same models in edition 1, which gives them another hash.
+    cluster.settings.accept_other_versions = true;
+
     let mut nodes = match deployment.launch(&cluster, process).await {
         Err(error) if error.is_port_unavailable() => {
             return Err(anyhow!("{error}, see --base-port"))

@@ -88,11 +88,11 @@ impl<T: Data, V: Data> Liar<T, V> {
             .signing_key(&id)
             .with_context(|| format!("node {id} has no signing key"))?
             .clone();
-        let own = &nodes[id as usize - 1].address;
-        let port = own
+        let address = &nodes[id as usize - 1].address;
+        let port = address
             .listen()
             .await
-            .with_context(|| format!("cannot listen on {own}, see --base-port"))?;
+            .with_context(|| format!("cannot listen on {address}, see --base-port"))?;
         let addresses: Peers<i64> = (1..)
             .zip(nodes.iter().map(|node| node.address.channel(CHANNEL)))
             .collect();

@@ -10,6 +10,20 @@ use tokio::sync::mpsc::{channel, Receiver};
 
 pub use crate::launch::launch;
 
+/// The last paragraph of each workload's `--help`.
+pub const CLUSTER_HELP: &str =
+    "To run one node of a cluster file instead: --cluster FILE --node NAME [--data DIR]";
+
+/// Returns `true` if the command line is for the example's built-in workload, and `false` if it has a flag that selects
+/// the `main` of its deployment.
+pub fn is_workload() -> bool {
+    !std::env::args_os().skip(1).any(|argument| {
+        let argument = argument.to_string_lossy();
+        let flag = argument.split('=').next();
+        matches!(flag, Some("--cluster" | "--node" | "--print-cluster"))
+    })
+}
+
 /// Reads commands from standard input, one per line, and returns a channel that yields them.
 ///
 /// `parse` receives the words of a line. If it returns `None`, the line is skipped and an error that includes `usage`

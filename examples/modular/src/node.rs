@@ -11,9 +11,7 @@ use mpcal_runtime::deploy::{seam, BindContext, Cluster};
 use mpcal_runtime::resource::Delivery::Relaxed;
 use mpcal_runtime::resource::{Client, Each, Input, Mailboxes, Output};
 
-use crate::consensus::{
-    self, Constants, Deployment, Inbox, InboxRead as Message, Post, ServerHandle,
-};
+use crate::consensus::{self, Constants, Deployment, Inbox, Message, Post, ServerHandle};
 use crate::store::{self, Answer, AnswerRecord, Command, ReplicaHandle, Wish};
 
 /// Relaxed mailboxes may lose messages, which the consensus model allows.
@@ -39,8 +37,8 @@ const MAX_MESSAGE: usize = 1 << 28;
 /// A handle for submitting commands to a replica. A command is identified by its client's ID and its sequence number.
 pub type Clients = Client<(i64, i64), Command, AnswerRecord>;
 
-/// Returns the nodes, and their layout on the ports from `base_port`.
-pub fn describe(base_port: u16) -> Result<(Deployment, Cluster<Constants>)> {
+/// Returns the consensus servers, each with its replica of the store.
+pub fn deployment() -> Deployment {
     let (ask, asked) = seam(CAPACITY);
     let (decided, decisions) = seam(CAPACITY);
     let store = store::deployment()
@@ -48,7 +46,8 @@ pub fn describe(base_port: u16) -> Result<(Deployment, Cluster<Constants>)> {
         .bind_decided(decisions)
         .bind_wish(BindContext::input)
         .bind_answer(BindContext::output);
-    let deployment = consensus::deployment()
+
+    consensus::deployment()
         .constants(Constants::for_production(NODES))
         .embed(move |outer| {
             store
@@ -61,7 +60,12 @@ pub fn describe(base_port: u16) -> Result<(Deployment, Cluster<Constants>)> {
         .bind_ask(asked)
         .bind_decided(decided)
         .bind_inbox(|server| Ok(server.mailboxes(Relaxed)?))
-        .bind_send(|server| Ok(Each(server.mailboxes(Relaxed)?)));
+        .bind_send(|server| Ok(Each(server.mailboxes(Relaxed)?)))
+}
+
+/// Returns the nodes, and their layout on the ports from `base_port`.
+pub fn describe(base_port: u16) -> Result<(Deployment, Cluster<Constants>)> {
+    let deployment = deployment();
     let cluster = deployment
         .loopback(base_port)?
         .name_nodes("node")

@@ -10,7 +10,7 @@ use tokio::time::sleep;
 
 use crate::consensus::ServerHandle;
 use crate::node::{connect, describe};
-use crate::writers::Writers;
+use crate::workload::writers::Writers;
 
 #[test]
 fn each_put_is_applied_once_under_faults() {

@@ -91,12 +91,17 @@ pub fn signatures(replica: &ReplicaHandle) -> Result<Nested<AsSet>> {
     ))
 }
 
-/// Returns the desks, each with its replica of the set, and their layout on the ports from `base_port`.
-pub fn describe(base_port: u16) -> Result<(petition::Deployment, Cluster<petition::Constants>)> {
-    let deployment = petition::deployment()
+/// Returns the desks, each with its replica of the set.
+pub fn deployment() -> petition::Deployment {
+    petition::deployment()
         .constants(petition::Constants::for_production(DESKS))
         .embed(|petition| replicas(petition.num_desks))
-        .bind_signatures(|desk| Ok(signatures(&desk.embedded()?)?));
+        .bind_signatures(|desk| Ok(signatures(&desk.embedded()?)?))
+}
+
+/// Returns the desks and their layout on the ports from `base_port`.
+pub fn describe(base_port: u16) -> Result<(petition::Deployment, Cluster<petition::Constants>)> {
+    let deployment = deployment();
     let cluster = deployment.loopback(base_port)?.timer("tick", PERIOD);
     Ok((deployment, cluster))
 }

@@ -10,7 +10,7 @@ use tokio::time::sleep;
 
 use crate::desk::{describe, replicas, signatures, PERIOD};
 use crate::petition::{Constants, GrowOnlySetOverSignatures, Variables};
-use crate::visitors::Visitors;
+use crate::workload::visitors::Visitors;
 
 #[test]
 fn each_name_is_counted_once_under_faults() {

@@ -1,47 +1,31 @@
 //! A primary-backup key-value store. It stays available when one of its two servers crashes, and resynchronizes that
 //! server when it restarts.
 //!
-//! By default, the program starts the servers and the witness as child processes, and kills them while clients put and
-//! get. `--bench` does the same without kills. `pbkv server ID` and `pbkv clients` run the parts separately.
+//! `pbkv --cluster cluster.toml --node NAME` runs one node. Without a cluster file, the [`workload`] runs.
 
-mod arguments;
 mod client;
-mod demo;
+mod console;
 mod nodes;
 #[cfg(test)]
 mod simulated;
-mod work;
+mod workload;
 
-use std::time::Duration;
-
-use anyhow::Result;
-
-use crate::arguments::{Arguments, Role};
-use crate::client::starting_number;
-use crate::nodes::FIRST_CLIENT;
-use crate::work::Workload;
+use std::process::{ExitCode, Termination};
 
 /// The code generated from `pbkv.tla`.
 mod model {
     mpcal_runtime::include_model!("pbkv");
 }
 
-#[tokio::main]
-async fn main() -> Result<()> {
-    let arguments = Arguments::read();
-    let (deployment, cluster) = nodes::describe(arguments.clients, arguments.base_port)?;
-    if let (Some(Role::Server { id }), Some(data)) = (&arguments.role, &arguments.data) {
-        loopback::launch(&deployment, cluster.data(data), Some(*id))
-            .await?
-            .run()
-            .await?;
-        return Ok(());
+/// The number of clients, unless the cluster file sets it.
+const CLIENTS: i64 = 1;
+
+fn main() -> ExitCode {
+    if loopback::is_workload() {
+        return workload::main().report();
     }
-    let mut clients = loopback::launch(&deployment, cluster, Some(FIRST_CLIENT)).await?;
-    let work = Workload::new(arguments.commands, Duration::ZERO, starting_number()?);
-    let commands = work.run(clients.processes());
-    match arguments.role {
-        None => clients.watch(demo::run(&arguments, &work, commands)).await,
-        Some(_) => clients.watch(commands).await,
-    }
+
+    nodes::deployment(CLIENTS)
+        .serve_client(console::serve)
+        .main()
 }

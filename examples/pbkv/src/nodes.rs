@@ -32,9 +32,9 @@ const MAX_MESSAGE: usize = 1 << 28;
 /// The time that a client waits for an answer before it retries at the other server.
 const RETRY_TIMEOUT: Duration = Duration::from_millis(250);
 
-/// Returns the witness, the servers and `clients` clients, and their layout on the ports from `base_port`.
-pub fn describe(clients: i64, base_port: u16) -> Result<(Deployment, Cluster<Constants>)> {
-    let deployment = model::deployment()
+/// Returns the witness, the servers and `clients` clients.
+pub fn deployment(clients: i64) -> Deployment {
+    model::deployment()
         .constants(Constants::for_production(clients))
         .stored_as("Server(_)", "server")
         .stored_as("Judge(_)", "witness")
@@ -45,7 +45,12 @@ pub fn describe(clients: i64, base_port: u16) -> Result<(Deployment, Cluster<Con
         .bind_answer(|server| Ok(Each(server.mailboxes(Relaxed)?)))
         .bind_client_answers(|client| Ok(client.mailboxes(Relaxed)?))
         .bind_wish(BindContext::input)
-        .bind_told(BindContext::output);
+        .bind_told(BindContext::output)
+}
+
+/// Returns the nodes for `clients` clients, and their layout on the ports from `base_port`.
+pub fn describe(clients: i64, base_port: u16) -> Result<(Deployment, Cluster<Constants>)> {
+    let deployment = deployment(clients);
     let cluster = deployment
         .loopback(base_port)?
         .name_nodes("server")

@@ -6,7 +6,7 @@ use std::time::Duration;
 use mpcal_check::simulation::{self, Faults};
 
 use crate::nodes::{describe, FIRST_CLIENT};
-use crate::work::Workload;
+use crate::workload::work::Workload;
 
 #[test]
 fn answers_are_consistent_under_faults() {

@@ -5,8 +5,8 @@ use std::time::Duration;
 use mpcal_check::simulation::{self, Faults};
 
 use crate::model::{Constants, FRONT};
-use crate::summary::Summary;
-use crate::{deployment, receive};
+use crate::workload::summary::Summary;
+use crate::workload::{deployment, receive};
 
 const ROUNDS: i64 = 300;
 

@@ -9,7 +9,7 @@ use mpcal_runtime::resource::{Client, Output};
 use mpcal_runtime::value::Str;
 
 use crate::model::{
-    self, Command, CommandKind, Constants, Deployment, ReplicaHandle, Told, ToldRecord,
+    self, Constants, Deployment, ReplicaHandle, Request, RequestKind, Told, ToldRecord,
 };
 
 /// Users receive results through an output channel.
@@ -31,7 +31,7 @@ pub fn deployment(replicas: i64) -> Deployment {
 #[derive(Clone)]
 pub struct Store {
     id: i64,
-    client: Client<(i64, i64), Command, ToldRecord>,
+    client: Client<(i64, i64), Request, ToldRecord>,
 }
 
 impl Store {
@@ -49,10 +49,10 @@ impl Store {
     }
 
     /// Submits a command and returns the value of `key` after the command has been applied.
-    pub async fn call(&self, kind: CommandKind, key: Str, value: Str) -> Result<Str> {
+    pub async fn call(&self, kind: RequestKind, key: Str, value: Str) -> Result<Str> {
         // The number identifies the command, and must be unique even across crashes.
         let number = (unique()? >> 1) as i64;
-        let command = Command {
+        let command = Request {
             kind,
             key,
             value,

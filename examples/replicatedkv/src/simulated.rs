@@ -8,7 +8,7 @@ use mpcal_check::simulation::{self, Faults};
 use tokio::time::sleep;
 
 use crate::replica::{deployment, Store};
-use crate::users::History;
+use crate::workload::users::History;
 
 #[test]
 fn history_is_linearizable_under_faults() {

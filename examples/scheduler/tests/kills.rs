@@ -92,8 +92,8 @@ impl Jobs {
     /// Submits a job, and waits until it has been accepted and has run.
     fn run_job(&mut self, coordinator: usize, number: u64) {
         self.submit(coordinator, number);
-        self.wait_until(|own| {
-            let mut finished = own.accepted.intersection(&own.executed);
+        self.wait_until(|jobs| {
+            let mut finished = jobs.accepted.intersection(&jobs.executed);
             finished.any(|(_, request)| *request == number)
         });
     }
@@ -136,7 +136,7 @@ fn no_accepted_job_is_lost() {
         for number in first..first + 6 {
             jobs.submit(fastrand::usize(..3), number);
         }
-        jobs.wait_until(|own| own.accepted.iter().any(|(_, number)| *number >= first));
+        jobs.wait_until(|jobs| jobs.accepted.iter().any(|(_, number)| *number >= first));
         thread::sleep(Duration::from_millis(fastrand::u64(..20)));
 
         let slot = fastrand::usize(..5);
@@ -144,7 +144,9 @@ fn no_accepted_job_is_lost() {
         jobs.spawn(slot, 1000 + round);
 
         let before = jobs.executed.len();
-        jobs.wait_until(|own| own.executed.len() > before || own.accepted.is_subset(&own.executed));
+        jobs.wait_until(|jobs| {
+            jobs.executed.len() > before || jobs.accepted.is_subset(&jobs.executed)
+        });
     }
 
     // One of these outages hits the leader, unless an election intervenes.
@@ -152,7 +154,7 @@ fn no_accepted_job_is_lost() {
         jobs.run_jobs_without(slot, 10_000 * (1 + slot as u64));
     }
 
-    jobs.wait_until(|own| own.accepted.is_subset(&own.executed));
+    jobs.wait_until(|jobs| jobs.accepted.is_subset(&jobs.executed));
     let ids: BTreeSet<_> = jobs.executed.iter().map(|(job, _)| job).collect();
     assert_eq!(ids.len(), jobs.executed.len(), "two jobs have one id");
     println!(

@@ -8,9 +8,9 @@ use mpcal_check::simulation::{self, Faults};
 use mpcal_runtime::deploy::BoxError;
 use tokio::time::sleep;
 
-use crate::ledger::Ledger;
 use crate::member::deployment;
 use crate::model::MemberHandle;
+use crate::workload::ledger::Ledger;
 
 #[test]
 fn numbers_are_unique_under_faults() {

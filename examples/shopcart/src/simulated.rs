@@ -10,7 +10,7 @@ use mpcal_runtime::value::{Set, Str};
 use parking_lot::Mutex;
 use tokio::time::sleep;
 
-use crate::model::{Change, ChangeKind, ShopperHandle};
+use crate::model::{Request, RequestKind, ShopperHandle};
 use crate::node::{self, Carts};
 
 const NODES: i64 = 3;
@@ -94,16 +94,16 @@ async fn run_user(shopper: ShopperHandle, shop: Arc<Mutex<Shop>>) -> Result<(), 
             continue;
         };
         let item = Str::from(format!("thing {number} of {id}"));
-        let change = |kind| Change {
+        let change = |kind| Request {
             item: item.clone(),
             kind,
         };
-        changes.send(change(ChangeKind::Put)).await;
+        changes.send(change(RequestKind::Put)).await;
         while !next_cart(&shop, id, &seen).await.contains(&item) {}
         if number % 2 == 0 {
             shop.lock().kept.insert(item);
         } else {
-            changes.send(change(ChangeKind::Drop)).await;
+            changes.send(change(RequestKind::Drop)).await;
             while next_cart(&shop, id, &seen).await.contains(&item) {}
             shop.lock().removed.insert(item);
         }

@@ -10,9 +10,9 @@ use std::time::Duration;
 use mpcal_check::simulation::{self, Faults};
 use tokio::time::sleep;
 
-use crate::logs::Logs;
 use crate::node::{self, NODES};
-use crate::{liar, LIAR};
+use crate::workload::logs::Logs;
+use crate::workload::{liar, LIAR};
 
 const ENTRIES: usize = 120;
 

@@ -1,34 +1,30 @@
 //! Bank branches that transfer money to each other exactly once, despite crashes.
 //!
-//! By default, the program starts every branch as a child process and repeatedly kills the branches. It then checks
-//! that each payment was made once and that no money was lost. `transfers branch ID` runs a single branch.
+//! `transfers --cluster cluster.toml --node NAME` runs one node. Without a cluster file, the [`workload`] runs.
 
-mod arguments;
 mod branch;
-mod demo;
+mod console;
 #[cfg(test)]
 mod simulated;
+mod workload;
 
-use anyhow::Result;
-
-use crate::arguments::{Arguments, Role};
+use std::process::{ExitCode, Termination};
 
 /// The code generated from `transfers.tla`.
 mod model {
     mpcal_runtime::include_model!("transfers");
 }
 
-#[tokio::main]
-async fn main() -> Result<()> {
-    let arguments = Arguments::read();
-    let (data, _temporary) = match &arguments.data {
-        Some(data) => (data.clone(), None),
-        None => {
-            tempfile::tempdir().map(|directory| (directory.path().to_owned(), Some(directory)))?
-        }
-    };
-    match arguments.role {
-        None => demo::run(&arguments, &data).await,
-        Some(Role::Branch { id }) => branch::run(&arguments, &data, id).await,
+/// The number of branches, unless the cluster file sets it.
+const BRANCHES: i64 = 3;
+
+fn main() -> ExitCode {
+    if loopback::is_workload() {
+        return workload::main().report();
     }
+
+    branch::deployment(BRANCHES)
+        .serve_branch(console::order)
+        .serve_branch(|branch| branch::show_statements(branch, console::show))
+        .main()
 }

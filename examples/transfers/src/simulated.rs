@@ -10,9 +10,10 @@ use mpcal_check::simulation::{self, Faults};
 use parking_lot::Mutex;
 use tokio::time::sleep;
 
-use crate::arguments::Arguments;
-use crate::branch::{deployment, OPENING};
+use crate::branch::OPENING;
 use crate::model::Account;
+use crate::workload::arguments::Arguments;
+use crate::workload::deployment;
 
 /// The most recently reported state of each branch's account, by branch ID.
 type Statements = Mutex<BTreeMap<i64, Account>>;
