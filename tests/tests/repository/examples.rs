@@ -4,8 +4,12 @@
 //! CI builds only a few examples as programs, and skips the cases of the others.
 
 use std::collections::BTreeMap;
+use std::fs;
 use std::net::TcpListener;
+use std::process::Stdio;
+use std::time::Duration;
 
+use mpcal_test_support::Cluster;
 use mpcal_tests::programs::{self, base_port, command, executables, run};
 use mpcal_tests::text;
 use serde_json::Value;
@@ -44,6 +48,85 @@ fn every_example_runs_end_to_end() {
             "{example}: {text}"
         );
     }
+}
+
+/// For each example: a node of its `cluster.toml`, a line to type there, and a part of the answer. A node without an
+/// answer prints nothing, and exits when its work is done.
+const SESSIONS: [(&str, &str, &str, &str); 15] = [
+    ("bracha", "node-1", "\"hello\"", "hello"),
+    ("counter", "server-1", "vote 1", "votes |-> 1"),
+    ("dqueue", "producer", "", ""),
+    ("echo", "server", "", ""),
+    ("loadbalancer", "client", "cluster.toml", "[constants]"),
+    ("locksvc", "client-1", "", "client 1 holds the lock"),
+    ("modular", "node-1", "put milk two", "two"),
+    ("nested", "desk-1", "\"ada\"", "1"),
+    ("pbkv", "client", "put milk two", "two"),
+    ("proxy", "client", "", "40"),
+    ("replicatedkv", "replica-1", "put milk two", "two"),
+    ("shcounter", "node-1", "{\"requestId\": 7}", "\"number\":1"),
+    ("shopcart", "node-1", "put milk", "cart: milk"),
+    ("simplex", "node-1", "", "news"),
+    ("transfers", "branch-1", "pay 2 30", "70 1 0"),
+];
+
+#[test]
+fn every_example_runs_from_its_cluster_file() {
+    const LIMIT: Duration = Duration::from_secs(120);
+
+    for example in executables().keys().filter(|name| *name != "raftkv") {
+        let session = SESSIONS.iter().find(|(name, ..)| name == example);
+        let (_, node, request, answer) = session.expect("each example has a session");
+
+        let (mut cluster, names) = start_cluster(example);
+        let node = cluster.node(names.iter().position(|name| name == node).unwrap());
+        if !request.is_empty() {
+            node.send(request).unwrap();
+        }
+
+        if answer.is_empty() {
+            let status = node.wait_within(LIMIT);
+            assert!(
+                status.is_some_and(|status| status.success()),
+                "{example}: {status:?}"
+            );
+        } else {
+            let mut lines = std::iter::from_fn(|| node.lines().recv_timeout(LIMIT).ok());
+            assert!(
+                lines.any(|line| line.contains(answer)),
+                "{example} did not print {answer}"
+            );
+        }
+    }
+}
+
+/// Starts each node of an example's `cluster.toml` on a free port. Returns the cluster and the names of its nodes.
+fn start_cluster(example: &str) -> (Cluster, Vec<String>) {
+    let path = mpcal_tests::example_directory(example).join("cluster.toml");
+    let mut text = fs::read_to_string(path).unwrap();
+    let file: toml::Table = text.parse().unwrap();
+    let nodes = file["node"].as_array().unwrap();
+
+    let mut cluster = Cluster::new(nodes.len());
+    let mut names = Vec::new();
+    for (node, address) in nodes.iter().zip(&cluster.addresses) {
+        text = text.replace(node["address"].as_str().unwrap(), &address.to_string());
+        names.push(node["name"].as_str().unwrap().to_owned());
+    }
+    fs::write(cluster.path("cluster.toml"), text).unwrap();
+
+    let directory = cluster.path("");
+    if matches!(example, "bracha" | "simplex") {
+        let mut generate = command(example, "--generate-keys keys");
+        assert!(generate.current_dir(&directory).status().unwrap().success());
+    }
+
+    for (index, name) in names.iter().enumerate() {
+        let mut node = command(example, &format!("--cluster cluster.toml --node {name}"));
+        node.current_dir(&directory).env("RUST_LOG", "error");
+        cluster.start(index, node.stdin(Stdio::piped()).stdout(Stdio::piped()));
+    }
+    (cluster, names)
 }
 
 #[test]
