@@ -24,6 +24,7 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/rust
       - uses: ./.github/actions/test-tools
+      - run: rustup target add x86_64-pc-windows-msvc aarch64-apple-darwin
       - run: cargo xtask nightly --minutes 240
 
   semver:

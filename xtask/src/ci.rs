@@ -9,6 +9,9 @@ use clap::ValueEnum;
 use crate::repository::{self, cargo, command, root, run, suite_cargo};
 use crate::tools;
 
+/// The comparison with openraft, which is a separate workspace.
+const OPENRAFT: &str = "mpcal-raft/benches/openraft";
+
 /// A step of the CI pipeline.
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Step {
@@ -29,6 +32,8 @@ pub(crate) enum Step {
     Light,
     /// Check that the public API of the frozen releases is unchanged
     Compat,
+    /// Type-check the published crates for macOS and Windows, which needs rustup's targets or micromamba
+    Platforms,
 }
 
 /// Runs the given steps in order and stops at the first failure. Runs all steps if `steps` is empty.
@@ -58,20 +63,37 @@ impl Step {
 
     fn run(self) -> Result<()> {
         match self {
-            Self::Format => run(&mut cargo("fmt --all --check")),
+            Self::Format => format(),
             Self::Lints => lints(),
             Self::Docs => crate::compat::rustdoc::current(suite_cargo("")).map(drop),
             Self::Book => run(command(tools::mdbook()?, "build docs").env("RUST_LOG", "warn")),
             Self::Tests => crate::test::Suite {
+                all: true,
                 require_tlc: true,
                 lint: false,
             }
             .run(),
             Self::Page => crate::page::Page::default().run(),
+            Self::Platforms => crate::platforms::check(),
             Self::Light => light(),
             Self::Compat => crate::compat::check_api(suite_cargo("")),
         }
     }
+}
+
+fn format() -> Result<()> {
+    run(&mut cargo("fmt --all --check"))?;
+
+    // `--all` would follow the dependency on mpcal-raft, and check the main workspace again.
+    let mut openraft =
+        cargo("fmt --check --package openraft-comparison --package openraft-adapter");
+    run(openraft.current_dir(root().join(OPENRAFT)))
+}
+
+/// Runs Clippy on the comparison with openraft.
+pub(crate) fn lint_openraft() -> Result<()> {
+    let mut clippy = crate::compat::cargo_in(&root().join(OPENRAFT));
+    run(clippy.args(["clippy", "--workspace", "--", "-D", "warnings"]))
 }
 
 fn lints() -> Result<()> {

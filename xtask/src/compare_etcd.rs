@@ -94,8 +94,8 @@ pub(crate) fn compare(arguments: &Arguments) -> Result<()> {
                 )
             };
             let both = of(0).zip(of(1));
-            both.map_or("| |".to_owned(), |(etcd, own)| {
-                format!("{etcd:.1} | {own:.1} | {:.2}", own / etcd)
+            both.map_or("| |".to_owned(), |(etcd, raftkv)| {
+                format!("{etcd:.1} | {raftkv:.1} | {:.2}", raftkv / etcd)
             })
         };
         println!("| {} | {} | {} |", row.name, cells(0), cells(1));

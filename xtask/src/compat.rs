@@ -69,12 +69,17 @@ pub(crate) fn run_examples() -> Result<()> {
 /// `cargo` is a cargo command without arguments. With the environment of the last test run, it builds nothing.
 pub(crate) fn check_api(cargo: Command) -> Result<()> {
     let libraries = Libraries::read(root(), rustdoc::current(cargo)?)?;
+    let listing = libraries.list(&BTreeSet::new());
     RELEASES
         .iter()
-        .try_for_each(|release| check_release(release, &libraries))
+        .try_for_each(|release| check_release(release, &libraries, &listing))
 }
 
-fn check_release(release: &str, libraries: &Libraries) -> Result<()> {
+fn check_release(
+    release: &str,
+    libraries: &Libraries,
+    current_listing: &BTreeSet<String>,
+) -> Result<()> {
     let file = frozen(release).join("api.txt");
     let listing =
         fs::read_to_string(&file).with_context(|| format!("cannot read {}", file.display()))?;
@@ -82,7 +87,7 @@ fn check_release(release: &str, libraries: &Libraries) -> Result<()> {
 
     // A type that a release exported under two names is listed under that of its definition.
     let mut current = libraries.list(&frozen);
-    current.extend(libraries.list(&BTreeSet::new()));
+    current.extend(current_listing.iter().cloned());
     for (released, generalized) in GENERALIZED {
         if current.contains(generalized) {
             current.insert(released.to_owned());

@@ -1,8 +1,7 @@
-//! `cargo xtask distributed`: the long checks and measurements of searches on several processes.
+//! `cargo xtask distributed`: the long checks of searches on several processes.
 
 mod compare;
 mod kills;
-mod measure;
 mod network;
 mod relay;
 mod run;
@@ -36,22 +35,6 @@ pub(crate) struct Arguments {
 enum Step {
     /// Compare verdicts, distinct states and counterexample lengths with those of one process
     Compare(compare::Arguments),
-    /// Compare the peak memory of each of several processes with that of one, and print the bytes per state
-    Memory {
-        #[command(flatten)]
-        model: ModelChoice,
-        /// The number of processes
-        #[arg(long, default_value_t = 4)]
-        processes: usize,
-    },
-    /// Compare two processes that have one thread each with one process that has two threads
-    Speed {
-        #[command(flatten)]
-        model: ModelChoice,
-        /// The number of alternating pairs of runs
-        #[arg(long, default_value_t = 3)]
-        repetitions: usize,
-    },
     /// Kill a random process at random moments, resume with a random number of processes, and compare the results
     Kills {
         #[command(flatten)]
@@ -74,13 +57,13 @@ struct ModelChoice {
     /// The configuration of that module [default: the file beside it]
     #[arg(long, value_name = "FILE", requires = "model")]
     config: Option<PathBuf>,
-    /// Give the default model 10^N states [default: 8 for `memory`, otherwise 7]
-    #[arg(long, value_name = "N", conflicts_with = "model")]
-    dimensions: Option<u32>,
+    /// Give the default model 10^N states
+    #[arg(long, value_name = "N", conflicts_with = "model", default_value_t = 7)]
+    dimensions: u32,
 }
 
 impl ModelChoice {
-    fn resolve(&self, session: &Session, default_dimensions: u32) -> Result<Model> {
+    fn resolve(&self, session: &Session) -> Result<Model> {
         if let Some(module) = &self.model {
             let configuration = self
                 .config
@@ -91,7 +74,7 @@ impl ModelChoice {
                 configuration: existing(&configuration)?,
             });
         }
-        let dimensions = self.dimensions.unwrap_or(default_dimensions);
+        let dimensions = self.dimensions;
         let configuration = session.directory.join(format!("Grid{dimensions}.cfg"));
         let text = format!(
             "SPECIFICATION Spec\nINVARIANT Inside\nCONSTANTS Dimensions = {dimensions} Size = 10\n"
@@ -151,14 +134,8 @@ impl Arguments {
         let mut random = fastrand::Rng::with_seed(self.seed);
         let outcome = match &self.step {
             Step::Compare(arguments) => arguments.run(&session, &mut random),
-            Step::Memory { model, processes } => {
-                measure::memory(&session, &model.resolve(&session, 8)?, *processes)
-            }
-            Step::Speed { model, repetitions } => {
-                measure::speed(&session, &model.resolve(&session, 7)?, *repetitions)
-            }
             Step::Kills { model, kills } => {
-                kills::run(&session, &model.resolve(&session, 7)?, *kills, &mut random)
+                kills::run(&session, &model.resolve(&session)?, *kills, &mut random)
             }
             Step::Relay { .. } => Ok(()),
         };

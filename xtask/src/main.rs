@@ -7,13 +7,11 @@ mod bless;
 mod ci;
 mod cluster;
 mod compare_etcd;
-mod compare_routes;
 mod compare_tlc;
 mod compat;
 mod corpus;
 mod distributed;
 mod etcd_clients;
-mod examples;
 mod fuzz;
 mod install;
 mod mutants;
@@ -21,6 +19,7 @@ mod nightly;
 mod page;
 mod pgo;
 mod pictures;
+mod platforms;
 mod repository;
 mod stand_in;
 mod test;
@@ -44,13 +43,14 @@ enum Task {
         #[arg(value_enum, value_name = "STEP")]
         steps: Vec<ci::Step>,
     },
-    /// Run the test suite
+    /// Run the first tier of the test suite, or with `--all` both tiers
     ///
-    /// Needs only Rust. If Java is installed, TLC is downloaded with Python's pip and the tests compare with it;
-    /// otherwise those tests are reported as ignored.
+    /// Needs only Rust. With `--all` and Java, TLC is downloaded with Python's pip and the tests compare with it. The
+    /// run ends with the total, and lists the tests that it left out.
     Test(test::Suite),
     /// Run the suite at full size, then the randomized tests with new seeds until the time limit
     ///
+    /// Results are stored by commit in target/nightly, and a later run resumes with the parts that have not passed.
     /// Needs Java and `timeout`, which is part of GNU coreutils.
     Nightly(nightly::Nightly),
     /// Install `mpcal-build` from git and from package archives, and try it outside the checkout
@@ -75,14 +75,6 @@ enum Task {
     ///
     /// Named steps, such as `cargo xtask corpus examples`, compare the model checker with TLC on public models instead.
     Corpus(corpus::Corpus),
-    /// Measure the size and model-checking time of the examples
-    ///
-    /// Each check is stopped after 20 seconds. Measuring all examples takes ten minutes.
-    Examples {
-        /// Measure only these examples
-        #[arg(value_name = "NAME")]
-        only: Vec<String>,
-    },
     /// Compare random expressions, models and algorithms against TLC, and minimize the inputs on which results differ
     ///
     /// The same seed always gives the same input. Failing inputs are written to target/fuzz. Together with the fix, add
@@ -111,7 +103,7 @@ enum Task {
     /// `--scale 1,10,100` shows how the time grows, and `--overhead 5` measures the cost of recording. The logs stay in
     /// target/trace-speed.
     TraceSpeed(trace_speed::Arguments),
-    /// Check and measure `mpcal-build verify` on several processes: results, memory, speed and recovery from kills
+    /// Check `mpcal-build verify` on several processes: its results, and its recovery from kills
     ///
     /// Everything listens on loopback, or in network namespaces that the task creates and deletes.
     Distributed(distributed::Arguments),
@@ -136,10 +128,6 @@ enum Task {
         #[arg(value_enum, value_name = "PICTURE")]
         only: Vec<pictures::Picture>,
     },
-    /// Compare TLC's speed on directly generated TLA+ with its speed on TLA+ generated through PlusCal
-    ///
-    /// Needs a JDK. If PGO_CHECKOUT names a checkout of PGo, three of its systems are measured as well as raftkv.
-    CompareRoutes(compare_routes::Arguments),
     /// Benchmark raftkv against etcd, with three servers of each on this machine, and print a comparison
     ///
     /// Needs `etcd` and `etcdctl`: on Debian, the packages etcd-server and etcd-client.
@@ -170,7 +158,6 @@ fn run(task: Task) -> anyhow::Result<()> {
         Task::Install { methods } => install::check(&methods),
         Task::Bless => bless::regenerate(),
         Task::Corpus(corpus) => corpus.run(),
-        Task::Examples { only } => examples::measure(&only),
         Task::Fuzz(fuzz) => fuzz.run(),
         Task::Mutants(mutants) => mutants.run(),
         Task::CompareTlc(arguments) => compare_tlc::compare(&arguments),
@@ -183,7 +170,6 @@ fn run(task: Task) -> anyhow::Result<()> {
         Task::Semver => compat::semver(),
         Task::Page(page) => page.run(),
         Task::Pictures { only } => pictures::redraw(&only),
-        Task::CompareRoutes(arguments) => compare_routes::compare(&arguments),
         Task::CompareEtcd(arguments) => compare_etcd::compare(&arguments),
         Task::Pgo => pgo::build(),
         Task::Kubernetes(kubernetes) => kubernetes.run(),

@@ -340,8 +340,8 @@ fn copy_sources() -> Result<()> {
             fs::copy(&from, &to)?;
         }
     }
-    let own = files(&copy, "--work-tree=. ls-files -z --cached --others")?;
-    for name in own
+    let copied = files(&copy, "--work-tree=. ls-files -z --cached --others")?;
+    for name in copied
         .iter()
         .filter(|name| !root().join(name).is_file() && copy.join(name).is_file())
     {

@@ -1,15 +1,19 @@
 //! `cargo xtask nightly`: the checks that are too slow for CI.
 //!
 //! First the whole suite runs at full size. Then the randomized tests run in rounds, each with the next seed and with
-//! larger workloads, until the time limit.
+//! larger workloads, until the time limit. Each part's result is stored by commit, so a later run resumes with the
+//! parts that are still due.
 
-use std::ffi::OsString;
+mod results;
+
+use std::fmt;
 use std::process::Command;
 use std::time::{Duration, Instant, SystemTime};
 
 use anyhow::{bail, ensure, Context, Result};
 use clap::ValueEnum;
 
+use self::results::{Outcome, Results};
 use crate::fuzz::Deployments;
 use crate::repository::{copy_environment, root, suite_cargo};
 use crate::{ci, compat, install, test, tools};
@@ -69,18 +73,32 @@ const NOT_FOUND: i32 = 127;
 /// The time after which one selection of a round is considered to hang.
 const HANG_LIMIT: Duration = Duration::from_secs(45 * 60);
 
-const OUT_OF_TIME: &str = "the time limit was reached first: raise `--minutes`";
+/// The time that must be left to start a part which shrinks to fit. With less, its passing would mean little.
+const MIN_CAMPAIGN: Duration = Duration::from_secs(20 * 60);
+
+/// The error of a part that neither passed nor failed.
+#[derive(Debug)]
+struct OutOfTime;
+
+impl fmt::Display for OutOfTime {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("too little time was left: run it again, or raise `--minutes`")
+    }
+}
 
 /// The arguments of `cargo xtask nightly`.
 #[derive(clap::Args)]
 pub(crate) struct Nightly {
-    /// The seed of the first round [default: derived from the clock, and printed]
+    /// The seed of the first round [default: that of a part's recorded failure, or else derived from the clock]
     #[arg(long)]
     seed: Option<u64>,
     /// The time limit for all tests
     #[arg(long, default_value_t = 240)]
     minutes: u32,
-    /// Run only these parts [default: all]
+    /// List the results for this commit and the parts that are due, and run nothing
+    #[arg(long)]
+    due: bool,
+    /// Run these parts, even if they have passed [default: those that are due]
     #[arg(conflicts_with = "rounds_only")]
     parts: Vec<Part>,
     /// The same as the part `rounds`
@@ -99,6 +117,10 @@ enum Part {
     Frozen,
     /// The step `light` of `cargo xtask ci`
     Light,
+    /// The step `platforms` of `cargo xtask ci`
+    Platforms,
+    /// Clippy on the comparison with openraft
+    Openraft,
     /// The API documentation of the whole workspace
     Docs,
     /// `cargo xtask install`
@@ -111,49 +133,90 @@ enum Part {
     Rounds,
 }
 
-/// The settings that all parts share.
+impl Part {
+    fn name(self) -> String {
+        format!("{self:?}").to_lowercase()
+    }
+}
+
+/// The settings of one part.
 struct Run {
     deadline: Instant,
     first_seed: u64,
-    jar: OsString,
 }
 
 impl Nightly {
-    /// Runs the parts in order. A failure does not stop the others, since a run takes hours.
+    /// Runs the selected parts, and lists the results for this commit.
     pub(crate) fn run(&self) -> Result<()> {
-        let clock = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
-        let run = Run {
-            deadline: Instant::now() + Duration::from_secs(u64::from(self.minutes) * 60),
-            first_seed: self.seed.unwrap_or(clock.as_secs()),
-            jar: test::jar()?,
-        };
-        let parts = match &self.parts[..] {
-            [] if self.rounds_only => &[Part::Rounds],
-            [] => Part::value_variants(),
-            parts => parts,
-        };
-
-        let mut failed = Vec::new();
-        for part in parts {
-            let name = format!("{part:?}").to_lowercase();
-            let start = Instant::now();
-            println!("== {name}");
-            match run.part(*part) {
-                Ok(()) => println!("== {name} passed in {} s", start.elapsed().as_secs()),
-                Err(error) => {
-                    println!("== {name} FAILED: {error:#}");
-                    failed.push(name);
-                }
-            }
+        let mut results = Results::load(results::current_file())?;
+        if results.file.is_none() {
+            println!("the working tree is not a clean commit, so no result is read or stored");
         }
 
+        let all = Part::value_variants().iter().copied();
+        let parts: Vec<Part> = match &self.parts[..] {
+            _ if self.due => Vec::new(),
+            [] if self.rounds_only => vec![Part::Rounds],
+            [] => all
+                .clone()
+                .filter(|part| results.is_due(&part.name()))
+                .collect(),
+            parts => parts.to_vec(),
+        };
+        let unfinished = self.run_parts(&parts, &mut results)?;
+
+        for name in all.map(Part::name) {
+            println!("{name:12} {}", results.describe(&name));
+        }
         ensure!(
-            failed.is_empty(),
-            "to repeat the failed parts: cargo xtask nightly --seed {} {}",
-            run.first_seed,
-            failed.join(" ")
+            unfinished.is_empty(),
+            "to repeat the parts that did not pass: cargo xtask nightly {}",
+            unfinished.join(" ")
         );
         Ok(())
+    }
+
+    /// Runs `parts` in order, and returns the names of those that did not pass. A failure does not stop the others,
+    /// since a run takes hours.
+    fn run_parts(&self, parts: &[Part], results: &mut Results) -> Result<Vec<String>> {
+        let clock = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
+        let deadline = Instant::now() + Duration::from_secs(u64::from(self.minutes) * 60);
+
+        let mut unfinished = Vec::new();
+        for part in parts {
+            // With a new seed, a failed part could pass although nothing was fixed.
+            let name = part.name();
+            let seed = self.seed.or(results.failed_seed(&name));
+            let mut run = Run {
+                deadline,
+                first_seed: seed.unwrap_or(clock.as_secs()),
+            };
+
+            println!("== {name}");
+            let start = Instant::now();
+            let result = run.part(*part);
+            let outcome = Outcome {
+                passed: result.is_ok(),
+                seed: run.first_seed,
+                seconds: start.elapsed().as_secs(),
+            };
+
+            if let Err(error) = result {
+                println!("== {name} did not pass: {error:#}");
+                unfinished.push(name.clone());
+                if error.is::<OutOfTime>() {
+                    continue;
+                }
+            }
+
+            if results.file.is_some() && results.file != results::current_file() {
+                println!("the working tree has changed, so no further result is stored");
+                results.file = None;
+            }
+            results.record(&name, outcome)?;
+            println!("== {name} {}", results.describe(&name));
+        }
+        Ok(unfinished)
     }
 }
 
@@ -164,19 +227,27 @@ impl Run {
             .as_secs()
     }
 
-    fn tests(&self, selection: &str) -> Command {
-        let mut tests = suite_cargo(&format!("{} {selection}", test::ARGUMENTS));
-        tests.env("TLA2TOOLS_JAR", &self.jar).env(NIGHTLY, "1");
-        tests
+    /// Returns the time for one randomized campaign: a quarter of what is left.
+    fn campaign_seconds(&self) -> Result<u64> {
+        ensure!(self.seconds_left() >= MIN_CAMPAIGN.as_secs(), OutOfTime);
+        Ok(self.seconds_left() / 4)
     }
 
-    fn part(&self, part: Part) -> Result<()> {
-        ensure!(self.seconds_left() > 0, OUT_OF_TIME);
+    fn tests(selection: &str) -> Result<Command> {
+        let mut tests = suite_cargo(&format!("{} {selection}", test::ARGUMENTS));
+        tests.env("TLA2TOOLS_JAR", test::jar()?).env(NIGHTLY, "1");
+        Ok(tests)
+    }
+
+    fn part(&mut self, part: Part) -> Result<()> {
+        ensure!(self.seconds_left() > 0, OutOfTime);
         match part {
-            Part::Suite => self.finish(self.tests("").envs(FULL_SIZE)),
-            Part::Crates => self.finish(&self.tests(SLOW)),
+            Part::Suite => self.finish(Self::tests("")?.envs(FULL_SIZE)),
+            Part::Crates => self.finish(&Self::tests(SLOW)?),
             Part::Frozen => compat::run_examples(),
             Part::Light => ci::check(&[ci::Step::Light]),
+            Part::Platforms => ci::check(&[ci::Step::Platforms]),
+            Part::Openraft => ci::lint_openraft(),
             Part::Docs => ci::workspace_docs(),
             Part::Install => install::check(&[]),
             Part::Proofs => self.proofs(),
@@ -184,7 +255,7 @@ impl Run {
                 let fuzzer = Deployments {
                     seed: self.first_seed,
                     model_count: FUZZED_MODELS,
-                    seconds: self.seconds_left() / 4,
+                    seconds: self.campaign_seconds()?,
                 };
                 fuzzer.run()
             }
@@ -194,23 +265,26 @@ impl Run {
 
     /// Runs the prover's tests. The random models and the mutants each get at most a quarter of the remaining time.
     fn proofs(&self) -> Result<()> {
-        let mut tests = self.tests(PROOFS);
+        let mut tests = Self::tests(PROOFS)?;
         tests
             .env("MPCAL_Z3", tools::z3()?)
             .env("SEED", self.first_seed.to_string())
-            .env("PROOF_SECONDS", (self.seconds_left() / 4).to_string());
+            .env("PROOF_SECONDS", self.campaign_seconds()?.to_string());
         self.finish(&tests)
     }
 
     fn finish(&self, tests: &Command) -> Result<()> {
-        ensure!(run_until(self.deadline, tests)?, OUT_OF_TIME);
+        ensure!(run_until(self.deadline, tests)?, OutOfTime);
         Ok(())
     }
 
-    /// Runs rounds until the deadline or the first failure.
-    fn rounds(&self) -> Result<()> {
+    /// Runs rounds until the deadline or the first failure. Leaves the last round's seed in `first_seed`, so that a
+    /// resumed run starts with the round that failed.
+    fn rounds(&mut self) -> Result<()> {
+        let initial_seed = self.first_seed;
         for round in 0.. {
-            let seed = self.first_seed.wrapping_add(round * SEEDS_PER_ROUND);
+            let seed = initial_seed.wrapping_add(round * SEEDS_PER_ROUND);
+            self.first_seed = seed;
             let repeat = format!("to repeat this round: cargo xtask nightly rounds --seed {seed}");
             println!(
                 "== round {} with seed {seed}, {} minutes left",
@@ -219,7 +293,7 @@ impl Run {
             );
 
             for selection in RANDOMIZED {
-                let mut tests = self.tests(selection);
+                let mut tests = Self::tests(selection)?;
                 tests
                     .envs(WORKLOADS)
                     .envs(SEEDS.map(|name| (name, seed.to_string())));
@@ -227,10 +301,9 @@ impl Run {
                 let limit = self.deadline.min(Instant::now() + HANG_LIMIT);
                 if !run_until(limit, &tests).with_context(|| repeat.clone())? {
                     ensure!(limit == self.deadline, "a test hangs; {repeat}");
-                    ensure!(round > 0, OUT_OF_TIME);
+                    ensure!(round > 0, OutOfTime);
                     println!(
-                        "== time limit reached: {round} complete rounds from seed {}, no failure",
-                        self.first_seed
+                        "== time limit reached: {round} complete rounds from seed {initial_seed}, no failure"
                     );
                     return Ok(());
                 }

@@ -33,7 +33,7 @@ enum Part {
     Test {
         /// The `mpcal-build` that writes the pages
         command: PathBuf,
-        /// The page of a failed simulation [default: the one that `cargo xtask test` leaves in target/tmp]
+        /// The page of a failed simulation [default: the one that `cargo xtask test --all` leaves in target/tmp]
         #[arg(long, value_name = "FILE")]
         simulation: Option<PathBuf>,
     },

@@ -9,7 +9,13 @@ use std::process::Command;
 use anyhow::{ensure, Context, Result};
 
 /// The crates that the `dev` profile optimizes.
-pub(crate) const OPTIMIZED: [&str; 4] = ["mpcal-check", "mpcal-eval", "mpcal-sim", "mpcal-values"];
+pub(crate) const OPTIMIZED: [&str; 5] = [
+    "mpcal-check",
+    "mpcal-eval",
+    "mpcal-prove",
+    "mpcal-sim",
+    "mpcal-values",
+];
 
 /// Returns the root directory of the repository.
 pub(crate) fn root() -> &'static Path {
@@ -119,6 +125,12 @@ pub(crate) fn suite_cargo(arguments: &str) -> Command {
     ] {
         cargo.env(name, env::var_os(name).unwrap_or(default.into()));
     }
+
+    // With the profile's `lto = "off"`, a crate's hash depends on whether only build scripts use it, so selecting other
+    // targets can recompile it and all its dependents. With one codegen unit, `false` runs no ThinLTO either.
+    if env::var_os("CARGO_PROFILE_DEV_CODEGEN_UNITS").is_none_or(|count| count == "1") {
+        cargo.env("CARGO_PROFILE_DEV_LTO", "false");
+    }
     cargo
 }
 
@@ -141,6 +153,20 @@ pub(crate) fn run(command: &mut Command) -> Result<()> {
         .with_context(|| format!("cannot run `{line}`"))?;
     ensure!(status.success(), "`{line}` failed: {status}");
     Ok(())
+}
+
+/// Runs a command that must succeed, and returns its trimmed standard output.
+pub(crate) fn stdout(command: &mut Command) -> Result<String> {
+    let line = command_line(command);
+    let output = command
+        .output()
+        .with_context(|| format!("cannot run `{line}`"))?;
+    ensure!(
+        output.status.success(),
+        "`{line}` failed: {}",
+        String::from_utf8_lossy(&output.stderr)
+    );
+    Ok(String::from_utf8(output.stdout)?.trim().to_owned())
 }
 
 /// Formats a command as a user would type it in a shell.

@@ -1,26 +1,39 @@
-//! `cargo xtask test`: the test suite, with the external tools that can be found or downloaded.
+//! `cargo xtask test`: the test suite, in two tiers.
+//!
+//! The first tier is a few test executables that need only Rust. The second is everything else. Both builds select the
+//! whole workspace and differ only in their targets, so cargo resolves the same features and compiles nothing twice.
 
 mod build;
 mod jobs;
+mod targets;
+mod totals;
 
-use std::ffi::{OsStr, OsString};
-use std::path::Path;
+use std::ffi::OsString;
+use std::path::PathBuf;
 use std::process::Command;
+use std::time::Instant;
 
 use anyhow::{ensure, Context, Result};
 
-use self::build::Build;
+use self::build::{Build, TestExecutable};
 use self::jobs::Job;
-use crate::repository::suite_cargo;
+use self::targets::Tiers;
+use self::totals::Totals;
+use crate::repository::{command, suite_cargo};
 use crate::{compat, stand_in, tools};
 
 /// The arguments of cargo for every run of the suite. `--no-fail-fast` makes a single log show every failure.
 pub(crate) const ARGUMENTS: &str = "test --workspace --locked --no-fail-fast";
 
-/// The arguments of cargo that compile the source of every target, in the way that the tests need it. A binary without
-/// integration tests is compiled only as its unit tests.
-const BUILD_ALL: &str =
-    "build --workspace --lib --tests --benches --examples --locked --profile test --keep-going";
+/// The arguments of cargo that the builds of both tiers share.
+const BUILD: &str = "build --workspace --locked --profile test --keep-going";
+
+/// The targets of the second tier. The programs are those that `tests/src/programs.rs` would otherwise build while
+/// other tests wait for it.
+const ALL_TESTS: &str = "--tests --examples --bin dqueue --bin locksvc --bin proxy";
+
+/// The further targets that Clippy must see. A binary without integration tests is compiled only as its unit tests.
+const ONLY_LINTED: &str = "--lib --benches";
 
 /// The integration tests that take longest. They start first, so that the run does not end with one job on its own.
 const LONGEST: [&str; 5] = [
@@ -31,163 +44,255 @@ const LONGEST: [&str; 5] = [
     "raftkv/tests/simulated.rs",
 ];
 
-/// The ignored test that compares the parser with SANY. The standard modules in the jar are enough input for it.
-const PARSER_TEST: &str = "syntax::a_corpus_is_parsed_as_sany_parses_it";
-
-/// The ignored test that runs the `etcdctl` session of raftkv's manual.
-const ETCDCTL_TEST: &str = "session::etcdctl_session_matches_the_documentation";
-
-/// The tests that are ignored because they need a solver: the start of an executable's source path, and its filter.
-const SOLVER_TESTS: [(&str, &str); 3] = [
-    ("mpcal-prove/", "--skip=corpus --skip=slow"),
-    ("mpcal-build/tests/compat.rs", "proof"),
-    ("mpcal-build/tests/configuration.rs", "proofs::"),
+/// The tests that `cargo test` ignores because they need a tool: the tool, the start of an executable's source path,
+/// and its filter.
+const TOOL_TESTS: [(Tool, &str, &str); 6] = [
+    (Tool::Z3, "mpcal-prove/", "--skip=corpus --skip=slow"),
+    (Tool::Z3, "mpcal-build/tests/compat.rs", "proof"),
+    (Tool::Z3, "mpcal-build/tests/configuration.rs", "proofs::"),
+    (Tool::Openssl, "raftkv/tests/etcd/", "certificates::"),
+    (
+        Tool::Etcdctl,
+        "raftkv/tests/etcd/",
+        "--exact session::etcdctl_session_matches_the_documentation",
+    ),
+    (
+        Tool::Tlc,
+        "tests/tests/compiler/",
+        "--exact syntax::a_corpus_is_parsed_as_sany_parses_it",
+    ),
 ];
+
+/// An external program that some tests of the second tier need.
+#[derive(Clone, Copy, Debug)]
+enum Tool {
+    Etcdctl,
+    Openssl,
+    Tlc,
+    Z3,
+}
+
+/// The tools that were found or downloaded.
+#[derive(Default)]
+struct Available {
+    jar: Option<OsString>,
+    z3: Option<PathBuf>,
+    path_with_etcdctl: Option<OsString>,
+    has_openssl: bool,
+}
 
 /// The arguments of `cargo xtask test`.
 #[derive(clap::Args)]
 pub(crate) struct Suite {
-    /// Fail if TLC or z3 is not available
+    /// Run the second tier as well: all other tests, and the doctests
     #[arg(long)]
+    pub(crate) all: bool,
+    /// Fail if TLC, z3 or openssl is not available
+    #[arg(long, requires = "all")]
     pub(crate) require_tlc: bool,
-    /// Also run the steps `lints`, `docs` and `compat` of `ci`, which is faster than running them separately
+    /// Compile with Clippy. With `--all`, this covers the steps `lints`, `docs` and `compat` of `ci` in one build
     #[arg(long)]
     pub(crate) lint: bool,
 }
 
 impl Suite {
-    /// Runs the test suite. Without Java, the tests that need TLC are reported as ignored.
+    /// Runs the selected tiers and prints the totals. A failed test stops neither tier.
     pub(crate) fn run(&self) -> Result<()> {
-        let jar = match jar() {
-            Ok(jar) => Some(jar),
-            Err(error) if self.require_tlc => return Err(error),
-            Err(error) => {
-                println!("the tests that compare with TLC will be ignored: {error:#}");
-                None
-            }
-        };
-        let jar = jar.as_deref();
-
-        let z3 = match tools::z3() {
-            Ok(z3) => Some(z3),
-            Err(error) if self.require_tlc => return Err(error),
-            Err(error) => {
-                println!("the tests that need a solver will be ignored: {error:#}");
-                None
-            }
-        };
-
-        let build = if self.lint {
-            Build::run(self.cargo(jar, BUILD_ALL))?
+        let tiers = Tiers::read()?;
+        let mut totals = Totals::default();
+        let available = if self.all {
+            self.find_tools(&mut totals)?
         } else {
-            Build::run(self.cargo(jar, &format!("{ARGUMENTS} --no-run")))?
+            totals.left_out.push(tiers.describe_second());
+            Available::default()
         };
-        build.warn_of_duplicates();
 
-        let mut jobs = self.regular_jobs(jar, z3.as_deref(), &build)?;
-        if let Some(jar) = jar {
-            jobs.extend(self.tool_jobs(jar)?);
+        let mut build = self.first_tier(&tiers, &available, &mut totals)?;
+        if self.all {
+            let complete = self.second_tier(&tiers, &available, &mut totals)?;
+            complete.warn_unless_reused(&build);
+            build = complete;
         }
-        jobs::run_all(jobs)?;
 
+        // Cargo repeats the warnings of fresh crates, so the last build has all of them.
+        if self.lint && build.warning_count > 0 {
+            totals.failed_jobs.push("Clippy".to_owned());
+        }
+
+        println!("\n{totals}");
         ensure!(
-            !self.lint || build.warning_count == 0,
-            "Clippy reported warnings before the tests"
+            totals.failed_jobs.is_empty(),
+            "these failed: {}",
+            totals.failed_jobs.join(", ")
         );
         Ok(())
     }
 
-    /// Returns a cargo command. All have the same environment, because a difference would rebuild the workspace.
-    fn cargo(&self, jar: Option<&OsStr>, arguments: &str) -> Command {
+    fn first_tier(
+        &self,
+        tiers: &Tiers,
+        available: &Available,
+        totals: &mut Totals,
+    ) -> Result<Build> {
+        let mut cargo = self.cargo(available, BUILD);
+        cargo.args(
+            tiers
+                .first
+                .iter()
+                .map(|target| format!("--test={}", target.name)),
+        );
+        let build = Build::run(cargo)?;
+
+        let executables = build.executables(&tiers.first)?;
+        let jobs = executables.iter().map(|test| self.job(available, test));
+        run_tier("first", &build, jobs.collect(), totals);
+        Ok(build)
+    }
+
+    fn second_tier(
+        &self,
+        tiers: &Tiers,
+        available: &Available,
+        totals: &mut Totals,
+    ) -> Result<Build> {
+        let only_linted = if self.lint { ONLY_LINTED } else { "" };
+        let build =
+            Build::run(self.cargo(available, &format!("{BUILD} {ALL_TESTS} {only_linted}")))?;
+        build.warn_of_duplicates();
+
+        let mut doctests = self.cargo(available, &format!("{ARGUMENTS} --doc"));
+        stand_in::install(&mut doctests, "doctests")?;
+        doctests.env(stand_in::MERGE_DOCTESTS, "1");
+
+        let mut executables = build.executables(&tiers.second)?;
+        let (longest, others): (Vec<_>, Vec<_>) = executables
+            .iter()
+            .partition(|test| LONGEST.contains(&test.source.as_str()));
+
+        let mut jobs = vec![Job::doctests(doctests)];
+        jobs.extend(longest.iter().map(|test| self.job(available, test)));
+        if self.lint {
+            let cargo = self.cargo(available, "");
+            jobs.push(Job::new("docs and compat", |_| compat::check_api(cargo)));
+        }
+        jobs.extend(others.iter().map(|test| self.job(available, test)));
+
+        // The first tier's executables also have tests that need tools.
+        executables.extend(build.executables(&tiers.first)?);
+        jobs.extend(self.tool_jobs(available, &executables)?);
+
+        run_tier("second", &build, jobs, totals);
+        Ok(build)
+    }
+
+    /// Finds or downloads the tools, and notes in `totals` which are missing.
+    fn find_tools(&self, totals: &mut Totals) -> Result<Available> {
+        let jar = totals.unless_missing("TLC", jar());
+        let z3 = totals.unless_missing("z3", tools::z3());
+        let openssl = command("openssl", "version")
+            .output()
+            .context("it is not on the PATH");
+        let has_openssl = totals.unless_missing("openssl", openssl).is_some();
+        ensure!(
+            !self.require_tlc || totals.left_out.is_empty(),
+            "cannot run {}",
+            totals.left_out.join(", or ")
+        );
+
+        // Only systems with apt can download etcdctl, so it is never required.
+        let path_with_etcdctl = totals.unless_missing("etcdctl", tools::path_with_etcdctl());
+        Ok(Available {
+            jar,
+            z3,
+            path_with_etcdctl,
+            has_openssl,
+        })
+    }
+
+    /// Returns a cargo command. All have the same environment, because a difference would rebuild the workspace. The
+    /// jar affects only the build of `mpcal-tests`, which is in the second tier.
+    fn cargo(&self, available: &Available, arguments: &str) -> Command {
         let mut cargo = suite_cargo(arguments);
-        match jar {
+        match &available.jar {
             Some(jar) => cargo.env("TLA2TOOLS_JAR", jar),
             None => cargo.env_remove("TLA2TOOLS_JAR"),
         };
+        cargo.envs(available.z3.iter().map(|path| ("MPCAL_Z3", path)));
         if self.lint {
             cargo.env("RUSTC_WORKSPACE_WRAPPER", "clippy-driver");
         }
         cargo
     }
 
-    /// Returns the jobs that together run what `cargo test --workspace` runs, the [`SOLVER_TESTS`], and the API
-    /// check of `--lint`.
-    fn regular_jobs(
-        &self,
-        jar: Option<&OsStr>,
-        z3: Option<&Path>,
-        build: &Build,
-    ) -> Result<Vec<Job>> {
-        let mut executables = build.executables();
-        executables.sort_by_key(|test| {
-            (
-                !LONGEST.contains(&test.source.as_str()),
-                test.source.clone(),
-            )
-        });
-
-        let mut doctests = self.cargo(jar, &format!("{ARGUMENTS} --doc"));
-        stand_in::install(&mut doctests, "doctests")?;
-        doctests.env(stand_in::MERGE_DOCTESTS, "1");
-
-        let cargo = self.cargo(jar, "");
-        let mut jobs = vec![Job::command("doctests", doctests)];
-        for test in executables {
-            let command = || {
-                let mut command = test.command(&cargo);
-                command.envs(z3.map(|path| ("MPCAL_Z3", path)));
-                command
-            };
-            jobs.push(Job::command(&test.source, command()));
-
-            let selection = SOLVER_TESTS
-                .iter()
-                .find(|(start, _)| test.source.starts_with(start));
-            if let Some((_, filter)) = z3.and(selection) {
-                let mut ignored = command();
-                ignored.arg("--ignored").args(filter.split(' '));
-                jobs.push(Job::command(&format!("{} with z3", test.source), ignored));
-            }
-        }
-
-        if self.lint {
-            jobs.push(Job::new("docs and compat", || compat::check_api(cargo)));
-        }
-        Ok(jobs)
+    fn job(&self, available: &Available, test: &TestExecutable) -> Job {
+        Job::tests(&test.source, test.command(&self.cargo(available, "")))
     }
 
-    /// Returns the jobs of the ignored tests whose inputs can be downloaded.
-    fn tool_jobs(&self, jar: &OsStr) -> Result<Vec<Job>> {
-        let ignored = |binary: &str, name: &str, variable: &str, value: OsString| {
-            let arguments = format!("{ARGUMENTS} --test {binary} -- --ignored --exact {name}");
-            let mut test = self.cargo(Some(jar), &arguments);
-            test.env(variable, value);
-            Job::single_test(name, test)
-        };
+    /// Returns a job for each of the [`TOOL_TESTS`] whose tool is available.
+    fn tool_jobs(&self, available: &Available, executables: &[TestExecutable]) -> Result<Vec<Job>> {
+        let mut jobs = Vec::new();
+        for (tool, start, filter) in TOOL_TESTS {
+            let mut cargo = self.cargo(available, "");
+            if !available.provide(tool, &mut cargo)? {
+                continue;
+            }
 
-        let modules = tools::standard_modules(jar.as_ref())?;
-        let mut jobs = vec![ignored(
-            "compiler",
-            PARSER_TEST,
-            "TLA_CORPUS",
-            modules.into(),
-        )];
-
-        match tools::path_with_etcdctl() {
-            Ok(path) => jobs.push(ignored("etcd", ETCDCTL_TEST, "PATH", path)),
-            Err(error) => println!(
-                "{ETCDCTL_TEST} stays ignored, because `etcdctl` cannot be downloaded: {error:#}"
-            ),
+            let selected = executables
+                .iter()
+                .filter(|test| test.source.starts_with(start));
+            let commands = selected.map(|test| {
+                let mut command = test.command(&cargo);
+                command.arg("--ignored").args(filter.split(' '));
+                command
+            });
+            let name = format!("{start} with {tool:?}").to_lowercase();
+            jobs.push(Job::ignored_tests(&name, commands.collect()));
         }
         Ok(jobs)
     }
 }
 
+impl Available {
+    /// Sets the variables that only the tests of `tool` need. Returns `false` if the tool is missing.
+    fn provide(&self, tool: Tool, command: &mut Command) -> Result<bool> {
+        Ok(match tool {
+            Tool::Etcdctl => {
+                command.envs(self.path_with_etcdctl.iter().map(|path| ("PATH", path)));
+                self.path_with_etcdctl.is_some()
+            }
+            Tool::Tlc => {
+                // The standard modules in the jar are enough input to compare the parser with SANY.
+                if let Some(jar) = &self.jar {
+                    command.env("TLA_CORPUS", tools::standard_modules(jar.as_ref())?);
+                }
+                self.jar.is_some()
+            }
+            Tool::Openssl => self.has_openssl,
+            Tool::Z3 => self.z3.is_some(),
+        })
+    }
+}
+
+fn run_tier(name: &str, build: &Build, jobs: Vec<Job>, totals: &mut Totals) {
+    let start = Instant::now();
+    jobs::run_all(jobs, totals);
+
+    let times = format!(
+        "{name} tier: built in {} s, tested in {} s",
+        build.duration.as_secs(),
+        start.elapsed().as_secs()
+    );
+    println!("== {times}");
+    totals.times.push(times);
+}
+
 /// Returns the path of `tla2tools.jar`, or `Err` if Java is missing or the jar cannot be downloaded.
 pub(crate) fn jar() -> Result<OsString> {
-    Command::new("java")
-        .arg("-version")
-        .output()
-        .context("Java is not installed")?;
+    // Without a JDK, macOS has a `java` that starts and fails.
+    let java = command("java", "-version").output();
+    ensure!(
+        java.is_ok_and(|output| output.status.success()),
+        "Java is not installed"
+    );
     Ok(tools::jar()?.into())
 }

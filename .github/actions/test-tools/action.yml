@@ -1,5 +1,5 @@
 name: Install the test tools
-description: Installs Java for TLC, Python to download TLC and mdBook, and Node.js for the run page.
+description: Installs Java for TLC, Python to download TLC and z3, and Node.js for the run page.
 
 runs:
   using: composite

@@ -101,10 +101,11 @@ impl Network {
     /// Returns the text of the hosts file for each of `count` processes.
     pub(super) fn hosts(&self, count: usize) -> Result<Vec<String>> {
         if self.relay.is_some() {
-            let line =
-                |own: u8, other: u8| format!("{}\n", route(other)[usize::from(own == other)]);
+            let line = |process: u8, other: u8| {
+                format!("{}\n", route(other)[usize::from(process == other)])
+            };
             return Ok((0..count as u8)
-                .map(|own| (0..count as u8).map(|other| line(own, other)).collect())
+                .map(|process| (0..count as u8).map(|other| line(process, other)).collect())
                 .collect());
         }
         let lines = (0..count).map(|_| format!("{}\n", free_address()));

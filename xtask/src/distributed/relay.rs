@@ -18,8 +18,8 @@ pub(super) fn run(
     routes: impl Iterator<Item = [SocketAddr; 2]>,
     delay: Duration,
 ) -> io::Result<()> {
-    for [own, target] in routes {
-        let listener = TcpListener::bind(own)?;
+    for [address, target] in routes {
+        let listener = TcpListener::bind(address)?;
         thread::spawn(move || {
             for client in listener.incoming().flatten() {
                 thread::spawn(move || join(&client, target, delay));

@@ -10,7 +10,6 @@ use serde_json::Value;
 
 use super::network::Network;
 use super::Session;
-use crate::repository::peak_bytes;
 
 /// A module and its configuration, with absolute paths.
 pub(super) struct Model {
@@ -22,7 +21,6 @@ pub(super) struct Model {
 pub(super) struct Run<'s> {
     session: &'s Session,
     pub(super) children: Vec<Child>,
-    peaks: Vec<u64>,
     start: Instant,
 }
 
@@ -34,8 +32,6 @@ pub(super) struct Outcome {
     pub(super) codes: Vec<Option<i32>>,
     /// The last line that process 0 has written to standard error.
     pub(super) message: String,
-    /// The peak resident memory of each process in bytes, or 0 without `/proc`.
-    pub(super) peaks: Vec<u64>,
     pub(super) seconds: f64,
 }
 
@@ -86,7 +82,6 @@ impl<'s> Run<'s> {
         let mut run = Self {
             session,
             children: Vec::new(),
-            peaks: Vec::new(),
             start: Instant::now(),
         };
         for process in 0..cluster.map_or(1, |(_, count)| count) {
@@ -119,7 +114,6 @@ impl<'s> Run<'s> {
                     .spawn()
                     .with_context(|| format!("cannot run {}", session.checker.display()))?,
             );
-            run.peaks.push(0);
         }
         Ok(run)
     }
@@ -130,10 +124,8 @@ impl<'s> Run<'s> {
         let mut last_note = Instant::now();
         loop {
             let mut is_over = true;
-            for (child, peak) in self.children.iter_mut().zip(&mut self.peaks) {
-                if child.try_wait()?.is_none() {
-                    (is_over, *peak) = (false, peak_bytes(child.id()).unwrap_or(*peak));
-                }
+            for child in &mut self.children {
+                is_over &= child.try_wait()?.is_some();
             }
             if is_over || start.elapsed() >= limit {
                 return Ok(is_over);
@@ -170,7 +162,6 @@ impl<'s> Run<'s> {
             report,
             codes,
             message: self.last_message(),
-            peaks: self.peaks.clone(),
             seconds,
         })
     }

@@ -3,11 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
 
 use anyhow::{ensure, Context, Result};
 use serde_json::Value;
 
-use crate::repository::{copy_environment, root};
+use super::targets::{self, Target};
+use crate::repository::copy_environment;
 
 /// The large libraries that build scripts and tests share because of `tests/features`.
 const SHARED_LIBRARIES: [&str; 2] = ["mpcal_compiler", "mpcal_runtime"];
@@ -17,12 +19,14 @@ pub(super) struct Build {
     artifacts: Vec<Value>,
     /// The number of distinct warnings.
     pub(super) warning_count: usize,
+    pub(super) duration: Duration,
 }
 
 impl Build {
     /// Runs a cargo command that builds the tests, and prints each warning and error once.
     pub(super) fn run(mut cargo: Command) -> Result<Self> {
         cargo.arg("--message-format=json").stderr(Stdio::inherit());
+        let start = Instant::now();
         let output = cargo.output().context("cannot run cargo")?;
         let mut messages: Vec<Value> = serde_json::Deserializer::from_slice(&output.stdout)
             .into_iter()
@@ -43,15 +47,41 @@ impl Build {
         Ok(Self {
             artifacts: messages,
             warning_count,
+            duration: start.elapsed(),
         })
     }
 
-    /// Returns the executables that `cargo test` would run.
-    pub(super) fn executables(&self) -> Vec<TestExecutable> {
-        self.artifacts
+    /// Returns the executable of each target, or `Err` if cargo has skipped one.
+    pub(super) fn executables(&self, targets: &[Target]) -> Result<Vec<TestExecutable>> {
+        let mut built: Vec<_> = self
+            .artifacts
             .iter()
             .filter_map(TestExecutable::of)
-            .collect()
+            .collect();
+        let take = |target: &Target| {
+            let index = built.iter().position(|test| test.source == target.source);
+            let index = index
+                .with_context(|| format!("cargo did not build the tests of {}", target.source))?;
+            Ok(built.swap_remove(index))
+        };
+        targets.iter().map(take).collect()
+    }
+
+    /// Warns of the executables of `earlier` that this build has compiled again.
+    pub(super) fn warn_unless_reused(&self, earlier: &Self) {
+        for artifact in &earlier.artifacts {
+            let is_reused = |later: &Value| {
+                later["fresh"] == true && later["filenames"][0] == artifact["filenames"][0]
+            };
+
+            // Cargo reports another path for a library that it was asked to build, so only dependents can be compared.
+            if artifact["executable"].is_string() && !self.artifacts.iter().any(is_reused) {
+                println!(
+                    "warning: {} was compiled in both tiers",
+                    artifact["target"]["name"]
+                );
+            }
+        }
     }
 
     /// Warns if the compiler or the runtime was compiled twice, and lists the features that may be the cause.
@@ -104,11 +134,9 @@ impl TestExecutable {
             return None;
         }
 
-        let source = Path::new(artifact["target"]["src_path"].as_str()?);
-        let source = source.strip_prefix(root()).unwrap_or(source);
         let manifest = Path::new(artifact["manifest_path"].as_str()?);
         Some(Self {
-            source: source.to_string_lossy().replace('\\', "/"),
+            source: targets::source(&artifact["target"])?,
             program: artifact["executable"].as_str()?.into(),
             directory: manifest.parent()?.to_owned(),
             package: package_name(artifact["package_id"].as_str()?).to_owned(),

@@ -6,81 +6,109 @@
 use std::fs::{self, File};
 use std::num::NonZero;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::{Command, ExitStatus, Stdio};
 use std::sync::Mutex;
 use std::thread;
 use std::time::Instant;
 
 use anyhow::{ensure, Context, Result};
 
+use super::totals::{Counts, Totals};
 use crate::repository::target_directory;
 
 /// The fewest jobs that run at once. Each job starts a thread for every core, so many more would make tests time out.
 const MIN_WORKERS: usize = 2;
 
+/// A function that runs a check and counts its tests, even if some fail.
+type Check = Box<dyn FnOnce(&mut Counts) -> Result<()> + Send>;
+
 /// A named check.
 pub(super) struct Job {
     name: String,
-    check: Box<dyn FnOnce() -> Result<()> + Send>,
+    check: Check,
 }
 
 impl Job {
     /// Returns a job that calls `check`.
-    pub(super) fn new(name: &str, check: impl FnOnce() -> Result<()> + Send + 'static) -> Self {
+    pub(super) fn new(
+        name: &str,
+        check: impl FnOnce(&mut Counts) -> Result<()> + Send + 'static,
+    ) -> Self {
         Self {
             name: name.to_owned(),
             check: Box::new(check),
         }
     }
 
-    /// Returns a job that runs a command which must succeed.
-    pub(super) fn command(name: &str, command: Command) -> Self {
+    /// Returns a job that runs a test executable.
+    pub(super) fn tests(name: &str, command: Command) -> Self {
         let log = log_path(name);
-        Self::new(name, move || run_buffered(command, &log).map(drop))
+        Self::new(name, move |counts| run_executable(command, &log, counts))
     }
 
-    /// Returns a job that runs exactly one test. Cargo would report a filter that matches no test as a success.
-    pub(super) fn single_test(name: &str, command: Command) -> Self {
+    /// Returns a job that runs tests which other jobs report as ignored.
+    pub(super) fn ignored_tests(name: &str, commands: Vec<Command>) -> Self {
         let log = log_path(name);
-        Self::new(name, move || {
-            let output = run_buffered(command, &log)?;
-            ensure!(output.contains(" 1 passed"), "there is no such test");
+        Self::new(name, move |counts| {
+            let result = commands
+                .into_iter()
+                .try_for_each(|command| run_executable(command, &log, counts));
+            counts.ignored = -(counts.passed + counts.failed);
+            result?;
+
+            // A filter that matches nothing would otherwise pass.
+            ensure!(counts.passed > 0, "there is no such test");
             Ok(())
         })
     }
 
-    /// Runs the check and prints its result. Returns the job's name if it fails.
-    fn run(self) -> Option<String> {
+    /// Returns a job that runs `cargo test --doc`, which prints a result for each crate.
+    pub(super) fn doctests(cargo: Command) -> Self {
+        Self::new("doctests", |counts| {
+            let (status, output) = run_buffered(cargo, &log_path("doctests"))?;
+            for result in output.lines().filter_map(Counts::parse) {
+                *counts += result;
+            }
+
+            ensure!(status.success(), "{status}");
+            ensure!(counts.passed > 0, "no doctest ran");
+            Ok(())
+        })
+    }
+
+    /// Runs the check, prints its result and adds it to `totals`.
+    fn run(self, totals: &Mutex<&mut Totals>) {
         let start = Instant::now();
-        let result = (self.check)();
+        let mut counts = Counts::default();
+        let result = (self.check)(&mut counts);
         let seconds = start.elapsed().as_secs();
 
-        match &result {
+        let mut totals = totals.lock().expect("no job runs under the lock");
+        totals.counts += counts;
+        match result {
             Ok(()) => println!("== {} passed in {seconds} s", self.name),
-            Err(error) => println!("== {} FAILED in {seconds} s: {error:#}", self.name),
+            Err(error) => {
+                println!("== {} FAILED in {seconds} s: {error:#}", self.name);
+                totals.failed_jobs.push(self.name);
+            }
         }
-        result.is_err().then_some(self.name)
     }
 }
 
-/// Starts the jobs in order, and waits for all of them. Returns `Err` with the name of each job that failed.
-pub(super) fn run_all(jobs: Vec<Job>) -> Result<()> {
+/// Starts the jobs in order, waits for all of them, and adds their results to `totals`.
+pub(super) fn run_all(jobs: Vec<Job>, totals: &mut Totals) {
     let core_count = thread::available_parallelism().map_or(1, NonZero::get);
     let worker_count = MIN_WORKERS.max(core_count / 4);
 
     let queue = Mutex::new(jobs.into_iter());
     let next = || queue.lock().expect("no job runs under the lock").next();
-    let work = || -> Vec<String> { std::iter::from_fn(next).filter_map(Job::run).collect() };
+    let totals = Mutex::new(totals);
 
-    let failed: Vec<String> = thread::scope(|scope| {
-        let workers: Vec<_> = (0..worker_count).map(|_| scope.spawn(work)).collect();
-        workers
-            .into_iter()
-            .flat_map(|worker| worker.join().expect("a job does not panic"))
-            .collect()
+    thread::scope(|scope| {
+        for _ in 0..worker_count {
+            scope.spawn(|| std::iter::from_fn(next).for_each(|job| job.run(&totals)));
+        }
     });
-    ensure!(failed.is_empty(), "these failed: {}", failed.join(", "));
-    Ok(())
 }
 
 /// Returns the file for the output of the job `name`, which also shows how far a hanging job has got.
@@ -89,8 +117,21 @@ fn log_path(name: &str) -> PathBuf {
     target_directory().join("test-logs").join(file)
 }
 
-/// Runs a command that must succeed. Prints its output in one piece, so that jobs do not interleave, and returns it.
-fn run_buffered(mut command: Command, log: &Path) -> Result<String> {
+/// Runs a test executable that must succeed, and adds its tests to `counts`.
+fn run_executable(command: Command, log: &Path, counts: &mut Counts) -> Result<()> {
+    let (status, output) = run_buffered(command, log)?;
+
+    // Earlier results are those of child processes: some tests run their executable again.
+    let result = output.lines().rev().find_map(Counts::parse);
+    *counts += result.unwrap_or_default();
+
+    ensure!(status.success(), "{status}");
+    ensure!(result.is_some(), "the tests exited without a result");
+    Ok(())
+}
+
+/// Runs a command. Prints its output in one piece, so that jobs do not interleave, and returns it.
+fn run_buffered(mut command: Command, log: &Path) -> Result<(ExitStatus, String)> {
     // Reading from a pipe would never end if a test left a server running.
     fs::create_dir_all(log.parent().context("a log is in a directory")?)?;
     let file = File::create(log)?;
@@ -102,9 +143,7 @@ fn run_buffered(mut command: Command, log: &Path) -> Result<String> {
 
     let output = String::from_utf8_lossy(&fs::read(log)?).into_owned();
     print!("{output}");
-
-    ensure!(status.success(), "{status}");
-    Ok(output)
+    Ok((status, output))
 }
 
 #[cfg(test)]
@@ -112,16 +151,27 @@ mod tests {
     use super::*;
     use crate::repository::cargo;
 
+    /// Returns a command that runs one test of this executable.
+    fn test(name: &str) -> Command {
+        let mut command = Command::new(std::env::current_exe().unwrap());
+        command.arg(name);
+        command
+    }
+
     #[test]
-    fn every_failed_job_is_reported() {
+    fn a_job_fails_unless_its_tests_run_and_pass() {
         let jobs = vec![
-            Job::command("first", cargo("--no-such-flag")),
-            Job::command("second", cargo("--version")),
-            Job::single_test("third", cargo("--version")),
+            Job::tests("failing", cargo("--no-such-flag")),
+            Job::tests("passing", test("only_result_lines_are_counted")),
+            Job::tests("silent", cargo("--version")),
+            Job::ignored_tests("unmatched", vec![test("no_such_test")]),
         ];
 
-        let error = run_all(jobs).unwrap_err().to_string();
-        let reported = ["first", "second", "third"].map(|name| error.contains(name));
-        assert_eq!(reported, [true, false, true], "{error}");
+        let mut totals = Totals::default();
+        run_all(jobs, &mut totals);
+
+        totals.failed_jobs.sort();
+        assert_eq!(totals.failed_jobs, ["failing", "silent", "unmatched"]);
+        assert_eq!(totals.counts.passed, 1);
     }
 }

@@ -13,8 +13,7 @@ use super::outcome::Outcome;
 use super::session::{print_list, Row, Session};
 use crate::compare_tlc::{median, CASES};
 use crate::corpus::inputs::PGO;
-use crate::examples::configurations;
-use crate::repository::{examples, models, root};
+use crate::repository::{entries, examples, models, root};
 
 /// The number of states after which the search of an example stops.
 const MAX_EXAMPLE_STATES: u64 = 1_000_000;
@@ -177,4 +176,20 @@ fn describe(outcome: &Outcome) -> String {
         (None, _) => "killed".to_owned(),
     };
     format!("{end}, {:.2} s", outcome.seconds)
+}
+
+/// Returns the TLC configurations of a model.
+///
+/// If the model is the only one in its directory (`is_only`), every `.cfg` file there that is not named after another
+/// module belongs to it; otherwise only the file with the model's name does. `trace.cfg` is excluded: it is for
+/// `trace check` and does not bound the state space.
+fn configurations(model: &Path, is_only: bool) -> Result<Vec<PathBuf>> {
+    let mut configs = entries(model.parent().context("a file is in a directory")?)?;
+    configs.retain(|path| path.extension().is_some_and(|extension| extension == "cfg"));
+    configs.retain(|path| !path.ends_with("trace.cfg"));
+    configs.retain(|path| {
+        let has_module = path.with_extension("tla").is_file();
+        (is_only && !has_module) || path.file_stem() == model.file_stem()
+    });
+    Ok(configs)
 }

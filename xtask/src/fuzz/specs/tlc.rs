@@ -1,7 +1,6 @@
 //! TLC as the fuzzer's oracle. One JVM checks many specifications, because starting it takes longer than a check.
 
 use std::fs;
-use std::io::BufRead;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
