@@ -2,16 +2,71 @@
 
 mod libraries;
 
+use std::process::Command;
+
+/// The cases whose errors point into the runtime's sources, each with the parts of its error. A snapshot would contain
+/// the line numbers of those sources.
+const WITHOUT_SNAPSHOT: [(&str, &[&str]); 2] = [
+    (
+        "tests/ui/nickname_is_a_number.rs",
+        &[
+            "Str: From<{integer}>` is not satisfied",
+            "Str` implements `From<&str>`",
+            "required by this bound in `Member::new`",
+        ],
+    ),
+    (
+        "tests/ui/total_is_a_reference.rs",
+        &[
+            "`&Shared<i64>` is not marked as a plain variable",
+            "the model gives this parameter no mapping macro",
+            "add `impl PlainVariable for …`",
+            "`PlainVariable` is implemented for `Shared<T>`",
+        ],
+    ),
+];
+
 #[test]
 fn compile_errors_match_the_snapshots() {
     // CI compiles the workspace with Clippy, which prints longer paths in errors than rustc does.
     std::env::remove_var("RUSTC_WORKSPACE_WRAPPER");
 
     // These flags replace those of trybuild, so they repeat the two that affect the errors.
-    let flags = [&libraries::macro_flag(), "--verbose", "-Adead_code"];
+    let mut flags = libraries::flags();
+    flags.extend(["--verbose", "-Adead_code"].map(str::to_owned));
     std::env::set_var("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f"));
 
-    trybuild::TestCases::new().compile_fail("tests/ui/*.rs");
+    let cases = trybuild::TestCases::new();
+    for file in std::fs::read_dir("tests/ui").expect("the test directory exists") {
+        let path = file.expect("the directory entry is readable").path();
+        let is_case = path.extension().is_some_and(|extension| extension == "rs");
+        if is_case
+            && !WITHOUT_SNAPSHOT
+                .iter()
+                .any(|(case, _)| path.ends_with(case))
+        {
+            cases.compile_fail(path);
+        }
+    }
+}
+
+#[test]
+fn errors_name_the_implementations_in_the_runtime() {
+    for (case, parts) in WITHOUT_SNAPSHOT {
+        let output = Command::new("rustc")
+            .args([case, "--edition=2021", "--emit=metadata"])
+            .args(["--out-dir", env!("CARGO_TARGET_TMPDIR")])
+            .args(libraries::flags())
+            .output()
+            .expect("rustc runs");
+
+        let report = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(report.matches("error[").count(), 1, "{report}");
+        assert!(!report.contains("generated::"), "{report}");
+        for part in parts {
+            assert!(report.contains(part), "`{part}` is not in {report}");
+        }
+    }
 }
 
 /// A wrong binding produces exactly one error, and no error mentions the runtime's internal `generated` module.

@@ -20,9 +20,7 @@ fn check(options: &str, builds: bool, expected: &str) {
             "-Dwarnings",
         ])
         .args(["--out-dir", env!("CARGO_TARGET_TMPDIR")])
-        .arg(format!("-Ldependency={}", libraries::directory().display()))
-        .arg(libraries::macro_flag())
-        .arg(libraries::extern_flag("mpcal_runtime", "lib", ".rlib"))
+        .args(libraries::flags())
         .stdin(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()

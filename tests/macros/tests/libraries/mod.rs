@@ -5,17 +5,21 @@ use std::path::PathBuf;
 use std::{env, fs};
 
 /// Returns the directory of the compiled libraries.
-pub(crate) fn directory() -> PathBuf {
+fn directory() -> PathBuf {
     env::current_exe().unwrap().with_file_name("")
 }
 
-/// Returns the flag with which rustc finds `mpcal_macros`.
-pub(crate) fn macro_flag() -> String {
-    extern_flag("mpcal_macros", DLL_PREFIX, DLL_SUFFIX)
+/// Returns the flags with which rustc finds `mpcal_macros`, `mpcal_runtime` and their dependencies.
+pub(crate) fn flags() -> Vec<String> {
+    vec![
+        format!("-Ldependency={}", directory().display()),
+        extern_flag("mpcal_macros", DLL_PREFIX, DLL_SUFFIX),
+        extern_flag("mpcal_runtime", "lib", ".rlib"),
+    ]
 }
 
 /// Returns the flag that links the most recent build of the crate `name`.
-pub(crate) fn extern_flag(name: &str, prefix: &str, suffix: &str) -> String {
+fn extern_flag(name: &str, prefix: &str, suffix: &str) -> String {
     let builds = fs::read_dir(directory())
         .unwrap()
         .map(Result::unwrap)
