@@ -136,25 +136,27 @@ fn is_same_error(error: &str, tlc_output: &str) -> bool {
 /// `verify` does not dump `stack`, so states that differ only in `stack` are compared by count. TLC's states have no
 /// `pc` if it never changes.
 fn difference(dump: &Path, report: &Value, expected: &States) -> Option<String> {
-    let own = States::parse(&fs::read_to_string(dump).unwrap_or_default());
+    let dumped = States::parse(&fs::read_to_string(dump).unwrap_or_default());
     let mut names = expected.names();
     names.remove("stack");
     // Skip variables that only some states have: if a procedure variable's initial value mentions another variable,
     // `verify` has no value for it outside the procedure.
     let count = |name: &String| {
-        own.0
+        dumped
+            .0
             .iter()
             .filter(|state| state.contains_key(name))
             .count()
     };
-    names.retain(|name| [0, own.0.len()].contains(&count(name)));
-    own.only(&names)
+    names.retain(|name| [0, dumped.0.len()].contains(&count(name)));
+    dumped
+        .only(&names)
         .difference(&expected.only(&names))
         .or_else(|| difference_in_number(report, expected))
 }
 
 fn difference_in_number(report: &Value, expected: &States) -> Option<String> {
-    let own = &report["distinct"];
+    let distinct = &report["distinct"];
     let count = expected.0.len();
-    (*own != count).then(|| format!("`verify` finds {own} states, but TLC finds {count}"))
+    (*distinct != count).then(|| format!("`verify` finds {distinct} states, but TLC finds {count}"))
 }

@@ -114,8 +114,8 @@ impl Fixture {
         let models = paths
             .iter()
             .filter(|path| path.extension().is_some_and(|ending| ending == "tla"));
-        let own = models.filter(|path| !path.to_string_lossy().ends_with("_twin.tla"));
-        let all: Vec<Self> = own.map(|path| Self::read(folder, path)).collect();
+        let originals = models.filter(|path| !path.to_string_lossy().ends_with("_twin.tla"));
+        let all: Vec<Self> = originals.map(|path| Self::read(folder, path)).collect();
         assert!(
             !all.is_empty(),
             "there are no models in {}",

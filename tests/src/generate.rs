@@ -397,12 +397,12 @@ impl Generator {
                 let _ = writeln!(out, "{pad}{text}");
             }
             n @ (3 | 4) if self.live || n == 3 && self.place == Place::ClosedMacro => {
-                let own = match self.place {
+                let variable = match self.place {
                     Place::Archetype => "m",
                     Place::Procedure => "t",
                     Place::ClosedMacro => "place",
                 };
-                let _ = writeln!(out, "{pad}{own} := ({own} + 1) % 3;");
+                let _ = writeln!(out, "{pad}{variable} := ({variable} + 1) % 3;");
             }
             3 | 4 => {
                 // Make the guard true most of the time, or the model would hardly take a step.

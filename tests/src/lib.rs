@@ -777,13 +777,13 @@ pub fn sizes(output: &str) -> Option<(u64, u64, u64)> {
     ))
 }
 
-/// Returns `true` if the search depth `own` is consistent with the depth that TLC reports.
+/// Returns `true` if the search depth `by_verify` is consistent with the depth that TLC reports.
 ///
 /// With several workers, TLC may first reach a state by a path that is not the shortest, so its depth may be greater by
 /// one.
 #[must_use]
-pub fn depth_matches_tlc(own: u64, by_tlc: u64) -> bool {
-    (own..=own + 1).contains(&by_tlc)
+pub fn depth_matches_tlc(by_verify: u64, by_tlc: u64) -> bool {
+    (by_verify..=by_verify + 1).contains(&by_tlc)
 }
 
 /// Parses the number of distinct states from TLC's output.

@@ -73,16 +73,16 @@ impl Page {
     /// Describes each message as `FROM -> TO: LABEL`. The arrow is `-x` for a lost message, and `..` for one in transit.
     #[must_use]
     pub fn messages(&self) -> Vec<String> {
-        let message = |own: &Value| {
+        let message = |sent: &Value| {
             let arrow = [("received", "->"), ("lost", "-x")]
                 .into_iter()
-                .find(|(field, _)| own[field].is_u64());
-            let from = self.name("lanes", &own["from"]);
-            let to = self.name("lanes", &own["to"]);
+                .find(|(field, _)| sent[field].is_u64());
+            let from = self.name("lanes", &sent["from"]);
+            let to = self.name("lanes", &sent["to"]);
             format!(
                 "{from} {} {to}: {}",
                 arrow.map_or("..", |(_, arrow)| arrow),
-                own["label"].as_str().unwrap_or("?")
+                sent["label"].as_str().unwrap_or("?")
             )
         };
         list(&self.0["messages"]).iter().map(message).collect()
@@ -108,11 +108,11 @@ impl Page {
         let offset = |line: usize, column: usize| {
             lines[..line - 1].iter().map(Vec::len).sum::<usize>() + column - 1
         };
-        let own: String = lines.concat()
+        let excerpt: String = lines.concat()
             [offset(numbers[1], numbers[2])..offset(numbers[3], numbers[4])]
             .iter()
             .collect();
-        own.split_whitespace().collect::<Vec<_>>().join(" ")
+        excerpt.split_whitespace().collect::<Vec<_>>().join(" ")
     }
 
     /// Returns the value of the variable `name` in each state.
@@ -123,7 +123,7 @@ impl Page {
     pub fn values(&self, name: &str) -> Vec<Value> {
         let id = list(&self.0["variables"])
             .iter()
-            .position(|own| own["name"] == name)
+            .position(|variable| variable["name"] == name)
             .expect("the variable exists");
         let mut value = self.0["variables"][id]["initial"].clone();
         let step = |step: &Value| {

@@ -113,7 +113,7 @@ struct Generator {
     labelled: bool,
     owner: BodyKind,
     /// The integer variables of the current process or procedure.
-    own: Vec<&'static str>,
+    locals: Vec<&'static str>,
     /// The number of procedures that the current body may call. A procedure may call those declared before it.
     callable: usize,
     labels: usize,
@@ -141,7 +141,7 @@ impl Generator {
             live,
             labelled: true,
             owner: BodyKind::Process,
-            own: Vec::new(),
+            locals: Vec::new(),
             callable: 0,
             labels: 0,
             bounds: 0,
@@ -198,7 +198,7 @@ impl Generator {
     /// Appends the body of a process or of a uniprocess algorithm.
     fn body(&mut self, text: &mut String) {
         self.owner = BodyKind::Process;
-        self.own = vec!["t"];
+        self.locals = vec!["t"];
         self.jumps = 1;
         text.push_str("  {\n");
         let segments = 1 + self.numbers.below(3);
@@ -226,7 +226,7 @@ impl Generator {
         };
         // A recursive procedure (`end == 0`) must not assign `n`, or the recursion might not terminate.
         let end = self.numbers.below(4);
-        self.own = if end == 0 {
+        self.locals = if end == 0 {
             vec![second]
         } else {
             vec!["n", second]
@@ -236,12 +236,12 @@ impl Generator {
             "  procedure proc{n}({parameters})\n  {variable}\n  {{"
         );
         if variable.starts_with("variable w = ") {
-            self.own.push("w");
+            self.locals.push("w");
         }
         if variable == "variable w;" {
             let label = self.label();
             let _ = writeln!(text, "    {label}w := {};", self.numbers.below(3));
-            self.own.push("w");
+            self.locals.push("w");
         }
         let segments = 1 + self.numbers.below(2);
         self.segments(segments, 2, text);
@@ -369,7 +369,7 @@ impl Generator {
     ///
     /// The translator requires a label between an assignment to a procedure's variable and a `call` or `return`.
     fn may_leave(&self) -> bool {
-        self.owner == BodyKind::Process || self.own.iter().all(|v| !self.assigned.contains(*v))
+        self.owner == BodyKind::Process || self.locals.iter().all(|v| !self.assigned.contains(*v))
     }
 
     fn while_loop(&mut self, depth: usize, text: &mut String) {
@@ -502,7 +502,7 @@ impl Generator {
     fn assign(&mut self, count: usize, text: &mut String, pad: &str) {
         let free: Vec<&str> = ["x", "y", "f", "m", "r", "q", "s", "g"]
             .into_iter()
-            .chain(self.own.iter().copied())
+            .chain(self.locals.iter().copied())
             .filter(|v| !self.assigned.contains(*v))
             .collect();
         if free.is_empty() {
@@ -580,8 +580,8 @@ impl Generator {
             }
             1 | 2 => self.numbers.one_of(&["x", "y"]).to_owned(),
             3 => {
-                let at = self.numbers.below(self.own.len());
-                self.own[at].to_owned()
+                let at = self.numbers.below(self.locals.len());
+                self.locals[at].to_owned()
             }
             4 => self
                 .numbers

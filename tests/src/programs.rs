@@ -82,10 +82,10 @@ fn artifacts() -> &'static [Value] {
 
 /// Returns the path of the `.rlib` of a crate that the examples depend on.
 pub(crate) fn library(name: &str) -> &'static Path {
-    let own = artifacts()
+    let matching = artifacts()
         .iter()
         .filter(|artifact| artifact["target"]["name"] == name);
-    let mut files = own
+    let mut files = matching
         .flat_map(|artifact| artifact["filenames"].as_array())
         .flatten()
         .flat_map(Value::as_str);

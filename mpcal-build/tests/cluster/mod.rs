@@ -236,10 +236,11 @@ fn mistakes_are_reported_before_any_node_starts() {
 
 #[test]
 fn the_models_own_crate_is_built_if_it_has_a_deployment() {
-    let own = r#"mod model { include_model!("m"); } fn main() { model::deployment().main(); }"#;
+    let node_main =
+        r#"mod model { include_model!("m"); } fn main() { model::deployment().main(); }"#;
     for (main, arguments, manifest) in [
-        (own, "own/m.tla", "/own/Cargo.toml"),
-        (own, "own/m.tla --standalone", "/run/run-"),
+        (node_main, "own/m.tla", "/own/Cargo.toml"),
+        (node_main, "own/m.tla --standalone", "/run/run-"),
         ("fn main() {}", "own/m.tla", "/run/run-"),
         (
             "fn main() {}",

@@ -27,9 +27,9 @@ Refines == [][Next]_vars
 
 #[test]
 fn hand_written_formulas_need_not_mention_added_variables() {
-    let own = project(MODEL, "SPECIFICATION Own PROPERTY Poked");
-    own.expect("verify m.tla", 0, PASSED);
-    own.expect("verify --crashes 1 m.tla", 0, PASSED);
+    let custom_spec = project(MODEL, "SPECIFICATION Own PROPERTY Poked");
+    custom_spec.expect("verify m.tla", 0, PASSED);
+    custom_spec.expect("verify --crashes 1 m.tla", 0, PASSED);
 
     // The environment can still hold a failure.
     Project::new(&[("m.tla", MODEL), ("m.cfg", "INIT Start NEXT Steps")]).expect(

@@ -323,11 +323,11 @@ fn an_extending_module_cannot_declare_an_imported_name() {
 
 #[test]
 fn a_clash_with_a_built_in_module_points_at_the_importer() {
-    for (extended, own) in [
+    for (extended, definition) in [
         (", SequencesExt N == 1", "Last(s) == 7"),
         (", FiniteSets N == 1", "Cardinality(s) == 7"),
     ] {
-        let project = project([extended, COPY], [own, "import A from L;"]);
+        let project = project([extended, COPY], [definition, "import A from L;"]);
         let report = project.expect("check M.tla", 1, "also defines");
         assert!(report.contains("--> M.tla:3"), "{report}");
     }

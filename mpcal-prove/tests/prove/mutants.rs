@@ -168,7 +168,7 @@ fn models(directory: &Path) -> Vec<Model> {
     let texts = |extension: &str| -> BTreeMap<String, String> {
         let files = paths
             .iter()
-            .filter(|path| path.extension().is_some_and(|own| own == extension));
+            .filter(|path| path.extension().is_some_and(|found| found == extension));
         files
             .filter_map(|path| {
                 Some((
@@ -180,20 +180,21 @@ fn models(directory: &Path) -> Vec<Model> {
     };
 
     let modules = texts("tla");
-    let own = texts("cfg")
+    let configurations = texts("cfg")
         .into_iter()
         .filter(|(root, _)| modules.contains_key(root));
     let nested = paths
         .iter()
         .filter(|path| path.is_dir())
         .flat_map(|path| models(path));
-    own.map(|(root, configuration)| Model {
-        root,
-        modules: modules.clone(),
-        configuration,
-    })
-    .chain(nested)
-    .collect()
+    configurations
+        .map(|(root, configuration)| Model {
+            root,
+            modules: modules.clone(),
+            configuration,
+        })
+        .chain(nested)
+        .collect()
 }
 
 #[test]

@@ -208,7 +208,7 @@ impl Claims {
         let failures: String = self
             .failures
             .iter()
-            .map(|own| format!("\n  /\\ {own}"))
+            .map(|conjunct| format!("\n  /\\ {conjunct}"))
             .collect();
 
         let mut variables = "flag, armed".to_owned();

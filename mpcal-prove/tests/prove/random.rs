@@ -54,7 +54,7 @@ fn candidate(generator: &mut Generator) -> String {
     generator.scope.push(("(var2')".into(), second.letter));
     let first_update = assignment(generator, "var1", first.letter);
 
-    let [first, second, parameter] = [first, second, parameter].map(|own| own.domain);
+    let [first, second, parameter] = [first, second, parameter].map(|ty| ty.domain);
     format!(
         r#"CONSTANTS Node, Root, Limit, Nil
 ASSUME Root \in Node /\ Limit \in Nat

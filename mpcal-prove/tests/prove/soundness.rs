@@ -41,7 +41,10 @@ fn assert_disclosed(body: &str, entries: &str, words: &str) {
     let report = refuted(body, entries)
         .prove(&assuming_no_failures())
         .unwrap();
-    let is_stated = report.assumptions.iter().any(|own| own.contains(words));
+    let is_stated = report
+        .assumptions
+        .iter()
+        .any(|assumption| assumption.contains(words));
     assert!(report.verdict != Verdict::Proved || is_stated, "{report}");
 }
 

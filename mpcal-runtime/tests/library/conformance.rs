@@ -623,7 +623,7 @@ impl MappingMacro for EagerQueue {
 
     fn read(&mut self, section: &mut Section, (): &()) -> StepResult<i64> {
         self.0.read(section, &())?;
-        let taken = std::pin::pin!(commit(|own| self.0.read(own, &())));
+        let taken = std::pin::pin!(commit(|nested| self.0.read(nested, &())));
         match taken.poll(&mut Context::from_waker(Waker::noop())) {
             Poll::Ready(taken) => taken,
             Poll::Pending => Err(Abort::Retry),

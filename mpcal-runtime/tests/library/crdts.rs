@@ -329,13 +329,13 @@ async fn gossip_continues_under_constant_writes() {
     let wal = Wal::on(SlowStorage(Duration::from_millis(2)));
     let config = CrdtConfig::default();
     let other: Replica<PnCounter> = Replica::open(1, listeners.pop(), &addresses, &config).unwrap();
-    let mut own: Replica<PnCounter> =
+    let mut counter: Replica<PnCounter> =
         Replica::durable(0, listeners.pop(), &addresses, &config, &wal, "counter").unwrap();
     let writer = tokio::spawn(async move {
         loop {
             let written = conformance::commit(|section| {
-                let value = own.read(section, &())?;
-                own.write(section, &(), value + 1)
+                let value = counter.read(section, &())?;
+                counter.write(section, &(), value + 1)
             });
             written.await.unwrap();
             tokio::task::yield_now().await;

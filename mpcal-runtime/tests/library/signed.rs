@@ -110,22 +110,22 @@ async fn signed_statements_conform() {
 #[tokio::test]
 async fn forgeries_are_rejected_and_the_first_statement_wins() {
     let (mut one, mut two, mut byzantine) = processes::<_, i64>(open).await;
-    let own = |topic, value| Statement::new(3, topic, value, &key(3));
+    let genuine = |topic, value| Statement::new(3, topic, value, &key(3));
     let statements = [
         // In order: a forged signer, an unknown signer, an unknown topic, a tampered value and a malformed signature.
         Statement::new(1, TOPIC, 4, &key(3)),
         Statement::new(9, TOPIC, 4, &key(3)),
-        own(8, 4),
+        genuine(8, 4),
         Statement {
             value: 4,
-            ..own(TOPIC, 5)
+            ..genuine(TOPIC, 5)
         },
         Statement {
             signature: "?".into(),
-            ..own(TOPIC, 4)
+            ..genuine(TOPIC, 4)
         },
-        own(TOPIC, 5),
-        own(TOPIC, 6),
+        genuine(TOPIC, 5),
+        genuine(TOPIC, 6),
     ];
     for statement in statements {
         commit(|section| byzantine.write(section, &2, Seq::from([statement.clone()])))
@@ -169,10 +169,10 @@ async fn a_quorum_certificate_reaches_every_honest_process() {
             .unwrap()
         };
     let ((mut one, _), (_two, mut there), mut byzantine) = processes(certified).await;
-    let own = |value| Statement::new(3, topic, value, &key(3));
-    let forged = Seq::from([own(6), Statement::new(1, topic, 6, &key(3))]);
-    let twice = Seq::from([own(6), own(6)]);
-    for (to, statements) in [(2, forged), (2, twice), (1, Seq::from([own(5)]))] {
+    let genuine = |value| Statement::new(3, topic, value, &key(3));
+    let forged = Seq::from([genuine(6), Statement::new(1, topic, 6, &key(3))]);
+    let twice = Seq::from([genuine(6), genuine(6)]);
+    for (to, statements) in [(2, forged), (2, twice), (1, Seq::from([genuine(5)]))] {
         commit(|section| byzantine.write(section, &to, statements.clone()))
             .await
             .unwrap();

@@ -83,9 +83,9 @@ impl Cluster {
 
     /// Returns the server's own configuration file if it has one, and the shared file otherwise.
     fn config(&self, server: usize) -> PathBuf {
-        let own = self.path(&format!("server-{}.toml", server + 1));
-        Some(own)
-            .filter(|own| own.exists())
+        let server_file = self.path(&format!("server-{}.toml", server + 1));
+        Some(server_file)
+            .filter(|server_file| server_file.exists())
             .unwrap_or(self.path("cluster.toml"))
     }
 

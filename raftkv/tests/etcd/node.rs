@@ -38,13 +38,13 @@ impl Node {
         let clients = format!("{scheme}://127.0.0.1:{port}");
         let peers = format!("http://127.0.0.1:{}", free_port());
         let data = directory.path().to_str().unwrap();
-        let own = [
+        let base_flags = [
             ("data-dir", data),
             ("listen-client-urls", &clients),
             ("listen-peer-urls", &peers),
             ("bcrypt-cost", "4"),
         ];
-        let mut settings = settings(&[&own, flags].concat()).unwrap();
+        let mut settings = settings(&[&base_flags, flags].concat()).unwrap();
         let native = SocketAddr::from((Ipv4Addr::LOCALHOST, free_port()));
         settings.consensus.listen_clients = Some(native.into());
         settings.consensus.initial_cluster[0].clients = Some(native.into());

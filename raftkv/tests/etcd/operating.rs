@@ -14,8 +14,8 @@ use crate::node::{base64, get, Gateway, Node};
 /// Gives one server further `options` for its next start.
 pub fn configure(cluster: &Cluster, server: usize, options: &str) {
     let shared = fs::read_to_string(cluster.path("cluster.toml")).unwrap();
-    let own = shared.replace("[options]\n", &format!("[options]\n{options}\n"));
-    fs::write(cluster.path(&format!("server-{}.toml", server + 1)), own).unwrap();
+    let config = shared.replace("[options]\n", &format!("[options]\n{options}\n"));
+    fs::write(cluster.path(&format!("server-{}.toml", server + 1)), config).unwrap();
 }
 
 /// Waits until the text that `read` returns contains `expected`, and returns that text.

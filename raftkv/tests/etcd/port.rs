@@ -264,18 +264,18 @@ async fn calls_that_require_a_leader_fail_without_one() {
 
 #[tokio::test]
 async fn a_learner_answers_only_from_its_own_state() {
-    let own = format!("http://127.0.0.1:{}", free_port());
+    let learner_url = format!("http://127.0.0.1:{}", free_port());
     let other = format!("http://127.0.0.1:{}", free_port());
     let leader = Node::start(&[("listen-peer-urls", &other)]).await;
-    let addition = json!({ "peerURLs": [own], "isLearner": true });
+    let addition = json!({ "peerURLs": [learner_url], "isLearner": true });
     Gateway::new(leader.port)
         .call("cluster/member/add", addition)
         .await
         .unwrap();
-    let members = format!("default={other},learner={own}");
+    let members = format!("default={other},learner={learner_url}");
     let flags = [
         ("name", "learner"),
-        ("listen-peer-urls", &own),
+        ("listen-peer-urls", &learner_url),
         ("initial-cluster", &members),
         ("initial-cluster-state", "existing"),
     ];
@@ -309,14 +309,14 @@ async fn a_learner_answers_only_from_its_own_state() {
         .await
         .unwrap()["members"]
         .clone();
-    let own = members
+    let listed = members
         .as_array()
         .unwrap()
         .iter()
         .find(|member| member["isLearner"] == true)
         .unwrap();
     gateway
-        .call("cluster/member/promote", json!({ "ID": own["ID"] }))
+        .call("cluster/member/promote", json!({ "ID": listed["ID"] }))
         .await
         .unwrap();
 }

@@ -18,14 +18,14 @@ fn url(port: u16) -> String {
 async fn start(data: &Path, flags: &[(&str, &str)]) -> Result<(Server, Gateway)> {
     let port = free_port();
     let peers = url(free_port());
-    let own = [
+    let base_flags = [
         ("data-dir", data.to_str().unwrap()),
         ("listen-client-urls", &url(port)),
         ("listen-peer-urls", &peers),
         ("initial-advertise-peer-urls", &peers),
     ];
 
-    let server = Server::start(&settings(&[&own, flags].concat())?).await?;
+    let server = Server::start(&settings(&[&base_flags, flags].concat())?).await?;
     server.handle.ready().await;
     Ok((server, Gateway::new(port)))
 }

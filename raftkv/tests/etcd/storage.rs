@@ -30,13 +30,14 @@ struct Single {
     etcd: Connection,
     maintenance: MaintenanceClient<Channel>,
     /// The address of raftkv's own protocol.
-    own: SocketAddr,
+    native: SocketAddr,
     _data: tempfile::TempDir,
 }
 
 impl Single {
     async fn start(configure: impl FnOnce(&mut Settings)) -> Self {
-        let [peers, etcd, own] = [(); 3].map(|()| SocketAddr::from(([127, 0, 0, 1], free_port())));
+        let [peers, etcd, native] =
+            [(); 3].map(|()| SocketAddr::from(([127, 0, 0, 1], free_port())));
         let data = tempfile::tempdir().expect("a directory can be made");
         let mut settings = Settings::new(ConsensusSettings::single(
             "one".into(),
@@ -44,8 +45,8 @@ impl Single {
             peers.into(),
         ));
         settings.api.listeners = vec![ClientListener::new(etcd.into())];
-        settings.consensus.listen_clients = Some(own.into());
-        settings.consensus.initial_cluster[0].clients = Some(own.into());
+        settings.consensus.listen_clients = Some(native.into());
+        settings.consensus.initial_cluster[0].clients = Some(native.into());
         settings.consensus.initial_cluster[0].id = Some(1);
         configure(&mut settings);
         let server = Server::start(&settings).await.expect("the server starts");
@@ -56,7 +57,7 @@ impl Single {
             server,
             etcd: Connection::to(etcd.port()).await,
             maintenance,
-            own,
+            native,
             _data: data,
         };
         single.until(|store| store.quota > 0).await;
@@ -147,10 +148,10 @@ async fn a_full_store_refuses_writes_until_the_alarm_is_disarmed() {
         .await
         .expect_err("the store is full");
     assert_eq!(error.code(), Code::ResourceExhausted);
-    let own = Client::connect(&[single.own], None, TIMEOUT)
+    let native = Client::connect(&[single.native], None, TIMEOUT)
         .await
         .expect("the server is listening");
-    assert!(own
+    assert!(native
         .put("b", "")
         .await
         .expect_err("the store is full")
@@ -232,11 +233,12 @@ async fn requests_have_etcds_limits() {
         .await
         .expect_err("the value is too large");
     assert_eq!(error.message(), "etcdserver: request is too large");
-    let own = Client::connect(&[single.own], None, TIMEOUT)
+    let native = Client::connect(&[single.native], None, TIMEOUT)
         .await
         .expect("the server is listening");
     assert_eq!(
-        own.put("b", &"é".repeat(760 << 10))
+        native
+            .put("b", &"é".repeat(760 << 10))
             .await
             .expect("1.5 MiB fit"),
         1

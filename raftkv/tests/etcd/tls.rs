@@ -41,14 +41,14 @@ impl Authority {
     async fn call(
         &self,
         port: u16,
-        own: Option<(Certificate, KeyPair)>,
+        identity: Option<(Certificate, KeyPair)>,
         route: &str,
         request: Value,
     ) -> u16 {
         let mut roots = RootCertStore::empty();
         roots.add(self.0.der().clone()).unwrap();
         let config = ClientConfig::builder().with_root_certificates(roots);
-        let config = match own {
+        let config = match identity {
             Some((certificate, key)) => {
                 let key = PrivateKeyDer::Pkcs8(key.serialize_der().into());
                 config

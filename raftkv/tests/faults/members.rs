@@ -29,7 +29,7 @@ async fn find(client: &mut ClusterClient<Channel>, url: &str) -> Result<Option<M
         .members;
     Ok(members
         .into_iter()
-        .find(|member| member.peer_ur_ls.iter().any(|own| own == url)))
+        .find(|member| member.peer_ur_ls.iter().any(|listed| listed == url)))
 }
 
 impl Servers {

@@ -96,10 +96,10 @@ async fn run_round(
         }
     };
     let answered = Arc::new(AtomicU64::new(0));
-    let own = own_client(servers)?;
+    let native = native_client(servers)?;
     let clients = Vec::from_iter((0..CLIENTS).map(|number| {
         let mut context = context(&stop);
-        let store = own
+        let store = native
             .clone()
             .filter(|_| number % 2 == 0)
             .unwrap_or_else(|| Store::etcd(&mut context));
@@ -189,7 +189,7 @@ async fn run_round(
 }
 
 /// Returns a client of raftkv's own protocol, or `None` if the servers do not offer it.
-fn own_client(servers: &Servers) -> Result<Option<Store>> {
+fn native_client(servers: &Servers) -> Result<Option<Store>> {
     if servers.system != System::ClusterFile {
         return Ok(None);
     }

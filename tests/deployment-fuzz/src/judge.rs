@@ -135,10 +135,10 @@ fn follow(graph: &mut Graph<impl Worker>, state: StateId, event: &Event) -> Resu
             .collect(),
         Event::Crash(node) => {
             let name = format!("NodeCrash({node})");
-            let own = crashes
+            let matching = crashes
                 .into_iter()
                 .filter(|(action, _)| graph.describe(state, *action) == name);
-            own.map(|(_, next)| next).collect()
+            matching.map(|(_, next)| next).collect()
         }
     })
 }

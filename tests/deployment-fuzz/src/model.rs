@@ -121,7 +121,7 @@ impl Process {
         let parameters: Vec<_> = self
             .parameters
             .iter()
-            .map(|(name, own)| format!("ref {name}{}", own.index()))
+            .map(|(name, parameter)| format!("ref {name}{}", parameter.index()))
             .collect();
         let mut text = String::from(if self.is_durable {
             "  \\* @durable\n"
@@ -158,7 +158,8 @@ impl Process {
     }
 
     fn instance(&self, id: usize) -> String {
-        let argument = |own: &Parameter| format!("ref {}{}", own.variable, own.index());
+        let argument =
+            |parameter: &Parameter| format!("ref {}{}", parameter.variable, parameter.index());
         let arguments: Vec<_> = self.parameters.values().map(argument).collect();
         let ids = if self.is_member {
             "\\in Members".to_owned()

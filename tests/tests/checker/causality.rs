@@ -669,7 +669,7 @@ fn counter_run(seed: u64, has_crashes: bool) -> (Vec<Record>, usize) {
     });
     let mut records: Vec<_> = replicas
         .iter_mut()
-        .map(|own| own.push([0, 0], false))
+        .map(|replica| replica.push([0, 0], false))
         .collect();
     for time in 0..300 {
         let n = if (2..298).contains(&time) {
@@ -677,26 +677,26 @@ fn counter_run(seed: u64, has_crashes: bool) -> (Vec<Record>, usize) {
         } else {
             time as usize % 2
         };
-        let [own, peer] = replicas.get_disjoint_mut([n, 1 - n]).unwrap();
-        let len = own.history.len();
-        let mut state = own.history.last().unwrap().0;
+        let [replica, peer] = replicas.get_disjoint_mut([n, 1 - n]).unwrap();
+        let len = replica.history.len();
+        let mut state = replica.history.last().unwrap().0;
         if has_crashes
             && time < 290
-            && own.history.iter().any(|(_, is_step)| *is_step)
+            && replica.history.iter().any(|(_, is_step)| *is_step)
             && random.u8(..8) == 0
         {
-            let surviving = random.usize(own.sent..=len);
-            undone += own.history[surviving..]
+            let surviving = random.usize(replica.sent..=len);
+            undone += replica.history[surviving..]
                 .iter()
                 .filter(|(_, is_step)| *is_step)
                 .count();
-            state = own.history[surviving - 1].0;
-            *own = Incarnation {
-                id: own.id + 2,
+            state = replica.history[surviving - 1].0;
+            *replica = Incarnation {
+                id: replica.id + 2,
                 history: Vec::new(),
                 sent: 1,
             };
-            records.push(own.push(state, false));
+            records.push(replica.push(state, false));
         } else if !(2..298).contains(&time) || random.bool() {
             let id = n as i64 + 1;
             let sum = state[0] + state[1];
@@ -710,28 +710,28 @@ fn counter_run(seed: u64, has_crashes: bool) -> (Vec<Record>, usize) {
             for record in &mut new {
                 match record {
                     Record::Step(step) => {
-                        (step.time, step.process.2) = (time, own.id);
+                        (step.time, step.process.2) = (time, replica.id);
                         step.causes = [0, 1]
-                            .map(|access| Cause::Replica(access, own.version(len)))
+                            .map(|access| Cause::Replica(access, replica.version(len)))
                             .into();
                     }
-                    Record::Ended(process) => process.2 = own.id,
+                    Record::Ended(process) => process.2 = replica.id,
                     _ => {}
                 }
             }
             state[n] += 1;
-            records.push(own.push(state, true));
+            records.push(replica.push(state, true));
             records.extend(new);
         } else {
             let at = peer.history.len().saturating_sub(random.usize(..5)).max(1);
             let merged = [0, 1].map(|n: usize| state[n].max(peer.history[at - 1].0[n]));
             if merged != state {
                 peer.sent = peer.sent.max(at);
-                records.push(own.push(merged, false));
+                records.push(replica.push(merged, false));
                 records.push(Record::Merge(Merge {
                     after: time,
                     from: peer.version(at),
-                    to: own.version(len + 1),
+                    to: replica.version(len + 1),
                 }));
             }
         }
@@ -800,7 +800,7 @@ fn the_shortcut_agrees_with_the_evaluator() {
                 }
                 let set = |all: &[Transition]| -> BTreeSet<_> {
                     all.iter()
-                        .map(|own| (own.globals.clone(), own.process.clone()))
+                        .map(|transition| (transition.globals.clone(), transition.process.clone()))
                         .collect()
                 };
                 assert_eq!(
@@ -906,7 +906,9 @@ fn assert_shortcut_agrees(texts: &[String]) {
             .unwrap();
             let state = program.initial().unwrap().remove(0);
             for (process, text) in state.processes.iter().zip(batch) {
-                let result = |all: Vec<Transition>| all.into_iter().next().map(|own| own.globals);
+                let result = |all: Vec<Transition>| {
+                    all.into_iter().next().map(|transition| transition.globals)
+                };
                 let expected = result(program.run(&state.globals, process).ways);
                 assert_eq!(
                     result(program.successful_transitions(&state.globals, process, 9).0),

@@ -56,10 +56,14 @@ impl Module {
     fn findings(&self, configuration: &str, flags: &str) -> Vec<String> {
         let report = self.json(configuration, flags);
         assert_eq!(report["vacuity"]["undecided"], json!([]), "{report}");
-        let describe = |own: &Value| {
-            [&own["kind"], &own["name"], &own["source"]["text"]]
-                .map(|v| v.as_str().unwrap())
-                .join(" ")
+        let describe = |finding: &Value| {
+            [
+                &finding["kind"],
+                &finding["name"],
+                &finding["source"]["text"],
+            ]
+            .map(|v| v.as_str().unwrap())
+            .join(" ")
         };
         report["vacuity"]["findings"]
             .as_array()

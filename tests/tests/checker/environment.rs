@@ -226,7 +226,7 @@ fn a_passing_result_lists_its_assumptions() {
         .as_array()
         .unwrap()
         .iter()
-        .map(|own| &own["message"])
+        .map(|assumption| &assumption["message"])
         .collect();
     assert_eq!(messages, expected);
 

@@ -253,13 +253,13 @@ fn a_restart_resets_local_variables() {
 fn archetypes_of_other_models_are_left_out() {
     let block =
         "archetype A(ref x) { go: x := 1; } variables x = 0; process (a = 1) == instance A(ref x);";
-    let own = line(1, r#"{"write":"x","value":1}"#);
-    let both = own.clone() + &own.replace(r#""A""#, r#""B""#);
+    let only_a = line(1, r#"{"write":"x","value":1}"#);
+    let both = only_a.clone() + &only_a.replace(r#""A""#, r#""B""#);
     for (log, without, expected) in [
         (&both, &[][..], 1),
         (&both, &["--without", "B"], 0),
-        (&own, &["--without", "A"], 2),
-        (&own, &["--without", "B"], 2),
+        (&only_a, &["--without", "A"], 2),
+        (&only_a, &["--without", "B"], 2),
     ] {
         let (code, output) = check(block, &[("log.jsonl", log)], without);
         assert_eq!(code, Some(expected), "{without:?}: {output}");

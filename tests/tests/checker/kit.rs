@@ -36,11 +36,11 @@ fn address_book(indices: impl Iterator<Item = i64>) -> BTreeMap<i64, SocketAddr>
     indices.map(|index| (index, address(index))).collect()
 }
 
-/// Opens the mailboxes of a process that owns the inboxes `own` and can send to every inbox in `all`.
+/// Opens the mailboxes of a process that owns the inboxes `local` and can send to every inbox in `all`.
 async fn mailboxes<M>(
     delivery: Delivery,
     all: BTreeMap<i64, SocketAddr>,
-    own: Vec<i64>,
+    local: Vec<i64>,
 ) -> io::Result<Mailboxes<i64, M>>
 where
     M: Clone + Serialize + DeserializeOwned + Send + Sync + 'static,
@@ -49,7 +49,7 @@ where
         delivery,
         ..MailboxConfig::default()
     };
-    Mailboxes::open(Some(listen(own[0]).await?), own, &all, &config)
+    Mailboxes::open(Some(listen(local[0]).await?), local, &all, &config)
 }
 
 /// Asserts that a refinement test failed with a message that contains `expected`.

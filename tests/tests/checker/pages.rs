@@ -70,7 +70,7 @@ fn a_counterexample_has_lanes_arrows_branches_and_the_false_conjunct() {
         let step = &page.0["steps"][2];
         let branches: Vec<_> = list(&step["branches"])
             .iter()
-            .map(|own| own["text"].clone())
+            .map(|branch| branch["text"].clone())
             .collect();
         assert_eq!(branches, ["either: branch 2 of 2", "m.n > 0 is TRUE"]);
         assert!(page
@@ -172,7 +172,7 @@ Low == y < 2";
     );
     let branches = list(&page.0["steps"][1]["branches"]).iter();
     let branches: Vec<_> = branches
-        .map(|own| format!("{} @ {}", own["text"], page.text(&own["span"])))
+        .map(|branch| format!("{} @ {}", branch["text"], page.text(&branch["span"])))
         .collect();
     let expected = [
         r#""disjunct 2 of 2" @ \E n \in 1..3 : x' = x + n"#,
@@ -444,7 +444,7 @@ fn a_failed_simulation_writes_a_page() {
     );
     let faults = list(&page.0["faults"])
         .iter()
-        .map(|own| json!([own["kind"], own["lanes"], own["end"].is_u64()]));
+        .map(|fault| json!([fault["kind"], fault["lanes"], fault["end"].is_u64()]));
     assert_eq!(
         faults.collect::<Vec<_>>(),
         [json!(["partition", [0], true]), json!(["crash", [1], true])]

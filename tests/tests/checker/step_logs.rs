@@ -209,8 +209,8 @@ impl Run {
             self.example,
             text(&output)
         );
-        let own = fs::read_to_string(example_directory(self.example).join("trace.cfg"));
-        let config = own.unwrap_or_else(|_| {
+        let shipped = fs::read_to_string(example_directory(self.example).join("trace.cfg"));
+        let config = shipped.unwrap_or_else(|_| {
             let invariant = if self.example == "locksvc" {
                 "INVARIANT MutualExclusion\n"
             } else {
@@ -283,11 +283,10 @@ const SABOTAGES: &[Sabotage] = &[
         records.insert(steps[20], records[steps[20]].clone())
     }),
     ("two steps of a process are swapped", |records, steps| {
-        let own = |at: &usize| step(&records[*at]).process.clone();
-        let pair = steps
-            .windows(2)
-            .rev()
-            .find(|pair| own(&pair[0]) == own(&pair[1]) && records[pair[0]] != records[pair[1]]);
+        let process_of = |at: &usize| step(&records[*at]).process.clone();
+        let pair = steps.windows(2).rev().find(|pair| {
+            process_of(&pair[0]) == process_of(&pair[1]) && records[pair[0]] != records[pair[1]]
+        });
         let pair = pair.expect("a process takes two steps in a row").to_vec();
         records.swap(pair[0], pair[1]);
     }),
@@ -340,13 +339,13 @@ const SABOTAGES: &[Sabotage] = &[
                 .iter()
                 .find(|at| step(&records[**at]).process.1 != Value::Int(0))
                 .expect("a client has a step");
-            let own = step(&records[at]).clone();
-            let is_like = |other: &&usize| step(&records[**other]).process.0 == own.process.0;
+            let original = step(&records[at]).clone();
+            let is_like = |other: &&usize| step(&records[**other]).process.0 == original.process.0;
             let other = steps
                 .iter()
                 .filter(is_like)
                 .map(|at| step(&records[*at]).process.clone())
-                .find(|p| *p != own.process);
+                .find(|p| *p != original.process);
             step_mut(&mut records[at]).process =
                 other.expect("another process runs the same archetype");
         },

@@ -59,11 +59,14 @@ fn models() -> Vec<(PathBuf, Vec<PathBuf>)> {
             .filter(|model| !name(model).ends_with("_twin"))
         {
             let is_only = models.len() == 1;
-            let own = |config: &PathBuf| {
+            let is_for_model = |config: &PathBuf| {
                 let has_module = config.with_extension("tla").is_file();
                 (is_only && !has_module) || name(config) == name(model)
             };
-            let configs: Vec<_> = files(&directory, "cfg").into_iter().filter(own).collect();
+            let configs: Vec<_> = files(&directory, "cfg")
+                .into_iter()
+                .filter(is_for_model)
+                .collect();
             if !configs.is_empty() {
                 configured.push((model.clone(), configs));
             }

@@ -48,11 +48,11 @@ fn models() -> Vec<(PathBuf, String)> {
             .flat_map(|n| files(&fixtures(n), "tla")),
     );
     let all = all.map(|p| (p.clone(), fs::read_to_string(p).expect("the model exists")));
-    let own = [("crowded", CROWDED), ("loose", LOOSE)]
+    let inline_models = [("crowded", CROWDED), ("loose", LOOSE)]
         .map(|(name, text)| (PathBuf::from(name), text.to_owned()));
     sample(all.filter(|(_, text)| text.contains("--mpcal")), 4)
         .into_iter()
-        .chain(own)
+        .chain(inline_models)
         .collect()
 }
 

@@ -221,12 +221,12 @@ fn fill(text: &str, module: &str, named: &[(&str, &str)]) -> String {
             .find(|(r, _)| *r == role)
             .map(|(_, name)| *name);
         // The prefix is needed because many roles are PlusCal keywords.
-        let own = if role == "module" {
+        let default_name = if role == "module" {
             module.to_owned()
         } else {
             format!("the_{role}")
         };
-        out.push_str(given.unwrap_or(&own));
+        out.push_str(given.unwrap_or(&default_name));
         out.push_str(rest);
     }
     out

@@ -49,7 +49,7 @@ pub(crate) fn configurations(path: &Path) -> Vec<(String, String)> {
     let Some(directory) = path.parent() else {
         return Vec::new();
     };
-    let own = stem(path);
+    let algorithm_module = stem(path);
     let mut found = Vec::new();
     let mut beside: Vec<_> = fs::read_dir(directory)
         .into_iter()
@@ -74,7 +74,7 @@ pub(crate) fn configurations(path: &Path) -> Vec<(String, String)> {
             .filter(|s| name.starts_with(s.as_str()))
             .max_by_key(|s| s.len());
         let Some(module) = module else { continue };
-        if reaches(directory, module, &own, &mut BTreeSet::new()) {
+        if reaches(directory, module, &algorithm_module, &mut BTreeSet::new()) {
             let file = file
                 .file_name()
                 .map(|n| n.to_string_lossy().into_owned())

@@ -237,14 +237,14 @@ fn models_reach_the_states_of_their_twins() {
         .iter()
         .filter(|fixture| fixture.configuration().is_some())
     {
-        let own = fs::read_to_string(
+        let fixture_config = fs::read_to_string(
             fixture
                 .configuration()
                 .expect("the fixture has a configuration"),
         )
         .expect("the file can be read");
         for name in ["", "_twin", "_directly"].map(|kind| format!("{}{kind}.cfg", fixture.name)) {
-            write(&name, &own);
+            write(&name, &fixture_config);
         }
     }
     let results = tools.sizes(directory.path());

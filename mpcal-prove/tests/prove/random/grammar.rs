@@ -231,24 +231,24 @@ impl Generator {
     }
 
     pub(super) fn expression(&mut self, letter: char, depth: usize) -> String {
-        let own = TYPES.iter().find(|own| own.letter == letter).unwrap();
+        let ty = TYPES.iter().find(|ty| ty.letter == letter).unwrap();
         if depth > 0 && self.rng.u8(..12) == 0 {
             return self.fill(&format!("IF $B THEN ${letter} ELSE ${letter}"), depth - 1);
         }
         if depth > 0 && self.rng.u8(..4) > 0 {
-            let template = self.rng.choice(own.templates).unwrap();
+            let template = self.rng.choice(ty.templates).unwrap();
             return self.fill(template, depth - 1);
         }
 
         let names: Vec<_> = self
             .scope
             .iter()
-            .filter(|(_, own)| *own == letter)
+            .filter(|(_, declared)| *declared == letter)
             .collect();
         if let Some((name, _)) = self.rng.choice(names).filter(|_| self.rng.u8(..4) > 0) {
             return name.clone();
         }
-        let leaf = self.rng.choice(own.leaves).unwrap();
+        let leaf = self.rng.choice(ty.leaves).unwrap();
         self.fill(leaf, 0)
     }
 

@@ -332,13 +332,15 @@ mod program {
     async fn a_node_survives_a_kill_follows_its_peer_and_serves_metrics() -> Result<()> {
         let directory = tempfile::tempdir()?;
         let file = directory.path().join("cluster.toml");
-        let own = free_address();
+        let client_address = free_address();
         let metrics = free_address();
         let write = |server: SocketAddr| {
             let server = format!(
                 "[[node]]\nname = 'server'\naddress = '{server}'\nprocesses = ['server']\n"
             );
-            let client = format!("[[node]]\nname = 'client'\naddress = '{own}'\nprocesses = [1]\n");
+            let client = format!(
+                "[[node]]\nname = 'client'\naddress = '{client_address}'\nprocesses = [1]\n"
+            );
             std::fs::write(
                 &file,
                 format!("{server}{client}metrics = '{metrics}'\n[constants]\nNumClients = 1"),

@@ -157,9 +157,9 @@ async fn a_broadcast_reaches_each_receiver() {
 
 #[tokio::test]
 async fn own_rejects_another_index() {
-    let mut own = Own::new(1_i64, Shared::new(0_i64));
+    let mut resource = Own::new(1_i64, Shared::new(0_i64));
     assert_error(
-        commit(|section| own.read(section, &2)).await,
+        commit(|section| resource.read(section, &2)).await,
         "index 2 was accessed",
     );
 }
