@@ -6,7 +6,6 @@ mod evaluation;
 mod project;
 
 use std::fs;
-use std::io::Write;
 use std::process::Output;
 
 use mpcal_test_support::{mpcal_build, CommandExt};

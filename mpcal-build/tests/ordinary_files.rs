@@ -3,7 +3,6 @@
 #![cfg(feature = "cli")]
 
 use std::fs;
-use std::io::Write;
 
 use mpcal_test_support::{mpcal_build, CommandExt};
 use serde_json::{json, Value};

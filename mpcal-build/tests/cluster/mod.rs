@@ -1,7 +1,7 @@
 //! Tests of `mpcal-build run`, with shell scripts in place of the node program and of cargo.
 
 use std::fs;
-use std::io::{self, BufRead};
+use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Stdio;

@@ -1,7 +1,7 @@
 //! Tests of `mpcal-build explore`: its operations, its reloading, and the requests that it refuses.
 
 use std::fs;
-use std::io::{BufRead, Read, Write};
+use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::process::Stdio;
 

@@ -5,7 +5,6 @@
 //!
 //! `KILLS=200 cargo test -p mpcal-tests members::` kills more often. `SEED` selects the random choices.
 
-use std::io::BufRead;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 

@@ -1,7 +1,6 @@
 //! Tests of operating a node: TOML configuration, supervision, metrics, readiness notification and shutdown.
 
 use std::collections::BTreeMap;
-use std::io::BufRead;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
