@@ -3,8 +3,6 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::{Command, Stdio};
-
-use mpcal_test_support::{free_port, CommandExt};
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,6 +13,7 @@ use mpcal_runtime::resource::{output, MailboxConfig, Mailboxes, Shared};
 use mpcal_runtime::value::EvalError;
 use mpcal_runtime::wal::WalConfig;
 use mpcal_runtime::{Node, NodeConfig, Restarts};
+use mpcal_test_support::{free_port, CommandExt};
 use mpcal_tests::pair::{constants, model, receiver, sender, LIMIT};
 use tokio::time::timeout;
 
