@@ -65,13 +65,15 @@ impl Network {
         ))?;
         execute(&format!("-n {hub} link set dev hub up"))?;
         for host in 1..=count {
-            let own = network.add_namespace()?;
+            let namespace = network.add_namespace()?;
             execute(&format!(
-                "-n {hub} link add name port{host} type veth peer name eth0 netns {own}"
+                "-n {hub} link add name port{host} type veth peer name eth0 netns {namespace}"
             ))?;
             execute(&format!("-n {hub} link set dev port{host} master hub up"))?;
-            execute(&format!("-n {own} address add 192.0.2.{host}/24 dev eth0"))?;
-            execute(&format!("-n {own} link set dev eth0 up"))?;
+            execute(&format!(
+                "-n {namespace} address add 192.0.2.{host}/24 dev eth0"
+            ))?;
+            execute(&format!("-n {namespace} link set dev eth0 up"))?;
         }
         let mut relay = in_namespace(&hub, &std::env::current_exe()?);
         relay.args([
