@@ -4,6 +4,8 @@
 //! [`extended`] encoding, after a byte that MessagePack reserves, so that release 0.1.3 cannot take it for another value.
 //! Like the write-ahead log, decoding refuses a stored field that the type lacks, rather than discard data.
 //!
+//! A command is compared with its decoding before it enters the log, and a state before its snapshot replaces the log.
+//!
 //! An error of type `String` continues a sentence that starts with the value, such as "the command".
 
 mod buffered_fields;

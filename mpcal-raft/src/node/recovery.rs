@@ -99,6 +99,9 @@ impl RunningNode {
             change: Seq::from([cluster.configuration.clone()]),
         };
         applier.replay(Seq::from([founding])).await?;
+
+        // A crash between `save` and `store` leaves the old cluster's log and snapshot, and a file that no record names
+        // and no start loads. A repeated call writes it again. In the other order, the log would name a missing file.
         applier.save().await?;
 
         let machine = Machine {

@@ -204,6 +204,11 @@ impl Relay {
             report.cursor.read = *positions.borrow_and_update();
 
             let committed = self.retry(|| replica.propose(report.clone())).await?;
+
+            // After a restart, the outbox may repeat more committed appends than one report holds, so the group's count
+            // can be beyond this report. The surplus is still waiting: the cursor must not skip it, or it would get new
+            // numbers and be appended twice. `check` has ruled out a count below the cursor. Only counted entries are
+            // dropped, and those that a full backlog has refused are proposed again.
             let accepted =
                 (committed - report.cursor.appended).clamp(0, report.entries.len() as i64);
             report.entries.drain(..accepted as usize);

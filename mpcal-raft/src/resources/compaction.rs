@@ -3,7 +3,8 @@
 //! The model compacts its log at its applied index, but that index has moved on by the time a snapshot's file is on
 //! disk. The model's step is therefore disabled, and [`compact`] makes the same change, with the model's operators, at
 //! the index of the file. It omits the update of `next`, which only saves an offer to a member that is down. The
-//! process `compactor` in `tests/models/refinement.tla` models this step.
+//! process `compactor` in `tests/models/refinement.tla` models this step, but the proofs do not cover it. It is the
+//! only step of the server that is written by hand.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
