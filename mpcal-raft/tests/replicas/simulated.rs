@@ -57,6 +57,7 @@ enum Mistake {
     RandomOutput,
     RandomState,
     UnsavedField,
+    OutputOfHost,
 }
 
 impl StateMachine for Faulty {
@@ -68,6 +69,7 @@ impl StateMachine for Faulty {
             Mistake::RandomOutput => return host::unique().unwrap(),
             Mistake::RandomState => self.stored = host::unique().unwrap(),
             Mistake::UnsavedField => self.unsaved += 1,
+            Mistake::OutputOfHost => return host::is_os().into(),
         }
         0
     }
@@ -89,6 +91,13 @@ fn a_random_state_is_reported() {
 #[should_panic(expected = "a snapshot turns the state")]
 fn a_field_that_snapshots_omit_is_reported() {
     check::<Faulty>(1..20, |_| Mistake::UnsavedField);
+}
+
+/// The replicas agree with each other, and so do the local copies. Only the history shows that the two differ.
+#[test]
+#[should_panic(expected = "the history is not linearizable: OutputOfHost on node")]
+fn an_output_that_no_sequential_run_gives_is_reported() {
+    check::<Faulty>(1..20, |_| Mistake::OutputOfHost);
 }
 
 /// Runs a node that writes ten lines. Node 1 replaces node 3 with node 4 meanwhile. A restart repeats everything.
