@@ -11,7 +11,6 @@ mod memory;
 mod snapshotter;
 mod updates;
 
-use std::io::{self, Write};
 use std::sync::atomic::Ordering;
 use std::sync::Arc;
 
@@ -141,6 +140,7 @@ impl Applier {
         self.with_core(move |core| {
             core.apply(&entries)?;
             core.backend.skip_applied(&mut core.interpreter);
+            core.interpreter.ledger.abandon_demotions();
             Ok(core.interpreter.index)
         })
         .await
@@ -184,7 +184,8 @@ impl Core {
 
     fn load(&mut self, machine: &Machine) -> Result<()> {
         let snapshots = &self.group.snapshots;
-        let (ledger, length) = self.backend.load(&self.group, machine.index)?;
+        let (mut ledger, length) = self.backend.load(&self.group, machine.index)?;
+        ledger.note_absent_founders(&self.group.configuration.load());
 
         self.interpreter = Interpreter::resume(self.backend.header().version, ledger, machine);
         self.interpreter.audit.state_bytes = length;
@@ -240,9 +241,7 @@ impl Core {
     fn report_divergence(&mut self, finding: &str) {
         let message = format!("{finding}: {DIVERGENCE_CAUSES}");
         tracing::error!(group = self.group.name, "{message}");
-        if !tracing::dispatcher::has_been_set() {
-            let _ = writeln!(io::stderr(), "group `{}`: {message}", self.group.name);
-        }
+        self.group.print_unless_logged(&message);
         metrics::gauge!("mpcal_raft_diverged", &self.group.labels()).set(1);
         self.divergence.get_or_insert(message.into());
     }

@@ -2,19 +2,23 @@
 //!
 //! They use two of the model's messages, which every release understands. A `Hello` changes nothing, and is answered
 //! with a `Standing`. A `Propose` is an operator's request, which the model allows at any time.
+//!
+//! The model has no demotion, so that is a removal and the addition of a learner. A [`Notice`] in the log comes first.
+//! Because of it, no peer tells the node of its removal, and any member completes the demotion if its caller is gone.
 
-pub(crate) mod demotion;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Once;
 
-use std::collections::BTreeMap;
-use std::sync::{Arc, Once};
-
-use parking_lot::Mutex;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
-use self::demotion::Demotion;
+use crate::ledger::Notice;
 use crate::model::Message;
 use crate::parts::signal;
+
+/// The operation that asks the leader for the first half of a demotion. The order's `base` is negated, so that a server
+/// which does not know the operation takes it for outdated.
+pub(crate) const DEMOTE: &str = "demote";
 
 const MAX_QUEUED: usize = 256;
 
@@ -23,9 +27,7 @@ pub(crate) type AnswerTimes = BTreeMap<i64, Instant>;
 
 pub(crate) struct Control {
     pub answers: signal::Sender<AnswerTimes>,
-    pub demotion: Mutex<Option<Demotion>>,
-    /// A token, of which each running call that demotes this very replica holds a clone.
-    pub self_demotions: Arc<()>,
+    notices: signal::Sender<BTreeSet<Notice>>,
     /// The warning that a leader still counts on this node's deleted replica.
     pub deletion_warning: Once,
     sender: mpsc::Sender<(i64, Message)>,
@@ -38,12 +40,32 @@ impl Control {
         let (sender, outgoing) = mpsc::channel(MAX_QUEUED);
         Self {
             answers: signal::Sender::default(),
-            demotion: Mutex::default(),
-            self_demotions: Arc::default(),
+            notices: signal::Sender::default(),
             deletion_warning: Once::new(),
             sender,
             outgoing: outgoing.into(),
         }
+    }
+
+    /// Queues `notice` for this replica's next proposal. It may be lost.
+    pub(crate) fn post(&self, notice: Notice) {
+        self.notices
+            .send_if_modified(|notices| notices.insert(notice));
+    }
+
+    /// Waits until a notice is queued.
+    pub(crate) async fn has_notices(&self) {
+        let mut notices = self.notices.subscribe();
+        let _ = notices.wait_for(|notices| !notices.is_empty()).await;
+    }
+
+    pub(crate) fn take_notices(&self) -> BTreeSet<Notice> {
+        let mut taken = BTreeSet::new();
+        self.notices.send_if_modified(|notices| {
+            taken.append(notices);
+            false
+        });
+        taken
     }
 
     /// Queues a message for the node `to`. It may be lost.

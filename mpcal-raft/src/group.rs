@@ -5,6 +5,7 @@ mod snapshotting;
 
 use std::collections::BTreeSet;
 use std::future::Future;
+use std::io::{self, Write};
 use std::sync::Arc;
 
 use mpcal_runtime::host;
@@ -146,6 +147,20 @@ impl Group {
             ("group", self.name.clone()),
             ("node", self.settings.id.to_string()),
         ]
+    }
+
+    /// Logs a warning that the operator has to act on.
+    pub(crate) fn warn(&self, message: &str) {
+        tracing::warn!(group = self.name, "{message}");
+        self.print_unless_logged(message);
+    }
+
+    /// Prints `message` to standard error if no `tracing` subscriber is installed.
+    pub(crate) fn print_unless_logged(&self, message: &str) {
+        if !tracing::dispatcher::has_been_set() {
+            // Standard error may be closed, which must not cause a panic.
+            let _ = writeln!(io::stderr(), "group `{}`: {message}", self.name);
+        }
     }
 
     /// Stops the replica. Only the first reason is kept.

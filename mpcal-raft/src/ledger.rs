@@ -12,7 +12,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::audit::Report;
 use crate::codec::{Encoded, Encoding};
 use crate::model::Configuration;
-use crate::versions::{Record, Versions};
+use crate::versions::{Record, Role, Versions};
 
 /// The number of idempotency keys that a group remembers. All members must agree on it.
 const MAX_KEYS: usize = 100_000;
@@ -33,7 +33,21 @@ pub(crate) struct Proposal {
     /// The nodes whose digests the origin has found to differ from its own, and any new [announcement](crate::versions).
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub disputed: BTreeSet<i64>,
+    /// Release 0.1.3 ignores this field.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub notices: BTreeSet<Notice>,
     pub commands: Vec<KeyedCommand>,
+}
+
+/// A statement about a member, which a node enters in the log.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) enum Notice {
+    /// The member has answered a probe as release 0.1.3 does. If it has been upgraded since, it announces that again.
+    OldRelease { id: i64 },
+    /// If the change after the configuration `base` removes this voter, the group adds it again as a learner.
+    Demote { id: u64, base: i64 },
+    /// The member's next removal is meant to last.
+    CancelDemotion { id: u64 },
 }
 
 /// The result of a node's last proposal. A snapshot includes it, because the origin may never apply the entry itself.
@@ -60,6 +74,12 @@ pub(crate) struct Membership {
     pub index: i64,
     pub members: BTreeMap<u64, Member>,
     pub removed: BTreeSet<u64>,
+    /// The address of each node whose demotion has begun. Release 0.1.3 refuses this field, so an empty map is omitted.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub demotions: BTreeMap<u64, String>,
+    /// The founders that no leader has reached. They follow from the configuration, and are not stored.
+    #[serde(skip)]
+    absent_founders: BTreeSet<i64>,
     /// This field and the next are stored in [`Ledger::records`].
     #[serde(skip)]
     pub versions: Versions,
@@ -69,11 +89,77 @@ pub(crate) struct Membership {
 }
 
 impl Membership {
+    pub(crate) fn role(&self, id: i64) -> Role {
+        let member = self.members.get(&id.cast_unsigned());
+        if self.absent_founders.contains(&id) {
+            Role::AbsentFounder
+        } else if member.is_some_and(|member| member.is_voter) {
+            Role::Voter
+        } else {
+            Role::Learner
+        }
+    }
+
+    /// Returns the id and address of each node that a demotion has removed, and has yet to add again.
+    pub(crate) fn readmissions(&self) -> impl Iterator<Item = (&u64, &String)> + Clone {
+        self.demotions
+            .iter()
+            .filter(|(id, _)| !self.members.contains_key(id))
+    }
+
+    /// Returns the nodes that will read the next entries.
+    fn readers(&self) -> impl Iterator<Item = i64> + Clone + '_ {
+        let returning = self.readmissions().map(|(id, _)| id);
+        self.members
+            .keys()
+            .chain(returning)
+            .map(|id| id.cast_signed())
+    }
+
+    /// Returns `true` if the group relies on the node `id` to run a later release than 0.1.3.
+    pub(crate) fn counts_as_upgraded(&self, id: i64) -> bool {
+        let is_member = self.members.contains_key(&id.cast_unsigned());
+        let is_assumed = self.role(id) == Role::Voter && self.versions.agreed_format() > 0;
+        is_member && (is_assumed || self.versions.announcement(id).is_some())
+    }
+
+    fn record_notice(&mut self, notice: Notice) {
+        match notice {
+            Notice::OldRelease { id } => {
+                self.versions.withdraw(id, self.role(id));
+
+                // An abandoned demotion would keep that member from reading snapshots.
+                self.retain_readmissions();
+            }
+            Notice::Demote { id, base } => {
+                if let Some(member) = self.members.get(&id).filter(|_| base == self.index) {
+                    self.demotions.insert(id, member.address.clone());
+                }
+            }
+            // After the removal, an order that adds the node may be under way, so the demotion has to finish.
+            Notice::CancelDemotion { id } => {
+                if self.members.contains_key(&id) {
+                    self.demotions.remove(&id);
+                }
+            }
+        }
+    }
+
+    /// Forgets the demotions of members, which have either finished or not yet changed anything.
+    fn retain_readmissions(&mut self) {
+        self.demotions
+            .retain(|id, _| !self.members.contains_key(id));
+    }
+
     /// Fails unless every member reads data of `version` in `encoding`. The error continues a sentence about that data.
     pub(crate) fn check_readable(&self, version: u32, encoding: Encoding) -> Result<(), String> {
-        let ids = self.members.keys().map(|id| id.cast_signed());
+        let ids = self.readers();
 
-        let is_older = |id: &i64| self.versions.of(*id).is_some_and(|known| known < version);
+        let is_older = |id: &i64| {
+            self.versions
+                .of(*id, self.role(*id))
+                .is_some_and(|known| known < version)
+        };
         let older: Vec<_> = ids.clone().filter(is_older).collect();
         if !older.is_empty() {
             return Err(format!(
@@ -180,15 +266,21 @@ impl Ledger {
             .is_none_or(|last| last.index <= proposal.base)
     }
 
-    /// Records the disputes and the versions that the node `origin` reports in an admitted proposal.
+    /// Records the disputes, versions and notices that the node `origin` reports in an admitted proposal.
     pub(crate) fn record_disputes(&mut self, origin: i64, proposal: &Proposal) {
         let announcement = proposal.report.announcement();
-        if proposal.disputed.is_empty() && self.membership.versions.knows(origin, announcement) {
+        let has_news = !proposal.disputed.is_empty() || !proposal.notices.is_empty();
+        if !has_news && self.membership.versions.knows(origin, announcement) {
             return;
         }
 
         let membership = Arc::make_mut(&mut self.membership);
-        membership.versions.record(origin, announcement);
+        membership
+            .versions
+            .record(origin, membership.role(origin), announcement);
+        for notice in &proposal.notices {
+            membership.record_notice(*notice);
+        }
 
         let version = announcement.version;
         for other in proposal
@@ -209,16 +301,39 @@ impl Ledger {
         self.settle();
     }
 
+    /// Notes the founders that `configuration` has not bound to a disk. Any other voter was bound as a learner.
+    pub(crate) fn note_absent_founders(&mut self, configuration: &Configuration) {
+        let membership = Arc::make_mut(&mut self.membership);
+        let absent_before = std::mem::take(&mut membership.absent_founders);
+
+        for (id, member) in configuration.members.iter() {
+            if member.disk == 0 && configuration.voters.contains(&id) {
+                membership.absent_founders.insert(id);
+            } else if absent_before.contains(&id) && membership.versions.announcement(id).is_none()
+            {
+                // The format was agreed without this founder, whose release is still unknown.
+                membership.versions.withdraw(id, Role::Voter);
+            }
+        }
+        self.settle();
+    }
+
+    /// Keeps a recovered or restored group from adding a node of the former one.
+    pub(crate) fn abandon_demotions(&mut self) {
+        Arc::make_mut(&mut self.membership).demotions.clear();
+    }
+
     /// Updates the agreed version and the records after a change of the membership.
     fn settle(&mut self) {
-        let Membership {
-            members,
-            versions,
-            disputes,
-            ..
-        } = Arc::make_mut(&mut self.membership);
-        versions.settle(members.keys().map(|id| id.cast_signed()));
-        self.records = disputes.iter().copied().chain(versions.records()).collect();
+        let membership = Arc::make_mut(&mut self.membership);
+        let roles: Vec<_> = membership
+            .readers()
+            .map(|id| (id, membership.role(id)))
+            .collect();
+        membership.versions.settle(&roles);
+
+        let disputes = membership.disputes.iter().copied();
+        self.records = disputes.chain(membership.versions.records()).collect();
     }
 
     /// Returns the voters whose results differ from those of the node `id`, or `None` if the others are a majority.
@@ -261,7 +376,8 @@ impl Ledger {
 
         membership.index = configuration.index;
         membership.removed.extend(former.into_keys());
-        self.settle();
+        membership.retain_readmissions();
+        self.note_absent_founders(configuration);
     }
 }
 
@@ -289,6 +405,7 @@ mod tests {
             base: 0,
             report,
             disputed,
+            notices: BTreeSet::new(),
             commands: Vec::new(),
         };
         ledger.record_disputes(origin, &proposal);

@@ -1,6 +1,8 @@
 //! State machine replication with Raft. Start with [`StateMachine`] and [`Replica`].
 //!
 #![doc = include_str!("../README.md")]
+//!
+#![doc = include_str!("../GUIDE.md")]
 #![warn(unnameable_types, unreachable_pub)]
 
 mod address_book;
@@ -20,6 +22,7 @@ mod node;
 #[doc(hidden)]
 pub mod parts;
 mod pool;
+mod probe;
 mod replicated_log;
 mod requests;
 mod resources;

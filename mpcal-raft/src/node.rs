@@ -1,12 +1,14 @@
 //! A node: the data directory, port and tasks that its replicas share.
 
 mod backup;
+mod eligibility;
 mod leadership;
 mod lifecycle;
 mod membership;
 mod on_disk;
 mod recovery;
 mod replica;
+mod restored;
 mod roll_call;
 mod server;
 mod status;
@@ -34,7 +36,10 @@ use crate::pool::BlockingPool;
 use crate::state_lock::StateLock;
 use crate::state_machine::StateMachine;
 use crate::transport::Transport;
-use crate::{storage, transfer};
+use crate::{probe, storage, transfer};
+
+/// The name of the group of [`Replica::start`].
+const DEFAULT_GROUP: &str = "default";
 
 /// The time that queued messages get to leave a node that shuts down.
 const DRAIN_TIME: Duration = Duration::from_millis(100);
@@ -83,6 +88,7 @@ impl Node {
             tasks.spawn(host::task(transport.clone().prune()));
             tasks.spawn(host::task(transport.clone().keep_alive()));
             tasks.spawn(host::task(transfer::serve(transport.clone())));
+            tasks.spawn(host::task(probe::watch_releases(transport.clone())));
         }
 
         let running = RunningNode {
@@ -97,6 +103,23 @@ impl Node {
             settings,
             running: Arc::new(Mutex::new(Some(running))),
         })
+    }
+
+    /// Starts a node and, with `start_replica`, its group `default`. A failure releases the directory and the port.
+    async fn start_with_default<S, F: Future<Output = Result<Replica<S>>>>(
+        config: Config,
+        start_replica: impl FnOnce(Self) -> F,
+    ) -> Result<Replica<S>> {
+        let node = Self::start(config).await?;
+        let replica = match node.check_restored_as(DEFAULT_GROUP).await {
+            Ok(()) => start_replica(node.clone()).await,
+            Err(refusal) => Err(refusal),
+        };
+
+        if replica.is_err() {
+            let _ = node.shutdown().await;
+        }
+        replica
     }
 
     /// Starts this node's replica of the group `name`. Call it on every member, after each start of the node or
@@ -137,6 +160,7 @@ impl Node {
         let running = running.as_mut().ok_or(Error::ShutDown)?;
         let group = running.open_group(name).await?;
         let applier = Applier::open(&group, backend).await?;
+        running.note_start(&group).await?;
 
         let server = running.start_server(&group, founders)?;
         running.spawn(&group, applier.run(server.updates));

@@ -118,6 +118,7 @@ impl Requests {
                     true
                 }
                 () = self.has_commands() => false,
+                () = self.group.control.has_notices() => true,
                 result = self.announcement_is_due() => result.map(|()| true)?,
             };
             self.group.leader_changed(NOBODY).await;
@@ -188,6 +189,7 @@ impl Requests {
             base: progress.applied,
             report: progress.report,
             disputed,
+            notices: self.group.control.take_notices(),
             commands: Vec::new(),
         }
     }
@@ -210,6 +212,7 @@ impl Requests {
                 reads: false,
                 payloads: Seq::from([Payload::new(encoded.into_vec().into())]),
             };
+            // Only reads are matched by number. The ledger deduplicates a write, and its receipt answers it.
             let leader = self.submit(0, command);
 
             let base = batch.proposal.base;
@@ -310,6 +313,8 @@ impl Requests {
         let leader = self.group.leader.load();
         if leader != NOBODY {
             let client = self.group.settings.id;
+
+            // A full queue is like a lost message: both callers repeat a request that has had no effect.
             let _ = self.server.try_send(Request {
                 client,
                 number,

@@ -4,12 +4,14 @@ pub(crate) mod compaction;
 pub(crate) mod inbox;
 
 use std::marker::PhantomData;
+use std::sync::Arc;
 
 use mpcal_runtime::resource::{Dummy, Input, Output};
-use mpcal_runtime::value::{Data, Seq, Set, Str};
+use mpcal_runtime::value::{Data, Function, Seq, Set, Str};
 use mpcal_runtime::{Abort, Durability, MappingMacro, Section, StepResult};
 
 use self::inbox::Inbox;
+use crate::group::Group;
 use crate::model::{self, Beginning, Envelope, Order, PromisedWrite, Replies, Request, Submission};
 use crate::parts::forbidden;
 use crate::parts::heartbeat::Heartbeats;
@@ -25,7 +27,7 @@ crate::impl_raft_envelope!(model);
 impl model::Beat for Heartbeats {}
 impl model::Inbox for Inbox {}
 impl model::Origin for Dummy<(), Beginning> {}
-impl model::Post for Outbox<Envelope> {}
+impl model::Post for ScreenedOutbox {}
 impl model::Promise for NoLease<bool, i64> {}
 impl model::Promised for NoLease<Set<i64>, PromisedWrite> {}
 impl model::Reported for Output<Str> {}
@@ -41,6 +43,46 @@ fn entry_bytes(request: &Request) -> i64 {
     payloads
         .map(|payload| (payload.len() + ENTRY_OVERHEAD) as i64)
         .sum()
+}
+
+/// The server's outbox, which drops the messages that the group [withholds](Group::withholds).
+pub(crate) struct ScreenedOutbox {
+    pub group: Arc<Group>,
+    pub outbox: Outbox<Envelope>,
+}
+
+impl MappingMacro for ScreenedOutbox {
+    type Index = ();
+    type Read = Function<i64, Envelope>;
+    type Write = Function<i64, Envelope>;
+
+    fn read(&mut self, section: &mut Section, (): &()) -> StepResult<Self::Read> {
+        self.outbox.read(section, &())
+    }
+
+    fn write(
+        &mut self,
+        section: &mut Section,
+        (): &(),
+        mut envelopes: Self::Write,
+    ) -> StepResult<()> {
+        let group = &self.group;
+        if envelopes
+            .iter()
+            .any(|(to, envelope)| group.withholds(to, envelope))
+        {
+            envelopes = envelopes
+                .iter()
+                .filter(|(to, envelope)| !group.withholds(*to, envelope))
+                .map(|(to, envelope)| (to, envelope.clone()))
+                .collect();
+        }
+        self.outbox.write(section, &(), envelopes)
+    }
+
+    fn class(&self) -> Durability {
+        self.outbox.class()
+    }
 }
 
 /// The replica's own requests. Each is a batch already, so a read takes one.

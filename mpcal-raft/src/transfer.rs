@@ -17,6 +17,7 @@ use crate::error::{Error, Result};
 use crate::group::Group;
 use crate::ledger::Membership;
 use crate::model::{Envelope, Message};
+use crate::probe;
 use crate::snapshots::{Kind, CHUNK_BYTES};
 use crate::transport::{Route, Transport};
 
@@ -27,9 +28,6 @@ const EXPORT_WAIT: Duration = Duration::from_millis(500);
 /// The answer after that time, upon which the follower asks again.
 const NOT_READY: &str = "the checkpoint is being written";
 
-/// An index that no snapshot has. Release 0.1.3 answers a request for it with an error, and later ones with no bytes.
-pub(crate) const PROBE_INDEX: i64 = -1;
-
 /// Answers the peers' requests for chunks. Never returns.
 pub(crate) async fn serve(transport: Arc<Transport>) {
     let mut answers = JoinSet::new();
@@ -37,8 +35,8 @@ pub(crate) async fn serve(transport: Arc<Transport>) {
         let ((name, index, offset), responder) = transport.chunks.accept().await;
         while answers.try_join_next().is_some() {}
 
-        if index == PROBE_INDEX {
-            responder.respond(Ok(Encoded::new()));
+        if index == probe::INDEX {
+            responder.respond(Ok(probe::answer(&transport, &name)));
         } else if let Some(route) = transport.route(&name) {
             answers.spawn(host::task(async move {
                 let chunk = read_chunk(&route.group, index, offset).await;

@@ -1,6 +1,6 @@
 //! The three links that all groups of a node share: for Raft's messages, for keepalives, and for the chunks of snapshots.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -46,7 +46,7 @@ pub(crate) struct Route {
 }
 
 pub(crate) struct Transport {
-    id: i64,
+    pub id: i64,
     pub address: Str,
     pub mailboxes: Mailboxes<i64, Packet>,
     pub chunks: Rpc<i64, ChunkRequest, Result<Encoded, String>>,
@@ -55,6 +55,8 @@ pub(crate) struct Transport {
     peers: Peers<i64>,
     pub book: Mutex<AddressBook>,
     pub routes: Mutex<BTreeMap<String, Arc<Route>>>,
+    /// The groups that this run of the node has deleted, and has not started again.
+    pub deleted_groups: Mutex<BTreeSet<String>>,
 }
 
 impl Transport {
@@ -114,6 +116,7 @@ impl Transport {
             peers: book.peers.clone(),
             book: Mutex::new(book),
             routes: Mutex::default(),
+            deleted_groups: Mutex::default(),
         })))
     }
 

@@ -4,10 +4,15 @@
 //! of release 0.1.3 announces nothing, nor does one that has not started. Such a member is taken to support the version
 //! and the format that the group already uses. A new group starts with the format of 0.1.3.
 //!
+//! A learner can hold an upgrade back, but only a voter can take one back: an outdated node that joins must not block the
+//! commands that the group already relies on. It stops at the first one that it cannot read, and is not promoted.
+//!
 //! Release 0.1.3 refuses a snapshot with further fields, and would omit them from its own. It does keep disputes, so an
 //! announcement is stored as a dispute with a negative id, which no node has.
 
 use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
 
 /// The level of the encodings that this release reads. That of 0.1.3 is 0.
 pub(crate) const FORMAT: u8 = 1;
@@ -16,7 +21,7 @@ pub(crate) const FORMAT: u8 = 1;
 pub(crate) type Record = (u32, i64, i64);
 
 /// The data that a member can read.
-#[derive(Clone, Copy, PartialEq)]
+#[derive(Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Announcement {
     pub version: u32,
     pub format: u8,
@@ -27,6 +32,15 @@ impl Announcement {
     pub(crate) fn id(self, base: i64) -> i64 {
         -(base << 8 | i64::from(self.format))
     }
+}
+
+/// The part that a member has in the agreement.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Role {
+    Voter,
+    Learner,
+    /// A founder that no leader has reached. It may never start, so it does not hold the format back.
+    AbsentFounder,
 }
 
 #[derive(Clone, Default)]
@@ -42,15 +56,21 @@ impl Versions {
         self.agreed
     }
 
+    pub(crate) fn agreed_format(&self) -> u8 {
+        self.agreed_format
+    }
+
     pub(crate) fn announcement(&self, id: i64) -> Option<Announcement> {
         self.announcements.get(&id).copied()
     }
 
-    /// Returns the version of the member `id`, or `None` before the first proposal.
-    pub(crate) fn of(&self, id: i64) -> Option<u32> {
-        self.announcement(id)
-            .map(|announcement| announcement.version)
-            .or(self.agreed)
+    /// Returns the version that the group assumes of the member `id`, or `None` before the first proposal.
+    pub(crate) fn of(&self, id: i64, role: Role) -> Option<u32> {
+        let announced = self.announcement(id).map(|known| known.version);
+        match role {
+            Role::Voter | Role::AbsentFounder => announced.or(self.agreed),
+            Role::Learner => announced.max(self.agreed),
+        }
     }
 
     pub(crate) fn format_of(&self, id: i64) -> u8 {
@@ -70,15 +90,22 @@ impl Versions {
         }
     }
 
-    pub(crate) fn record(&mut self, id: i64, announcement: Announcement) {
+    pub(crate) fn record(&mut self, id: i64, role: Role, announcement: Announcement) {
         if announcement.format == 0 {
             // Release 0.1.3 proposes without asking, so its version is in use.
-            self.announcements.remove(&id);
-            self.agreed_format = 0;
+            self.withdraw(id, role);
             self.assume(announcement.version);
         } else {
             self.announcements.insert(id, announcement);
             self.agreed.get_or_insert(announcement.version);
+        }
+    }
+
+    /// Treats the member `id` as one of release 0.1.3 until its next announcement.
+    pub(crate) fn withdraw(&mut self, id: i64, role: Role) {
+        self.announcements.remove(&id);
+        if role != Role::Learner {
+            self.agreed_format = 0;
         }
     }
 
@@ -88,10 +115,15 @@ impl Versions {
     }
 
     /// Recomputes the agreed version and format among `members`.
-    pub(crate) fn settle(&mut self, members: impl Iterator<Item = i64> + Clone) {
-        let formats = members.clone().map(|id| self.format_of(id));
+    pub(crate) fn settle(&mut self, members: &[(i64, Role)]) {
+        let reached = members
+            .iter()
+            .filter(|(_, role)| *role != Role::AbsentFounder);
+        let formats = reached.map(|(id, _)| self.format_of(*id));
         self.agreed_format = formats.min().unwrap_or(0);
-        self.agreed = members.filter_map(|id| self.of(id)).min().or(self.agreed);
+
+        let versions = members.iter().filter_map(|(id, role)| self.of(*id, *role));
+        self.agreed = versions.min().or(self.agreed);
     }
 
     pub(crate) fn records(&self) -> impl Iterator<Item = Record> + '_ {

@@ -2,7 +2,7 @@
 //!
 //! A backup is one file: a [`Manifest`], followed by the export of a snapshot. Each part has a checksum.
 
-use std::io::{self, Read, Write};
+use std::io::{self, BufReader, Read, Seek, Write};
 use std::path::Path;
 
 use mpcal_runtime::host::{self, Access};
@@ -16,7 +16,7 @@ use crate::disk_state_machine::DiskStateMachine;
 use crate::error::{Error, Result};
 use crate::group::Group;
 use crate::model::Machine;
-use crate::snapshots::{open_verified_from, SnapshotFiles, CHUNK_BYTES, SYNC_BYTES};
+use crate::snapshots::{open_verified_from, Header, Kind, SnapshotFiles, CHUNK_BYTES, SYNC_BYTES};
 use crate::state_machine::StateMachine;
 use crate::storage::random_id;
 
@@ -140,6 +140,7 @@ impl RunningNode {
         let mut file = host::disk().open(path, Access::Read).map_err(failure)?;
         let manifest = Manifest::read(&mut file).map_err(failure)?;
         let index = manifest.index;
+        check_kind(&mut file, backend.header().kind).map_err(failure)?;
 
         // After a crash, the tombstone discards the files, and keeps an empty group from posing as the restored one.
         group
@@ -157,7 +158,8 @@ impl RunningNode {
         let applier = Applier::open(&group, backend).await?;
         let last_index = applier.replay(Seq::new()).await?;
         self.found_alone(&group, &applier, last_index, manifest.term, manifest.disks)
-            .await
+            .await?;
+        self.set_restored(name, true).await
     }
 }
 
@@ -236,6 +238,31 @@ fn publish(temporary: &Path, path: &Path) -> io::Result<()> {
         .filter(|parent| !parent.as_os_str().is_empty());
     host::disk().rename(temporary, path)?;
     host::disk().sync_directory(parent.unwrap_or(Path::new(".")))
+}
+
+/// Fails if the rest of `backup` belongs to the other trait than `kind`. Otherwise keeps the file's position.
+fn check_kind(backup: &mut (impl Read + Seek), kind: Kind) -> io::Result<()> {
+    let (other_kind, mistake) = match kind {
+        Kind::Memory => (
+            Kind::Disk,
+            "it holds a `DiskStateMachine`, so call `Node::restore_on_disk`",
+        ),
+        Kind::Disk => (
+            Kind::Memory,
+            "it holds a `StateMachine`, so call `Node::restore`",
+        ),
+    };
+    let other = Header {
+        kind: other_kind,
+        version: u32::MAX,
+    };
+
+    // Any other fault of the header may be damage, which only the checksum can tell.
+    let start = backup.stream_position()?;
+    if other.check(&mut BufReader::new(&mut *backup)).is_ok() {
+        return Err(io::Error::other(mistake));
+    }
+    backup.seek(io::SeekFrom::Start(start)).map(drop)
 }
 
 /// Stores the rest of `backup` as the snapshot at `index`, and verifies it.

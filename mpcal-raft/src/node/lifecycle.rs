@@ -1,4 +1,7 @@
 //! Stopping and deleting one group of a running node.
+//!
+//! A node that returns to a group is a new voter: a deletion erases its disk identity together with its vote and log. A
+//! tombstone keeps the node from founding a second group.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -68,6 +71,11 @@ impl Node {
             storage.erase(&running.wal, &constants, may_found).await?;
         } else if owner == NOBODY && storage::has_files(&self.settings, name) {
             storage.erase(&running.wal, &constants, false).await?;
+        }
+
+        running.set_restored(name, false).await?;
+        if let Some(transport) = &running.transport {
+            transport.deleted_groups.lock().insert(name.to_owned());
         }
 
         // Opening an erased group removes its files, which also completes a deletion after a crash.

@@ -11,10 +11,11 @@ use mpcal_runtime::value::Str;
 use super::roll_call::RollCall;
 use super::Replica;
 use crate::config::{parse_address, server_id};
-use crate::control::demotion::DEMOTE;
+use crate::control::DEMOTE;
 use crate::error::{Error, Result};
-use crate::ledger::{Member, Membership};
+use crate::ledger::{Member, Membership, Notice};
 use crate::model::{Order, ADD_LEARNER, MOVE_LEADER, PROMOTE, REMOVE};
+use crate::versions::Role;
 
 impl<S> Replica<S> {
     /// Adds the node `id` as a [learner](Self::add_learner), and [promotes](Self::promote) it once it has caught up.
@@ -37,7 +38,7 @@ impl<S> Replica<S> {
     ///
     /// # Errors
     /// Fails if the id or the address is invalid or in use, or if the call times out. A removed id is refused if its
-    /// replica had diverged, or while a member runs release 0.1.3.
+    /// replica had diverged, or while a member runs release 0.1.3. So is a member that has deleted its replica.
     pub async fn add_learner(&self, id: u64, address: impl ToString) -> Result<()> {
         let address = parse_address(&address.to_string())?.to_string();
         if self.group.settings.addresses.is_empty() {
@@ -71,7 +72,8 @@ impl<S> Replica<S> {
     /// Makes the learner `id` a voter once it has caught up. Does nothing if it is a voter.
     ///
     /// # Errors
-    /// Fails if the node is not a member, and times out if it does not catch up.
+    /// Fails if the node is not a member, or runs an older version than the group has agreed on. Times out if it does
+    /// not answer or catch up.
     pub async fn promote(&self, id: u64) -> Result<()> {
         self.reconfigure(PROMOTE, id, "", |now| Ok(member(now, id)?.is_voter))
             .await
@@ -80,32 +82,22 @@ impl<S> Replica<S> {
     /// Makes the voter `id` a learner, which keeps its data and its replica. It may be the leader or this node, and
     /// must be running. Does nothing if it is a learner.
     ///
-    /// The node is removed and added again, so do not call [`remove`](Self::remove) for it meanwhile. If the call fails
-    /// or is dropped in between, the node stays removed: call [`add_learner`](Self::add_learner). Start its replica
-    /// again if that has stopped with [`Error::Removed`].
+    /// The node is removed and added again, so a [`status`](Self::status) may briefly lack it. If the call fails or is
+    /// dropped in between, the group completes the demotion.
     ///
     /// # Errors
     /// Fails like [`remove`](Self::remove), if the node is down, or if a member runs release 0.1.3.
     pub async fn demote(&self, id: u64) -> Result<()> {
-        let is_this_node = id == self.group.settings.id.cast_unsigned();
-        let _token = is_this_node.then(|| self.group.control.self_demotions.clone());
-
-        let mut was_voter = false;
         let is_done = |now: &Membership| {
             if is_removed(now, id) {
-                return was_voter.then_some(false).ok_or_else(|| {
-                    Error::Invalid(format!(
-                        "node {id} is not a member any more: call `add_learner`"
-                    ))
-                });
+                return Err(Error::Invalid(format!(
+                    "node {id} is not a member any more: call `add_learner`"
+                )));
             }
             if member(now, id)?.is_voter {
-                was_voter = true;
                 return check_other_voters(now, id).map(|()| false);
             }
-
-            // Until the leader has reached the learner, that would take another removal for a part of its demotion.
-            Ok(!was_voter || self.group.disk_of(id.cast_signed()) != Some(0))
+            Ok(true)
         };
         self.reconfigure(DEMOTE.into(), id, "", is_done).await
     }
@@ -154,12 +146,12 @@ impl<S> Replica<S> {
         operation: Str,
         id: u64,
         address: &str,
-        mut is_done: impl FnMut(&Membership) -> Result<bool>,
+        is_done: impl Fn(&Membership) -> Result<bool>,
     ) -> Result<()> {
         let group = &self.group;
         let timeout = group.settings.election_timeout;
         let is_transfer = operation == MOVE_LEADER;
-        let mut order = Order {
+        let order = Order {
             operation,
             server: server_id(id)?,
             details: address.into(),
@@ -168,7 +160,7 @@ impl<S> Replica<S> {
         let roll_call = RollCall::new(group);
         let mut is_submitted = false;
 
-        // A demotion that waited in an outbox would remove its node later, with no caller left to add it again.
+        // A demotion makes the group forget its node's disk, so the loss of an absent node's data would go unnoticed.
         let is_demotion = order.operation.as_str() == DEMOTE;
         let is_target_silent = || is_demotion && !roll_call.is_present(id);
 
@@ -177,7 +169,17 @@ impl<S> Replica<S> {
                 self.requests.read_barrier().await?;
                 let leader = group.leader.load();
                 let membership = group.progress.borrow().membership.clone();
+                let base = membership.index;
+
+                // In the middle of its demotion, the node is neither a member nor removed for good.
+                if membership.readmissions().any(|(demoted, _)| *demoted == id) {
+                    group.progressed(|now| now.membership.index != base).await;
+                    continue;
+                }
                 if is_done(&membership)? {
+                    if order.operation == ADD_LEARNER && !is_submitted {
+                        self.probe_member(order.server).await?;
+                    }
                     return Ok(());
                 }
 
@@ -186,12 +188,11 @@ impl<S> Replica<S> {
                     host::sleep(timeout / 5).await;
                     continue;
                 }
-                // A demotion adds its node again at this address.
-                if let Some(member) = membership.members.get(&id) {
-                    order.details = member.address.as_str().into();
+                if order.operation == PROMOTE && !self.is_promotable(order.server).await? {
+                    host::sleep(timeout / 5).await;
+                    continue;
                 }
 
-                let base = membership.index;
                 let mut attempt = Order {
                     base,
                     ..order.clone()
@@ -256,17 +257,31 @@ impl<S> Replica<S> {
         result
     }
 
-    /// Passes `order` to this replica's server, or the first half of a demotion to its voter. Either may be lost.
+    /// Passes `order` on, or else the notice that has to precede it. Either may be lost.
     fn submit(&self, mut order: Order, membership: &Membership) {
+        let group = &self.group;
+        let id = order.server.cast_unsigned();
+        let base = order.base;
+        let is_demoting = membership.demotions.contains_key(&id);
+
+        if order.operation == REMOVE && is_demoting {
+            return group.control.post(Notice::CancelDemotion { id });
+        }
         if order.operation.as_str() == DEMOTE {
-            match membership.members.get(&order.server.cast_unsigned()) {
-                Some(member) if member.is_voter => {
-                    order.base = -order.base;
-                    return self.group.send_order(order.server, order);
-                }
-                Some(_) => return,
-                None => order.operation = ADD_LEARNER,
+            if !is_demoting {
+                return group.control.post(Notice::Demote { id, base });
             }
+
+            let leader = group.leader.load();
+            if leader != group.settings.id {
+                order.base = -base;
+                return group.send_order(leader, order);
+            }
+            // This node has become the leader since the caller looked, and has to hand over first.
+            if leader == order.server {
+                return;
+            }
+            order.operation = REMOVE;
         }
         let _ = self.orders.try_send(order);
     }
@@ -278,8 +293,9 @@ fn check_releases(membership: &Membership, order: &Order) -> Result<()> {
     let is_return = order.operation.as_str() == DEMOTE
         || order.operation == ADD_LEARNER && is_removed(membership, id);
     let is_old = |other: &&u64| {
-        let announcement = membership.versions.announcement(other.cast_signed());
-        announcement.is_none_or(|known| known.format == 0)
+        let other = other.cast_signed();
+        membership.versions.announcement(other).is_none()
+            && membership.role(other) != Role::AbsentFounder
     };
 
     let old: Vec<_> = membership.members.keys().filter(is_old).collect();

@@ -1,6 +1,6 @@
 //! The calls that open a [`DiskStateMachine`], which take its context.
 
-use super::{Node, Replica};
+use super::{Node, Replica, DEFAULT_GROUP};
 use crate::applier::DiskBackend;
 use crate::config::Config;
 use crate::disk_state_machine::{DiskStateMachine, OnDisk};
@@ -10,14 +10,11 @@ impl<D: DiskStateMachine> Replica<OnDisk<D>> {
     /// Starts a node with one group like [`start`](Replica::start), and opens its store with `context`.
     ///
     /// # Errors
-    /// Fails like [`Node::start`] and [`Node::replica_on_disk`].
+    /// Fails like `start` and [`Node::replica_on_disk`].
     pub async fn start_on_disk(config: Config, context: D::Context) -> Result<Self> {
-        let node = Node::start(config).await?;
-        let replica = node.replica_on_disk("default", context).await;
-        if replica.is_err() {
-            let _ = node.shutdown().await;
-        }
-        replica
+        let start_replica =
+            |node: Node| async move { node.replica_on_disk(DEFAULT_GROUP, context).await };
+        Node::start_with_default(config, start_replica).await
     }
 }
 

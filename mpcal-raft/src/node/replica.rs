@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use mpcal_runtime::resource::InputSender;
 
-use super::Node;
+use super::{Node, DEFAULT_GROUP};
 use crate::codec;
 use crate::config::Config;
 use crate::error::{Error, Result};
@@ -33,14 +33,11 @@ impl<S: StateMachine> Replica<S> {
     /// Starts a node with one group, named `default`. It does not wait for peers or for a leader.
     ///
     /// # Errors
-    /// Fails like [`Node::start`] and [`Node::replica`].
+    /// Fails like [`Node::start`] and [`Node::replica`], or if the group is new and a backup has just been
+    /// [restored](Node::restore) under another name.
     pub async fn start(config: Config) -> Result<Self> {
-        let node = Node::start(config).await?;
-        let replica = node.replica("default").await;
-        if replica.is_err() {
-            let _ = node.shutdown().await;
-        }
-        replica
+        let start_replica = |node: Node| async move { node.replica(DEFAULT_GROUP).await };
+        Node::start_with_default(config, start_replica).await
     }
 }
 

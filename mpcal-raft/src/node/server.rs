@@ -13,9 +13,10 @@ use super::{leadership, RunningNode, StartedGroup};
 use crate::config::server_id;
 use crate::error::{Error, Result};
 use crate::group::{Group, Progress};
+use crate::ledger::Membership;
 use crate::model::{
-    Beginning, Configuration, Envelope, Machine, Order, Server, ServerParameters, DESCRIBE,
-    DISMISSED, NOBODY, OLD_COPY, OTHER_DISK,
+    Beginning, Configuration, Envelope, Machine, Order, Server, ServerParameters, ADD_LEARNER,
+    DESCRIBE, DISMISSED, NOBODY, OLD_COPY, OTHER_DISK,
 };
 use crate::parts::compaction::GatedSnapshot;
 use crate::parts::heartbeat;
@@ -24,7 +25,7 @@ use crate::parts::timer::{ElectionTimer, HEARTBEATS_PER_TIMEOUT};
 use crate::requests::Requests;
 use crate::resources::compaction::{FileGate, Marker};
 use crate::resources::inbox::{self, InboxSender};
-use crate::resources::{Answers, NoLease, Submissions};
+use crate::resources::{Answers, NoLease, ScreenedOutbox, Submissions};
 use crate::transport::Route;
 use crate::{storage, transfer};
 
@@ -82,14 +83,17 @@ impl RunningNode {
         let (fate, fates) = output(1);
         let gate = FileGate(update.clone());
         let storage = group.storage.clone();
+        let link = self
+            .transport
+            .as_ref()
+            .map(|transport| transport.link(group));
 
         let parameters = ServerParameters {
             inbox: messages,
-            send: Outbox(
-                self.transport
-                    .as_ref()
-                    .map(|transport| transport.link(group)),
-            ),
+            send: ScreenedOutbox {
+                group: group.clone(),
+                outbox: Outbox(link),
+            },
             requests: Submissions(submissions),
             answer: Answers(answer),
             election: timer.clone(),
@@ -176,10 +180,11 @@ impl RunningNode {
             .routes
             .lock()
             .insert(group.name.clone(), route.clone());
+        transport.deleted_groups.lock().remove(&group.name);
 
         self.spawn(
             group,
-            announce_address(group.clone(), transport.address.clone(), orders),
+            repair_membership(group.clone(), transport.address.clone(), orders),
         );
         let outbox = Outbox(Some(transport.link(group)));
         self.spawn(group, send_control_messages(group.clone(), outbox));
@@ -277,26 +282,42 @@ async fn report_leaders(group: Arc<Group>) -> Result<()> {
     }
 }
 
-/// Enters this node's `address` in the membership whenever that has another. Never returns.
-async fn announce_address(
+/// Completes demotions, and enters this node's `address` in the membership whenever that has another. Never returns.
+async fn repair_membership(
     group: Arc<Group>,
     address: Str,
     orders: InputSender<Order>,
 ) -> Result<()> {
-    let server = group.settings.id;
-    let is_outdated = |now: &Progress| {
-        let own = now.membership.members.get(&server.cast_unsigned());
-        own.is_some_and(|own| own.address != address.as_str())
-    };
-
+    let next_order = |now: &Progress| next_repair(&now.membership, group.settings.id, &address);
     loop {
-        let base = group.reconfigured(is_outdated).await.membership.index;
-        let _ = orders.try_send(Order {
-            operation: DESCRIBE,
-            server,
-            details: address.clone(),
+        let progress = group.reconfigured(|now| next_order(now).is_some()).await;
+        if let Some(order) = next_order(&progress) {
+            let _ = orders.try_send(order);
+        }
+
+        let changed = group.progressed(|now| now.membership.index != progress.membership.index);
+        let _ = host::timeout(group.settings.election_timeout, changed).await;
+    }
+}
+
+/// Returns the change that the node `id` at `address` requests by itself, if any is due.
+fn next_repair(membership: &Membership, id: i64, address: &Str) -> Option<Order> {
+    // The base keeps a replica that lags or replays its log from undoing a later change.
+    let base = membership.index;
+    if let Some((demoted, address)) = membership.readmissions().next() {
+        return Some(Order {
+            operation: ADD_LEARNER,
+            server: demoted.cast_signed(),
+            details: address.as_str().into(),
             base,
         });
-        host::sleep(group.settings.election_timeout).await;
     }
+
+    let member = membership.members.get(&id.cast_unsigned())?;
+    (member.address != address.as_str()).then(|| Order {
+        operation: DESCRIBE,
+        server: id,
+        details: address.clone(),
+        base,
+    })
 }

@@ -11,7 +11,7 @@ use tokio::time::Instant;
 
 use super::backlog::Backlog;
 use super::relay::WARNING_INTERVAL;
-use crate::transfer::PROBE_INDEX;
+use crate::probe::{self, Profile};
 use crate::Replica;
 
 /// The time limits of the attempts to probe one peer, in seconds.
@@ -53,7 +53,7 @@ impl<'r> PeerReleases<'r> {
                 continue;
             }
 
-            if let Some(release) = probe(replica, node).await {
+            if let Some(release) = release_of(replica, node).await {
                 self.answers.insert(node, release);
             }
             if self.answers.get(&node) == Some(&Release::WithoutFragments) {
@@ -75,14 +75,15 @@ impl<'r> PeerReleases<'r> {
 }
 
 /// Returns the release of `node`, or `None` if it does not answer.
-async fn probe(replica: &Replica<Backlog>, node: i64) -> Option<Release> {
+async fn release_of(replica: &Replica<Backlog>, node: i64) -> Option<Release> {
     let transport = replica.node.transport().await?;
     for limit in ATTEMPT_SECONDS.map(Duration::from_secs) {
-        let request = (replica.group.name.clone(), PROBE_INDEX, 0);
-        match transport.chunks.call(&node, request, limit).await {
-            Ok(Ok(_)) => return Some(Release::WithFragments),
-            Ok(Err(_)) => return Some(Release::WithoutFragments),
-            Err(_) => {}
+        match probe::ask(&transport, &replica.group.name, node, limit).await {
+            Some(Profile::OldRelease) => return Some(Release::WithoutFragments),
+            Some(Profile::Running { .. } | Profile::NotRunning | Profile::Deleted) => {
+                return Some(Release::WithFragments)
+            }
+            None => {}
         }
     }
     None

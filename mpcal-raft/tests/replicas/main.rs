@@ -12,6 +12,7 @@ mod members;
 mod operation;
 #[cfg(target_os = "linux")]
 mod processes;
+mod releases;
 mod replicated_log;
 #[cfg(target_os = "linux")]
 mod shards;

@@ -11,14 +11,14 @@ use mpcal_sim::simulation::{self, Faults};
 use crate::cluster::{append, assert_fails, length, stop, Journal};
 use crate::machine::simulate;
 
-const ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
+pub const ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
 const GROUP: &str = "default";
 
-fn address(id: u64) -> String {
+pub fn address(id: u64) -> String {
     format!("10.0.0.1:700{id}")
 }
 
-fn config(id: u64) -> Config {
+pub fn config(id: u64) -> Config {
     Config::member(id, id.to_string(), (1..=3).map(|id| (id, address(id))))
         .election_timeout(ELECTION_TIMEOUT)
         .request_timeout(6 * ELECTION_TIMEOUT)
@@ -97,6 +97,121 @@ fn a_demoted_voter_keeps_serving_and_can_be_promoted_or_removed() {
         two.demote(1).await?;
         two.remove(1).await?;
         assert_eq!(one.stopped().await, Error::Removed);
+        Ok::<_, Error>(())
+    });
+}
+
+/// Drops a demotion of node 3 at the moment when `observer` sees that node removed.
+async fn interrupt_demotion(caller: &Replica<Journal>, observer: &Replica<Journal>) -> Result<()> {
+    let is_removed = |_: &Journal| (!observer.status().members.contains_key(&3)).then_some(());
+    tokio::select! {
+        biased;
+        removed = observer.wait_for(is_removed) => removed,
+        result = caller.demote(3) => panic!("the demotion was not interrupted: {result:?}"),
+    }
+}
+
+#[test]
+fn the_group_completes_a_demotion_whose_call_was_dropped() {
+    simulate(|| async {
+        let [one, two, three] = found().await?;
+        for caller in [&one, &two, &three] {
+            interrupt_demotion(caller, &one).await?;
+            assert_eq!(voters(&three).await, [1, 2]);
+            one.promote(3).await?;
+        }
+
+        // All nodes crash in the middle, and the demoted one is back long before a majority.
+        interrupt_demotion(&two, &one).await?;
+        drop([one, two, three]);
+        host::sleep(ELECTION_TIMEOUT).await;
+        let three = start(3).await?;
+        let _one = start(1).await?;
+        host::sleep(8 * ELECTION_TIMEOUT).await;
+
+        let _two = start(2).await?;
+        assert_eq!(voters(&three).await, [1, 2]);
+        Ok::<_, Error>(())
+    });
+}
+
+#[test]
+fn a_removal_in_the_middle_of_a_demotion_lasts() {
+    simulate(|| async {
+        let [one, two, three] = found().await?;
+        interrupt_demotion(&two, &one).await?;
+        one.remove(3).await?;
+
+        assert_eq!(three.stopped().await, Error::Removed);
+        host::sleep(2 * ELECTION_TIMEOUT).await;
+        assert!(one.status().members.keys().eq(&[1, 2]));
+        Ok::<_, Error>(())
+    });
+}
+
+#[test]
+fn a_demotion_that_was_dropped_early_adds_no_node_after_a_removal_or_restore() {
+    simulate(|| async {
+        let [one, two, three] = found().await?;
+        let before = one.status().applied_index;
+        tokio::select! {
+            biased;
+            noted = one.wait_for(|_| (one.status().applied_index > before).then_some(())) => noted?,
+            result = two.demote(3) => panic!("the demotion was not interrupted: {result:?}"),
+        }
+        one.backup("backup").await?;
+        three.remove(3).await?;
+
+        let fresh = || Config::joining(4, "4", address(4));
+        Node::restore::<Journal>(fresh(), GROUP, "backup").await?;
+        let restored = Replica::<Journal>::start(fresh()).await?;
+        host::sleep(3 * ELECTION_TIMEOUT).await;
+        assert!(one.status().members.keys().eq(&[1, 2]));
+        assert!(restored.status().members.keys().eq(&[4]));
+        Ok::<_, Error>(())
+    });
+}
+
+#[test]
+fn a_deleted_replica_is_not_added_before_its_removal() {
+    simulate(|| async {
+        let [one, two, three] = found().await?;
+        three.node().stop_group(GROUP).await?;
+        one.add_voter(3, address(3)).await?;
+
+        let refusal = "its replica was deleted: call `remove`";
+        three.node().delete_group(GROUP).await?;
+        assert_fails(one.add_voter(3, address(3)).await, refusal);
+        let three = three.node().replica(GROUP).await?;
+        assert_fails(two.add_voter(3, address(3)).await, refusal);
+
+        two.remove(3).await?;
+        two.add_voter(3, address(3)).await?;
+        assert_eq!(length(&three).await, 1);
+        Ok::<_, Error>(())
+    });
+}
+
+#[test]
+fn an_empty_group_does_not_pose_as_one_that_was_restored_under_another_name() {
+    simulate(|| async {
+        let start = |directory| Replica::<Journal>::start(Config::single(directory));
+        let original = start("original").await?;
+        append(&original, 1).await;
+        original.backup("backup").await?;
+
+        for directory in ["mistaken", "shards"] {
+            Node::restore::<Journal>(Config::single(directory), "stock", "backup").await?;
+            assert_fails(start(directory).await, "a backup was restored as `stock`");
+        }
+
+        Node::restore::<Journal>(Config::single("mistaken"), GROUP, "backup").await?;
+        assert_eq!(length(&start("mistaken").await?).await, 1);
+
+        let node = Node::start(Config::single("shards")).await?;
+        assert_eq!(length(&node.replica("stock").await?).await, 1);
+        node.shutdown().await?;
+        assert_eq!(length(&start("shards").await?).await, 0);
         Ok::<_, Error>(())
     });
 }
@@ -284,14 +399,7 @@ async fn leave_and_return(id: u64, step: Arc<AtomicU64>) -> Result<()> {
             }
             (5, 2) => replica.add_voter(3, address(3)).await?,
             (7, 1) => replica.transfer_leadership(3).await?,
-            (9, 2) => match replica.demote(3).await {
-                Err(Error::Invalid(_)) => replica.add_learner(3, address(3)).await?,
-                demoted => demoted?,
-            },
-            (9..=10, 3) if replica.read_stale(|_| ()) == Err(Error::Removed) => {
-                replica = replica.node().replica(GROUP).await?;
-                continue;
-            }
+            (9, 2) => replica.demote(3).await?,
             (10, 1) => replica.promote(3).await?,
             (11, 1) | (12, 2) | (13, 3) => {
                 assert_eq!(replica.read(|journal| journal.0.concat()).await?, "01368");

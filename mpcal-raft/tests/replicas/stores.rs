@@ -268,6 +268,8 @@ async fn a_backup_is_restored_on_another_node_unless_it_is_damaged() {
     }
 
     fs::write(&backup, intact).unwrap();
+    let in_memory = Node::restore::<Journal>(cluster.config(2), "default", &backup);
+    assert_fails(in_memory.await, "call `Node::restore_on_disk`");
     restore().await.unwrap();
     let two = start(&cluster, 2).await.unwrap();
     fill(&two, 3).await;
@@ -281,4 +283,15 @@ async fn a_backup_is_restored_on_another_node_unless_it_is_damaged() {
     node.stop_group("default").await.unwrap();
     node.delete_group("default").await.unwrap();
     assert!(!cluster.directory(2).join("snapshots/default").exists());
+}
+
+#[tokio::test]
+async fn a_backup_of_a_state_in_memory_is_not_restored_to_a_store() {
+    let cluster = Cluster::new(1);
+    let backup = cluster.directory(7);
+    cluster.start(1).await.backup(&backup).await.unwrap();
+
+    let on_disk =
+        Node::restore_on_disk::<List>(cluster.config(2), "default", &backup, path(&cluster, 2));
+    assert_fails(on_disk.await, "call `Node::restore`");
 }

@@ -1,0 +1,133 @@
+//! Members that are older than their group assumes, or have never started. All run on the simulator's clock.
+
+use std::future::Future;
+
+use mpcal_raft::{Config, Error, Replica, Result, StateMachine};
+use mpcal_runtime::host::{self, Address, Channels};
+use mpcal_runtime::resource::{Delivery, MailboxConfig, Peers, Rpc};
+use mpcal_runtime::Identity;
+use serde::{Deserialize, Serialize};
+
+use crate::cluster::{assert_fails, stop};
+use crate::machine::simulate;
+use crate::operation::{address, config, ELECTION_TIMEOUT};
+
+/// A register. Release 0.1.3 cannot read its value `Some(None)`.
+#[derive(Default, Serialize, Deserialize)]
+struct Limit<const VERSION: u32>(Option<Option<u32>>);
+
+impl<const VERSION: u32> StateMachine for Limit<VERSION> {
+    type Command = Option<Option<u32>>;
+    type Output = ();
+
+    const VERSION: u32 = VERSION;
+
+    fn apply(&mut self, limit: Self::Command) {
+        self.0 = limit;
+    }
+}
+
+async fn start(config: Config) -> Result<Replica<Limit<1>>> {
+    Replica::start(config).await
+}
+
+type Chunks = Rpc<i64, (String, i64, u64), Result<serde_bytes::ByteBuf, String>>;
+
+/// Runs `scenario` while the node `id` answers requests for a missing snapshot as release 0.1.3 does.
+async fn with_old_release<T>(id: u64, scenario: impl Future<Output = T>) -> T {
+    let parsed = |id| address(id).parse::<Address>().unwrap();
+    let peers: Peers<i64> = (1..=4).map(|id| (id as i64, parsed(id))).collect();
+    let config = MailboxConfig {
+        delivery: Delivery::Relaxed,
+        model: Identity::new(1, &"mpcal-raft"),
+        ..MailboxConfig::default()
+    };
+
+    // A node that has just shut down releases its port in the background.
+    host::sleep(ELECTION_TIMEOUT / 10).await;
+    let port = Channels::new(parsed(id).listen().await.unwrap());
+    let chunks = Chunks::open(&port, "raft-snapshots", id as i64, &peers, &config).unwrap();
+    let serve = async {
+        loop {
+            let (_, responder) = chunks.accept().await;
+            responder.respond(Err("no such file".to_owned()));
+        }
+    };
+
+    tokio::select! {
+        biased;
+        result = scenario => result,
+        never = serve => never,
+    }
+}
+
+#[test]
+fn a_member_that_returns_to_the_old_release_no_longer_counts_as_upgraded() {
+    simulate(|| async {
+        let one = start(config(1)).await?;
+        let _two = start(config(2)).await?;
+        let three = start(config(3)).await?;
+        three.transfer_leadership(3).await?;
+        three.propose(None).await?;
+        stop([three]).await;
+
+        with_old_release(3, host::sleep(4 * ELECTION_TIMEOUT)).await;
+        assert_fails(
+            one.propose(Some(None)).await,
+            "the members [3] have not announced a later release",
+        );
+        one.propose(Some(Some(1))).await?;
+
+        let three = start(config(3)).await?;
+        three.propose(Some(None)).await
+    });
+}
+
+#[test]
+fn an_outdated_node_that_joins_blocks_no_write_and_is_not_promoted() {
+    simulate(|| async {
+        let one = start(Config::member(1, "1", [(1, address(1))])).await?;
+        one.propose(None).await?;
+
+        let joining = || Config::joining(2, "2", address(2));
+        let old = Replica::<Limit<0>>::start(joining()).await?;
+        assert_fails(
+            one.add_voter(2, address(2)).await,
+            "node 2 has `VERSION` 0, but the group uses 1",
+        );
+        old.propose(None).await?;
+        one.propose(None).await?;
+        assert_eq!(one.status().version, Some(1));
+
+        let added = with_old_release(3, one.add_voter(3, address(3))).await;
+        assert_fails(added, "node 3 runs mpcal-raft 0.1.3");
+        one.propose(Some(None)).await?;
+
+        stop([old]).await;
+        let _two = start(joining()).await?;
+        one.promote(2).await
+    });
+}
+
+#[test]
+fn a_founder_that_never_started_blocks_no_encoding_and_no_demotion() {
+    simulate(|| async {
+        let founder = |id: u64| {
+            let founders = (1..=4).map(|id| (id, address(id)));
+            start(Config::member(id, id.to_string(), founders))
+        };
+        let one = founder(1).await?;
+        let _others = [founder(2).await?, founder(3).await?];
+        one.propose(Some(None)).await?;
+        one.snapshot().await?;
+
+        stop([one]).await;
+        let one = founder(1).await?;
+        one.demote(3).await?;
+
+        let four = founder(4).await?;
+        assert_eq!(four.read(|limit| limit.0).await?, Some(None));
+        four.propose(Some(None)).await?;
+        Ok::<_, Error>(())
+    });
+}
