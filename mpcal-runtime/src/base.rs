@@ -4,3 +4,4 @@ pub(crate) mod encoding;
 pub(crate) mod error;
 pub(crate) mod identity;
 pub(crate) mod shard_name;
+pub(crate) mod warning;

@@ -52,14 +52,15 @@ pub use self::datagram::{DatagramSocket, Datagrams};
 pub(crate) use self::disk::read_to_string;
 pub use self::disk::{disk, Access, Disk, DiskFile};
 use self::inspection::{Inspection, LogPosition, StepEffects};
-pub(crate) use self::network::{
-    log_warning, Dial, HandshakeStage, Members, PendingHandshakes, Warnings, RESOLVE_INTERVAL,
-};
 pub use self::network::{Accept, Address, AddressError, Channels, Duplex, Listener, Stream};
+pub(crate) use self::network::{
+    Dial, HandshakeStage, Members, PendingHandshakes, Warnings, RESOLVE_INTERVAL,
+};
 pub(crate) use self::os::create_private_file;
 #[doc(hidden)]
 pub use self::os::raise_open_file_limit;
 use self::os::Os;
+pub(crate) use crate::base::warning::log_warning;
 
 /// A boxed future that can be sent to another thread.
 pub type Boxed<T> = Pin<Box<dyn Future<Output = T> + Send>>;

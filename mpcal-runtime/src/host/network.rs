@@ -25,7 +25,7 @@ pub use self::channels::Channels;
 pub(crate) use self::dialer::Dial;
 pub(crate) use self::members::Members;
 pub(crate) use self::pending::{HandshakeStage, PendingHandshakes};
-pub(crate) use self::warnings::{log_warning, Warnings};
+pub(crate) use self::warnings::Warnings;
 use super::{with, Boxed};
 
 /// A bidirectional asynchronous byte stream.

@@ -2,11 +2,11 @@
 //!
 //! Releases up to 0.1.3 logged values of any depth, and those logs must open.
 
-use std::io::{self, Write};
 use std::sync::Once;
 
 use serde::de::DeserializeOwned;
 
+use crate::base::warning::log_warning;
 use crate::value::{with_any_nesting, Schema, Value};
 
 /// Like [`super::decode`], at any depth.
@@ -30,10 +30,5 @@ fn warn() {
         again: flatten it with `Wal::migrate`, and if the stack overflows, open the log on a thread with a larger one";
     static WARNING: Once = Once::new();
 
-    WARNING.call_once(|| {
-        tracing::warn!("{MESSAGE}");
-        if !tracing::dispatcher::has_been_set() {
-            let _ = writeln!(io::stderr(), "{MESSAGE}");
-        }
-    });
+    WARNING.call_once(|| log_warning(MESSAGE));
 }

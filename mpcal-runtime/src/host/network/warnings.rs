@@ -4,13 +4,14 @@
 //! disk, and each member has its own, so that no other peer can silence it.
 
 use std::fmt::Display;
-use std::io::{self, Write};
+use std::io;
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use super::Listener;
+use crate::base::warning::log_warning;
 use crate::host::now;
 
 /// The time for which a logged warning is not repeated.
@@ -104,16 +105,6 @@ impl Warnings {
             recent.push(new);
         }
         is_admitted
-    }
-}
-
-/// Logs a warning that the operator has to act on. It goes to standard error if no `tracing` subscriber is installed.
-pub(crate) fn log_warning(message: &str) {
-    if tracing::dispatcher::has_been_set() {
-        tracing::warn!("{message}");
-    } else {
-        // Standard error may be closed, which must not cause a panic.
-        let _ = writeln!(io::stderr(), "{message}");
     }
 }
 
