@@ -101,15 +101,6 @@ impl AddressBook {
         self.holder(address).is_some_and(|id| self.is_heard(id))
     }
 
-    /// Returns the peers that have sent a message lately.
-    pub(crate) fn present_peers(&self) -> Vec<i64> {
-        self.heard
-            .keys()
-            .copied()
-            .filter(|id| self.is_heard(*id))
-            .collect()
-    }
-
     fn is_heard(&self, id: i64) -> bool {
         let heard = self.heard.get(&id);
         heard.is_some_and(|(_, at)| host::now() - *at <= GRACE)

@@ -185,7 +185,7 @@ impl Core {
     fn load(&mut self, machine: &Machine) -> Result<()> {
         let snapshots = &self.group.snapshots;
         let (mut ledger, length) = self.backend.load(&self.group, machine.index)?;
-        ledger.note_absent_founders(&self.group.configuration.load());
+        ledger.note_absent_founders(&self.group.snapshot_configuration()?);
 
         self.interpreter = Interpreter::resume(self.backend.header().version, ledger, machine);
         self.interpreter.audit.state_bytes = length;

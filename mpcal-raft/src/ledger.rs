@@ -42,8 +42,6 @@ pub(crate) struct Proposal {
 /// A statement about a member, which a node enters in the log.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) enum Notice {
-    /// The member has answered a probe as release 0.1.3 does. If it has been upgraded since, it announces that again.
-    OldRelease { id: i64 },
     /// If the change after the configuration `base` removes this voter, the group adds it again as a learner.
     Demote { id: u64, base: i64 },
     /// The member's next removal is meant to last.
@@ -116,21 +114,8 @@ impl Membership {
             .map(|id| id.cast_signed())
     }
 
-    /// Returns `true` if the group relies on the node `id` to run a later release than 0.1.3.
-    pub(crate) fn counts_as_upgraded(&self, id: i64) -> bool {
-        let is_member = self.members.contains_key(&id.cast_unsigned());
-        let is_assumed = self.role(id) == Role::Voter && self.versions.agreed_format() > 0;
-        is_member && (is_assumed || self.versions.announcement(id).is_some())
-    }
-
     fn record_notice(&mut self, notice: Notice) {
         match notice {
-            Notice::OldRelease { id } => {
-                self.versions.withdraw(id, self.role(id));
-
-                // An abandoned demotion would keep that member from reading snapshots.
-                self.retain_readmissions();
-            }
             Notice::Demote { id, base } => {
                 if let Some(member) = self.members.get(&id).filter(|_| base == self.index) {
                     self.demotions.insert(id, member.address.clone());

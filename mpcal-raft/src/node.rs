@@ -36,7 +36,7 @@ use crate::pool::BlockingPool;
 use crate::state_lock::StateLock;
 use crate::state_machine::StateMachine;
 use crate::transport::Transport;
-use crate::{probe, storage, transfer};
+use crate::{storage, transfer};
 
 /// The name of the group of [`Replica::start`].
 const DEFAULT_GROUP: &str = "default";
@@ -88,7 +88,6 @@ impl Node {
             tasks.spawn(host::task(transport.clone().prune()));
             tasks.spawn(host::task(transport.clone().keep_alive()));
             tasks.spawn(host::task(transfer::serve(transport.clone())));
-            tasks.spawn(host::task(probe::watch_releases(transport.clone())));
         }
 
         let running = RunningNode {

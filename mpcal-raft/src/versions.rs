@@ -4,6 +4,9 @@
 //! of release 0.1.3 announces nothing, nor does one that has not started. Such a member is taken to support the version
 //! and the format that the group already uses. A new group starts with the format of 0.1.3.
 //!
+//! A member cannot return to 0.1.3 after its announcement: that release cannot open this one's write-ahead log,
+//! and the model halts a server on an earlier copy of it.
+//!
 //! A learner can hold an upgrade back, but only a voter can take one back: an outdated node that joins must not block the
 //! commands that the group already relies on. It stops at the first one that it cannot read, and is not promoted.
 //!

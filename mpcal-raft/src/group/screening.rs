@@ -8,7 +8,7 @@ use mpcal_runtime::host;
 
 use super::Group;
 use crate::control::DEMOTE;
-use crate::model::{Envelope, Message, Order, REMOVE};
+use crate::model::{Envelope, Message, Order, PROMOTE, REMOVE};
 use crate::parts::link::RaftEnvelope;
 
 impl Group {
@@ -39,7 +39,11 @@ impl Group {
                     true
                 });
             }
-        } else if let Message::Propose { order, .. } = &mut envelope.message {
+        } else if let Message::Propose { from, order, .. } = &mut envelope.message {
+            // A learner of release 0.1.3 would promote itself unchecked. A later one announces itself, and asks again.
+            if order.operation == PROMOTE && self.may_be_outdated(*from) {
+                return None;
+            }
             if order.operation.as_str() == DEMOTE {
                 // The leader announces removals, so it must have applied the notice. It would halt at its own removal.
                 if !self.is_demoting(order.server) || order.server == self.settings.id {
@@ -67,6 +71,13 @@ impl Group {
             return false;
         };
         configuration.members.get(&to).is_none() && self.is_demoting(to)
+    }
+
+    /// Returns `true` if the group has left release 0.1.3, and the node `id` has not announced a later one.
+    fn may_be_outdated(&self, id: i64) -> bool {
+        let progress = self.progress.borrow();
+        let versions = &progress.membership.versions;
+        versions.agreed_format() > 0 && versions.announcement(id).is_none()
     }
 
     fn is_demoting(&self, id: i64) -> bool {

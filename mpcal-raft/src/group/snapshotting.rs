@@ -6,8 +6,9 @@ use std::sync::atomic::Ordering;
 use tokio::sync::oneshot;
 
 use super::Group;
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::ledger::Ledger;
+use crate::model::Configuration;
 use crate::snapshots::{Draft, Export, Header, Sink, SnapshotFiles};
 
 impl Group {
@@ -24,6 +25,22 @@ impl Group {
     ) -> Result<Draft> {
         self.files()
             .draft(header, ledger, &|| self.check_running(), write_body)
+    }
+
+    /// Returns the configuration at the index of the stored snapshot, while that is being loaded.
+    pub(crate) fn snapshot_configuration(&self) -> Result<Configuration> {
+        // The record has the configuration at the start of the log, which may precede its index.
+        let snapshot = self.storage.snapshot.load();
+        let log = self.storage.log.load();
+        let covered = log.iter().take((snapshot.index - snapshot.from) as usize);
+        let changes = covered
+            .filter(|entry| !entry.change.is_empty())
+            .cloned()
+            .collect();
+
+        self.constants
+            .newest(&snapshot.configuration, &changes)
+            .map_err(Error::bug)
     }
 
     pub(crate) fn is_snapshot_due(&self) -> bool {

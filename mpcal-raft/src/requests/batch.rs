@@ -97,6 +97,7 @@ mod tests {
                 base: 0,
                 report: Report::default(),
                 disputed: BTreeSet::new(),
+                notices: BTreeSet::new(),
                 commands: Vec::new(),
             };
             let mut batch = Batch::new(empty, calls);

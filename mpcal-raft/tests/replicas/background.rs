@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use mpcal_raft::{Config, Error, Node, Replica, StateMachine};
 use mpcal_runtime::host;
-use mpcal_sim::simulation::Simulation;
+use mpcal_sim::simulation::{Faults, Simulation};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use tokio::task::{JoinSet, LocalSet};
 
@@ -345,7 +345,9 @@ fn a_disputed_leader_sends_no_snapshot_until_its_opponent_is_removed() {
     simulation.node("1", || dispute::<1>(1, &STAGE));
     simulation.node("2", || dispute::<7>(2, &STAGE));
     simulation.node("3", || dispute::<1>(3, &STAGE));
-    let run = simulation.run(|_| async {
+
+    // A restarted node would count its stage twice.
+    let run = simulation.faults(Faults::none()).run(|_| async {
         while STAGE.load(SeqCst) < 5 {
             host::sleep(Duration::from_millis(50)).await;
         }

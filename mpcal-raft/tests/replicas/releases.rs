@@ -62,20 +62,27 @@ async fn with_old_release<T>(id: u64, scenario: impl Future<Output = T>) -> T {
 }
 
 #[test]
-fn a_member_that_returns_to_the_old_release_no_longer_counts_as_upgraded() {
+fn a_late_founder_may_be_of_the_old_release_until_it_announces_another() {
     simulate(|| async {
         let one = start(config(1)).await?;
         let _two = start(config(2)).await?;
+        one.transfer_leadership(1).await?;
+        one.propose(Some(None)).await?;
+        one.snapshot().await?;
+
+        // The next entry binds the founder to its disk.
+        let before = one.status().applied_index;
         let three = start(config(3)).await?;
-        three.transfer_leadership(3).await?;
-        three.propose(None).await?;
+        one.wait_for(|_| (one.status().applied_index > before).then_some(()))
+            .await?;
         stop([three]).await;
 
-        with_old_release(3, host::sleep(4 * ELECTION_TIMEOUT)).await;
-        assert_fails(
-            one.propose(Some(None)).await,
-            "the members [3] have not announced a later release",
-        );
+        let refusal = "the members [3] have not announced a later release";
+        assert_fails(one.propose(Some(None)).await, refusal);
+        stop([one]).await;
+        let one = start(config(1)).await?;
+        one.read(|_| ()).await?;
+        assert_fails(one.propose(Some(None)).await, refusal);
         one.propose(Some(Some(1))).await?;
 
         let three = start(config(3)).await?;

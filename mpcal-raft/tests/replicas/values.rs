@@ -57,18 +57,6 @@ async fn some_none_survives_as_a_command_an_output_and_a_state() {
 }
 
 #[tokio::test]
-async fn some_none_is_refused_while_a_member_may_be_of_release_0_1_3() {
-    let cluster = Cluster::new(3);
-    let one = start(&cluster, 1).await;
-    let _two = start(&cluster, 2).await;
-    assert_fails(
-        one.propose(Command::Set(Some(None))).await,
-        "3] have not announced a later release",
-    );
-    assert_eq!(one.read(|shelf| shelf.0).await, Ok(None));
-}
-
-#[tokio::test]
 async fn a_value_that_would_change_is_reported_and_stops_no_replica() {
     let cluster = Cluster::new(1);
     let replica = start(&cluster, 1).await;
