@@ -488,8 +488,8 @@ async fn a_hopeless_search_of_subsets_fails() {
     let set: mpcal_runtime::value::Set<i64> = (1..=21).collect();
     let mut driver = Driver::new(archetype(move |section| {
         // The cheap alternatives use up the attempts.
-        let alternative = section.either(2 << 20);
-        section.wait_for(alternative >= 1 << 20)?;
+        let alternative = section.either(4 << 20);
+        section.wait_for(alternative >= 2 << 20)?;
         section.pick_subset(&set)?;
         Ok(true)
     }));

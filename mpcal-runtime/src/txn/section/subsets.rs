@@ -1,7 +1,7 @@
 //! `with (x \in SUBSET S)`, which builds only the chosen subset.
 //!
 //! Subsets are numbered in the order of values: by size, and then by their elements. A `Stepper`'s paths therefore
-//! agree with the interpreter's, and each element of `S` gets its turn within the first `|S| + 1` steps.
+//! agree with the interpreter's.
 
 use super::Section;
 use crate::base::error::StepResult;
@@ -9,42 +9,49 @@ use crate::value::{Data, EvalError, Set};
 
 /// The size of the largest set whose subsets a step tries in full.
 const MAX_SEARCHED_LEN: usize = 20;
+const MAX_SUBSETS: usize = 1 << MAX_SEARCHED_LEN;
 
 impl Section {
     /// Implements `with (x \in SUBSET base)`. Returns the chosen subset.
     ///
     /// # Errors
-    /// Fails if `base` has more than 20 elements, and this step has already made 2^20 attempts.
+    /// Fails if `base` has more than 20 elements, and this step has already made 2^21 attempts.
     #[doc(hidden)]
     pub fn pick_subset<T: Data>(&mut self, base: &Set<T>) -> StepResult<Set<T>> {
         if base.is_empty() {
             return Ok(Set::new());
         }
 
-        // No run takes enough steps to reach the ranks that do not fit.
-        let exponent = u32::try_from(base.len()).unwrap_or(u32::MAX);
-        let rank = self.chooser.choose(2_usize.saturating_pow(exponent));
-
-        // Without a limit, a guard that rejects every subset would hang the node.
-        let attempt_count = if self.chooser.is_forced() {
-            rank
+        let rank = if base.len() <= MAX_SEARCHED_LEN {
+            self.chooser.choose(1 << base.len())
         } else {
-            self.chooser.blocked_count()
+            self.truncated_rank().ok_or_else(|| {
+                EvalError(format!(
+                    "SUBSET is too large to search: the set has {} elements, and only its first {MAX_SUBSETS} \
+                     subsets are tried; compute the subset instead of choosing it",
+                    base.len()
+                ))
+            })?
         };
-        if base.len() > MAX_SEARCHED_LEN && attempt_count >= 1 << MAX_SEARCHED_LEN {
-            return Err(EvalError(format!(
-                "SUBSET is too large to search: the set has {} elements, and the step has made {attempt_count} \
-                 attempts; compute the subset instead of choosing it",
-                base.len()
-            ))
-            .into());
-        }
 
         let element = |position| base.iter().nth(position).cloned();
         Ok(positions(base.len(), rank as u128)
             .into_iter()
             .filter_map(element)
             .collect())
+    }
+
+    /// Chooses a rank below [`MAX_SUBSETS`]. Returns `None` if the step needs a later one.
+    fn truncated_rank(&mut self) -> Option<usize> {
+        // Ending the round would block a step that a later subset may enable. The ranks therefore repeat, so that the
+        // limit on attempts comes first. That limit leaves room for all ranks, wherever the round has begun.
+        let choice = self.chooser.choose(4 * MAX_SUBSETS);
+        let is_exhausted = if self.chooser.is_forced() {
+            choice >= MAX_SUBSETS
+        } else {
+            self.chooser.blocked_count() >= 2 * MAX_SUBSETS
+        };
+        (!is_exhausted).then_some(choice % MAX_SUBSETS)
     }
 }
 
