@@ -209,7 +209,7 @@ impl SnapshotFiles {
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
-        host::disk().rename(from, to)?;
+        host::disk().free_after(to, &|| host::disk().rename(from, to))?;
         host::disk().sync_directory(&self.directory)
     }
 }
@@ -336,7 +336,7 @@ impl Seek for WatchedFile {
 
 fn remove(path: &Path) -> Result<()> {
     host::disk()
-        .remove(path)
+        .free_after(path, &|| host::disk().remove(path))
         .map_err(|error| Error::file("remove", path, &error))
 }
 

@@ -66,6 +66,16 @@ pub trait Disk: Debug + Send + Sync {
     /// Fails if the file does not exist or cannot be removed.
     fn remove(&self, path: &Path) -> io::Result<()>;
 
+    /// Calls `unlink`, which removes or replaces the file at `path`, and may then free that file gradually. Another
+    /// program that is reading it would see it shrink, so use this only for a node's private files.
+    ///
+    /// # Errors
+    /// Fails if `unlink` fails.
+    #[doc(hidden)]
+    fn free_after(&self, _path: &Path, unlink: &dyn Fn() -> io::Result<()>) -> io::Result<()> {
+        unlink()
+    }
+
     /// Returns the names of the entries in `directory`.
     ///
     /// # Errors

@@ -76,7 +76,8 @@ pub(super) async fn compact(
     let snapshot_length =
         result.inspect_err(|_| drop(files.disk.remove(&files.temporary_path())))?;
 
-    files.disk.rename(&files.temporary_path(), files.first())?;
+    let replace = || files.disk.rename(&files.temporary_path(), files.first());
+    files.disk.free_after(files.first(), &replace)?;
     check_cancelled(keep_going)?;
     host::pause().await;
 

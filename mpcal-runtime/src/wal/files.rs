@@ -323,7 +323,7 @@ impl LogFiles {
     }
 
     pub(super) fn remove(&self, path: &Path) -> io::Result<()> {
-        match self.disk.remove(path) {
+        match self.disk.free_after(path, &|| self.disk.remove(path)) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(with_path(path)(error)),
             _ => Ok(()),
         }

@@ -26,25 +26,26 @@ pub(super) fn free_after(path: &Path, unlink: impl FnOnce() -> io::Result<()>) -
     let file = is_large.then(|| File::options().write(true).open(path));
     unlink()?;
 
-    // After a failure, closing the file frees the rest.
-    if let Some(Ok(file)) = file {
-        let _ = truncate(&file, path);
+    // A hard link may be a backup.
+    let is_unused = |file: &File| {
+        file.metadata().is_ok_and(|metadata| metadata.nlink() == 0) && file.try_lock().is_ok()
+    };
+    let Some(file) = file.and_then(Result::ok).filter(is_unused) else {
+        return Ok(());
+    };
+
+    if let Ok(directory) = File::open(path.with_file_name(".")) {
+        // Otherwise a power failure could bring the name back without the contents.
+        directory.sync_all()?;
+
+        // After a failure, closing the file frees the rest.
+        let _ = truncate(&file);
     }
     Ok(())
 }
 
-fn truncate(file: &File, former_path: &Path) -> io::Result<()> {
-    // A hard link may be someone's backup.
-    let metadata = file.metadata()?;
-    if metadata.nlink() > 0 {
-        return Ok(());
-    }
-    file.try_lock()?;
-
-    // Otherwise a power failure could bring the name back without the contents.
-    File::open(former_path.with_file_name("."))?.sync_all()?;
-
-    for step in (0..metadata.len() / STEP_BYTES).rev() {
+fn truncate(file: &File) -> io::Result<()> {
+    for step in (0..file.metadata()?.len() / STEP_BYTES).rev() {
         file.set_len(step * STEP_BYTES)?;
         file.sync_data()?;
     }
@@ -70,18 +71,18 @@ mod tests {
         };
 
         let unprotected = create();
-        FileSystem.remove(&path).unwrap();
+        free_after(&path, || fs::remove_file(&path)).unwrap();
         assert_eq!(unprotected.metadata().unwrap().len(), 0);
         assert!(!protect(&unprotected).unwrap());
 
         create();
         let reader = FileSystem.open(&path, Access::Read).unwrap();
-        FileSystem.remove(&path).unwrap();
+        free_after(&path, || fs::remove_file(&path)).unwrap();
         assert_eq!(reader.length().unwrap(), LENGTH);
 
         let linked = create();
         fs::hard_link(&path, directory.path().join("backup")).unwrap();
-        FileSystem.remove(&path).unwrap();
+        free_after(&path, || fs::remove_file(&path)).unwrap();
         assert_eq!(linked.metadata().unwrap().len(), LENGTH);
     }
 }

@@ -54,11 +54,16 @@ impl Disk for FileSystem {
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
-        free_after(to, || fs::rename(from, to))
+        fs::rename(from, to)
     }
 
     fn remove(&self, path: &Path) -> io::Result<()> {
-        free_after(path, || fs::remove_file(path))
+        fs::remove_file(path)
+    }
+
+    #[cfg(target_os = "linux")]
+    fn free_after(&self, path: &Path, unlink: &dyn Fn() -> io::Result<()>) -> io::Result<()> {
+        free_after(path, unlink)
     }
 
     fn names(&self, directory: &Path) -> io::Result<Vec<OsString>> {
@@ -121,11 +126,6 @@ impl Disk for FileSystem {
 #[cfg(not(target_os = "linux"))]
 fn protect(_: &File) -> io::Result<bool> {
     Ok(true)
-}
-
-#[cfg(not(target_os = "linux"))]
-fn free_after(_: &Path, unlink: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
-    unlink()
 }
 
 /// A file whose lock is released on drop. Closing the file is not enough: a child process that another thread is
