@@ -203,7 +203,8 @@ impl Requests {
         loop {
             *token += 1;
             batch.begin_attempt(*token);
-            if batch.proposal.commands.is_empty() && !is_required {
+            let is_empty = batch.proposal.commands.is_empty() && batch.proposal.notices.is_empty();
+            if is_empty && !is_required {
                 return Ok(());
             }
 

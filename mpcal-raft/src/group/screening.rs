@@ -70,7 +70,11 @@ impl Group {
         let Message::Standing { configuration, .. } = &envelope.message else {
             return false;
         };
-        configuration.members.get(&to).is_none() && self.is_demoting(to)
+
+        // The removal may have committed after the `Hello` was screened. The sender will ask again.
+        let is_undecided = self.leader.load() != self.settings.id
+            && configuration.index > self.progress.borrow().applied;
+        configuration.members.get(&to).is_none() && (is_undecided || self.is_demoting(to))
     }
 
     /// Returns `true` if the group has left release 0.1.3, and the node `id` has not announced a later one.

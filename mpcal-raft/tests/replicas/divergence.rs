@@ -47,6 +47,7 @@ async fn a_diverged_minority_stops_and_stays_stopped() {
         let _ = count(&odd, reveals).await;
         assert_fails(stopped(&odd).await, "than the voters [1, 2]");
         count(&one, reveals).await.unwrap();
+        two.read(|_| ()).await.unwrap();
         assert!(two.status().divergence.unwrap().contains(expected));
 
         stop([odd]).await;
