@@ -62,7 +62,7 @@ const SESSIONS: [(&str, &str, &str, &str); 15] = [
     ("modular", "node-1", "put milk two", "two"),
     ("nested", "desk-1", "\"ada\"", "1"),
     ("pbkv", "client", "put milk two", "two"),
-    ("proxy", "client", "", "40"),
+    ("proxy", "client", "", "\"ok\":true"),
     ("replicatedkv", "replica-1", "put milk two", "two"),
     ("shcounter", "node-1", "{\"requestId\": 7}", "\"number\":1"),
     ("shopcart", "node-1", "put milk", "cart: milk"),
