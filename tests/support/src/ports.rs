@@ -3,7 +3,7 @@
 //! The ports are below the ephemeral range, so no connection takes one while its node is down. A process reserves a
 //! block of ports by listening on the block's first port until it exits, so no two tests get the same port.
 
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::ops::Range;
 use std::sync::Mutex;
 use std::{mem, process};
@@ -36,7 +36,7 @@ pub fn free_ports(count: u16) -> u16 {
         }
         let first = unused.start;
         unused.start += count;
-        if (first..unused.start).all(|port| bind(port).is_some()) {
+        if (first..unused.start).all(is_free) {
             return first;
         }
     }
@@ -56,6 +56,13 @@ fn reserve_block() -> Range<u16> {
         }
     }
     panic!("no block of ports is free");
+}
+
+fn is_free(port: u16) -> bool {
+    let can_bind = bind(port).is_some();
+
+    // A child that another thread is starting keeps a copy of the listener until it calls `exec`.
+    can_bind && TcpStream::connect((Ipv4Addr::LOCALHOST, port)).is_err()
 }
 
 fn bind(port: u16) -> Option<TcpListener> {
