@@ -83,7 +83,7 @@ fn every_json_field_is_written() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn every_json_field_of_a_proof_is_written() {
     assert_writes_fields("c482939a", "command/proofs.txt");
 }

@@ -54,7 +54,7 @@ fn mistakes_in_flags_are_errors() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn only_a_complete_proof_succeeds() {
     let project = project();
     let first = json(&project, "--invariant X --invariant Y", 0);
@@ -72,7 +72,7 @@ fn only_a_complete_proof_succeeds() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn a_weak_invariant_has_a_step_a_line_and_a_page() {
     let project = project();
     let report = json(&project, "--invariant Y --search-time 0 --html M.html", 1);

@@ -14,7 +14,7 @@ fn configuration(entries: &str) -> String {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn a_configured_value_counts_only_if_pinned() {
     let body = module("CONSTANT N", "N > 0");
     check(&body, &configuration("CONSTANT N = 3"), False);
@@ -29,7 +29,7 @@ fn a_configured_value_counts_only_if_pinned() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn types_are_inferred_and_printed() {
     for (declarations, claim, entries, expected) in [
         (
@@ -99,7 +99,7 @@ fn conflicting_types_are_errors() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn a_proof_covers_the_sample_and_the_assumed_values() {
     for (declarations, claim, entries) in [
         (
@@ -125,7 +125,7 @@ fn a_proof_covers_the_sample_and_the_assumed_values() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn a_named_model_value_is_assumed_to_be_fresh() {
     let text = check(
         &module("CONSTANT S, Nil", "Nil \\notin S"),
@@ -136,7 +136,7 @@ fn a_named_model_value_is_assumed_to_be_fresh() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn the_bounds_of_a_configuration_are_ignored() {
     let body = "VARIABLE x\nBallot == Nat\nFew == 0..3\nInit == x = 0\nNext == x' \\in Ballot\nInv == x < 7";
     for entries in [
@@ -157,7 +157,7 @@ fn the_bounds_of_a_configuration_are_ignored() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn only_invariance_properties_are_proved() {
     let body = module(
         "",
@@ -172,7 +172,7 @@ fn only_invariance_properties_are_proved() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn contradictory_assumptions_prove_nothing() {
     let text = check(
         &module("CONSTANT N\nASSUME N > 1 /\\ N < 1", "FALSE"),

@@ -35,7 +35,7 @@ fn check_entry(definitions: &str, next: &str, entry: &str, [bad, good]: [&str; 2
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn an_ignored_override_must_not_add_violations() {
     let definitions = "Inv == x > 0\nS == Nat \\ {0}\nD";
     let entry = "CONSTANT S <- D";
@@ -49,7 +49,7 @@ fn an_ignored_override_must_not_add_violations() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn a_configured_operator_must_have_its_type() {
     let definitions = "CONSTANTS F(_), Nil\nInv == x # Nil\nD(n) == IF n < 9 THEN n + 1 ELSE Nil";
     let configuration = format!("{BEHAVIOUR} CONSTANTS Nil = Nil F <- D");
@@ -65,7 +65,7 @@ fn a_configured_operator_must_have_its_type() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn a_constraint_must_have_a_value() {
     let definitions = "Inv == x > 0\nD";
     for entry in ["CONSTRAINT D", "ACTION_CONSTRAINT D"] {
@@ -79,7 +79,7 @@ fn a_constraint_must_have_a_value() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn the_configured_values_must_satisfy_the_assumptions() {
     let body = module(
         "CONSTANT N\nASSUME <<0, 1>>[N] = 1 /\\ N > 0\nInv == x > 0",
@@ -95,7 +95,7 @@ fn the_configured_values_must_satisfy_the_assumptions() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn only_liveness_may_be_skipped() {
     for (property, expected) in [
         ("[][x' < x]_x", Unknown),

@@ -36,7 +36,7 @@ fn check(body: &str, annotation: &str, expected: Verdict) -> String {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn a_bound_holds_only_if_its_variable_is_pinned() {
     let count = "await r; n := n + 1;";
     let short = "\\A s \\in DOMAIN v[1] : Len(v[1][s]) <= 1";
@@ -81,7 +81,7 @@ fn a_bound_holds_only_if_its_variable_is_pinned() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn crashes_are_unlimited_and_may_share_a_node() {
     let body = |claim: &str| {
         format!(
@@ -113,7 +113,7 @@ fn crashes_are_unlimited_and_may_share_a_node() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn a_removed_capacity_must_have_a_value() {
     let links = r"v = [i \in {1} |-> <<>>]";
     for (capacity, expected) in [("<<2>>[self]", Proved), ("<<2>>[self + 1]", False)] {
@@ -128,7 +128,7 @@ fn a_removed_capacity_must_have_a_value() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn a_budget_keeps_its_value_outside_a_pinned_nat() {
     let body = model(
         "Timeout(ref b, FALSE)",

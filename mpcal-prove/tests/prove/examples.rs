@@ -24,25 +24,25 @@ pub(crate) fn check(module: &str, property: &str, options: &Options) {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn echo_answers_the_caller() {
     check("examples/echo/lemmas.tla", "OwnEcho", &options());
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn nested_counts_each_signature_once() {
     check("examples/nested/lemmas.tla", "CountedOnce", &options());
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn locksvc_has_one_holder() {
     check("examples/locksvc/lemmas.tla", "MutualExclusion", &options());
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn loadbalancer_serves_whole_files_despite_crashes() {
     check(
         "examples/loadbalancer/lemmas.tla",
@@ -52,13 +52,13 @@ fn loadbalancer_serves_whole_files_despite_crashes() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn proxy_answers_the_current_request() {
     check("examples/proxy/lemmas.tla", "AnswersMatch", &options());
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn dqueue_hands_out_each_item_once() {
     check("examples/dqueue/lemmas.tla", "EachItemOnce", &options());
 }

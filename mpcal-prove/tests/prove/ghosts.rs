@@ -55,14 +55,14 @@ fn restricting_formulas_are_rejected() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn an_update_must_have_a_value() {
     let body = module(r"g = 0 /\ h = 0", r"g' = After(x) /\ h' = <<1>>[g']");
     assert_contains(&check(&body, CONFIGURATION, NotInductive), "can fail");
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn a_module_adds_history_to_an_unchanged_model() {
     let report = prove(root().join("docs/proofs/history.tla"), &options()).unwrap();
     report.expect_proved();

@@ -1,6 +1,6 @@
 //! The tests of the prover.
 //!
-//! A test that runs a solver is marked `#[ignore = "needs z3: cargo xtask test"]`. That command runs every ignored test
+//! A test that runs a solver is marked `#[ignore = "needs z3: cargo xtask test --all"]`. That command runs every ignored test
 //! of this crate whose path contains neither `corpus` nor `slow`.
 
 mod campaign;

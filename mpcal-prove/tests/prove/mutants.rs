@@ -198,7 +198,7 @@ fn models(directory: &Path) -> Vec<Model> {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn refuted_mutants_get_counterexamples() {
     let mut campaign = campaign(6, 300);
     let mut rng = Rng::with_seed(first_seed());

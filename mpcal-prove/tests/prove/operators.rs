@@ -273,49 +273,49 @@ fn compare(table: &'static str) {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn logic_agrees_with_the_evaluator() {
     compare(include_str!("operators/logic.txt"));
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn integers_agree_with_the_evaluator() {
     compare(include_str!("operators/integers.txt"));
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn sets_agree_with_the_evaluator() {
     compare(include_str!("operators/sets.txt"));
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn sets_of_collections_agree_with_the_evaluator() {
     compare(include_str!("operators/spaces.txt"));
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn functions_agree_with_the_evaluator() {
     compare(include_str!("operators/functions.txt"));
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn sequences_agree_with_the_evaluator() {
     compare(include_str!("operators/sequences.txt"));
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn community_modules_agree_with_the_evaluator() {
     compare(include_str!("operators/community.txt"));
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn wrong_claims_are_refuted() {
     let case = Case::all(r"Len(s) \in S").pop().unwrap();
     let wrong = Value::Seq([Value::Bool(true)].into_iter().collect());

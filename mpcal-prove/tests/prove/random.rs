@@ -85,7 +85,7 @@ fn generate(seed: u64) -> String {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn no_model_is_both_proved_and_refuted() {
     let mut campaign = campaign(6, 1_000);
     for seed in campaign.seeds() {

@@ -9,7 +9,7 @@ use crate::harness::{assert_contains, check, options, root, try_prove};
 const CONFIGURATION: &str = "INIT Init NEXT Next INVARIANT Inv";
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn the_first_state_is_shrunk() {
     let body = r"VARIABLES x, y, seen
         Init == x = 0 /\ y = 0 /\ seen = {}
@@ -29,7 +29,7 @@ fn the_first_state_is_shrunk() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn a_search_uses_the_size_that_the_solver_suggests() {
     let body = r#"CONSTANT N
         VARIABLE x
@@ -44,7 +44,7 @@ fn a_search_uses_the_size_that_the_solver_suggests() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn truncating_nat_invents_no_violation() {
     let mut options = options();
     options.search_time = Duration::from_secs(1);
@@ -61,7 +61,7 @@ fn truncating_nat_invents_no_violation() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn dead_steps_and_tiny_sets_are_warnings() {
     let body = r"CONSTANT S
         ASSUME \A a, b \in S : a = b
@@ -77,7 +77,7 @@ fn dead_steps_and_tiny_sets_are_warnings() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn a_quorum_that_suits_only_three_nodes_is_false() {
     let mut options = options();
     options.search_time = Duration::from_secs(120);

@@ -49,7 +49,7 @@ fn assert_disclosed(body: &str, entries: &str, words: &str) {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn a_skipped_evaluation_is_not_assumed_to_succeed() {
     for condition in [
         r"\E i \in 1..2 : s[i] = 0",
@@ -78,7 +78,7 @@ fn a_skipped_evaluation_is_not_assumed_to_succeed() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn a_function_whose_body_always_fails_keeps_its_domain() {
     for condition in [
         r"5 \in DOMAIN [i \in Nat |-> r.b]",
@@ -98,7 +98,7 @@ fn a_function_whose_body_always_fails_keeps_its_domain() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn an_evaluation_that_cannot_be_skipped_is_assumed_to_succeed() {
     for condition in [
         r"\A i \in 1..2 : s[i] = 0",
@@ -133,7 +133,7 @@ fn an_evaluation_that_cannot_be_skipped_is_assumed_to_succeed() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn a_ghost_update_may_rely_on_the_success_of_its_step() {
     let body = r"VARIABLES x, g
         Start == x = 0
@@ -149,7 +149,7 @@ fn a_ghost_update_may_rely_on_the_success_of_its_step() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn a_ghost_update_is_not_assumed_to_succeed() {
     for (first, next) in [("0", r"1 \div x"), ("0", "[a |-> 1].b"), (r"1 \div x", "0")] {
         let body = format!(
@@ -165,7 +165,7 @@ fn a_ghost_update_is_not_assumed_to_succeed() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn a_function_constant_is_not_narrowed_to_a_sequence() {
     for (sample, path) in [("0 :> 5", "C"), ("7 :> (0 :> 5)", "C[7]")] {
         let body = format!(
@@ -182,7 +182,7 @@ fn a_function_constant_is_not_narrowed_to_a_sequence() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn a_choice_without_candidates_assumes_nothing() {
     assert_unproved(
         r"VARIABLE x
@@ -194,7 +194,7 @@ fn a_choice_without_candidates_assumes_nothing() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn ghosts_leave_a_constant_action_symbolic() {
     let body = r"CONSTANT Move(_, _)
                  VARIABLES x, g
@@ -214,7 +214,7 @@ fn ghosts_leave_a_constant_action_symbolic() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn the_extremes_of_a_guarded_set_assume_nothing() {
     assert_unproved(
         r"INSTANCE FiniteSetsExt
@@ -228,7 +228,7 @@ fn the_extremes_of_a_guarded_set_assume_nothing() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn the_length_of_a_string_is_no_failure() {
     assert_unproved_with(
         r#"VARIABLE x
@@ -241,7 +241,7 @@ fn the_length_of_a_string_is_no_failure() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn a_constant_may_be_the_default_value() {
     assert_unproved(
         "CONSTANTS C, defaultInitValue
@@ -254,7 +254,7 @@ fn a_constant_may_be_the_default_value() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn an_update_evaluates_all_of_its_keys() {
     assert_unproved(
         r"VARIABLE x
@@ -266,7 +266,7 @@ fn an_update_evaluates_all_of_its_keys() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn two_lemmas_are_not_corollaries_of_each_other() {
     assert_unproved(
         "VARIABLE x
@@ -279,7 +279,7 @@ fn two_lemmas_are_not_corollaries_of_each_other() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn a_constant_set_may_be_empty() {
     assert_unproved(
         r"CONSTANT S
@@ -292,7 +292,7 @@ fn a_constant_set_may_be_empty() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn a_primed_definition_is_evaluated_again() {
     assert_unproved(
         r"VARIABLES x, y
@@ -306,7 +306,7 @@ fn a_primed_definition_is_evaluated_again() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn a_definition_follows_the_assignment_of_each_branch() {
     assert_unproved(
         r"VARIABLES x, y
@@ -318,7 +318,7 @@ fn a_definition_follows_the_assignment_of_each_branch() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn shapes_grow_through_several_steps() {
     assert_unproved(
         r"VARIABLES x, y, z
@@ -330,7 +330,7 @@ fn shapes_grow_through_several_steps() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn a_disjunction_of_guards_evaluates_both() {
     assert_unproved(
         r"VARIABLE x
@@ -342,7 +342,7 @@ fn a_disjunction_of_guards_evaluates_both() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn an_unsupported_guard_may_hold() {
     assert_unproved_with(
         r"VARIABLE x
@@ -355,7 +355,7 @@ fn an_unsupported_guard_may_hold() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn a_recursive_call_depends_on_its_argument() {
     assert_unproved_with(
         r"VARIABLE x
@@ -370,7 +370,7 @@ fn a_recursive_call_depends_on_its_argument() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn an_assumption_is_not_assumed_to_be_strict() {
     assert_unproved(
         r"CONSTANT N
@@ -384,7 +384,7 @@ fn an_assumption_is_not_assumed_to_be_strict() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn a_value_that_nests_without_limit_ends_the_proof() {
     assert_unproved(
         r"VARIABLE x
@@ -396,7 +396,7 @@ fn a_value_that_nests_without_limit_ends_the_proof() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn an_unsupported_condition_hides_no_variable_of_a_lemma() {
     assert_unproved_with(
         r"VARIABLES x, y
@@ -409,7 +409,7 @@ fn an_unsupported_condition_hides_no_variable_of_a_lemma() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn an_update_with_an_opaque_value_takes_effect() {
     assert_unproved(
         r"CONSTANT Nil
@@ -422,7 +422,7 @@ fn an_update_with_an_opaque_value_takes_effect() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn pruning_keeps_the_live_path_and_one_of_two_equal_lemmas() {
     let steps: String = (1..=64)
         .map(|value| format!(r" \/ (x = 1 /\ x' = {value})"))
@@ -438,7 +438,7 @@ fn pruning_keeps_the_live_path_and_one_of_two_equal_lemmas() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn a_variable_outside_the_subscript_is_an_assumption() {
     let body = r"VARIABLES x, y
           Spec == x = 0 /\ y = 0 /\ [][x' = 1 /\ y' = y]_x
@@ -448,7 +448,7 @@ fn a_variable_outside_the_subscript_is_an_assumption() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn a_proof_discloses_a_comparison_that_simplification_removes() {
     assert_disclosed(
         r#"VARIABLE x

@@ -42,7 +42,7 @@ pub(crate) fn suggesting() -> Options {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn pasted_lemmas_complete_a_proof() {
     let configuration =
         configuration("Nodes = {n1, n2, n3} Quorums = {{n1, n2}, {n1, n3}, {n2, n3}}");
@@ -61,7 +61,7 @@ fn pasted_lemmas_complete_a_proof() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn a_failed_search_gives_its_reason() {
     // With a stride of 2 the invariant holds, but no candidate says that `x` is even.
     let cases = [
@@ -82,7 +82,7 @@ fn a_failed_search_gives_its_reason() {
 }
 
 #[test]
-#[ignore = "needs z3: cargo xtask test"]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn properties_stay_beside_the_lemmas() {
     let module =
         format!("{ELECTION}\nAlways == []Safe\nGrows == [][winners \\subseteq winners']_winners");
