@@ -484,17 +484,20 @@ async fn a_subset_of_a_large_set_is_chosen() {
 }
 
 #[tokio::test]
-async fn a_hopeless_search_of_subsets_fails() {
-    let set: mpcal_runtime::value::Set<i64> = (1..=21).collect();
+async fn a_search_of_many_subsets_wraps_around_and_fails_only_if_all_block() {
+    let set: mpcal_runtime::value::Set<i64> = (1..=2000).collect();
+    let mut step_count = 0;
     let mut driver = Driver::new(archetype(move |section| {
-        // The cheap alternatives use up the attempts.
-        let alternative = section.either(4 << 20);
-        section.wait_for(alternative >= 2 << 20)?;
-        section.pick_subset(&set)?;
-        Ok(true)
+        // The second step starts just after the only enabled subset. The third has none.
+        let subset = section.pick_subset(&set)?;
+        section.wait_for(subset.is_empty() && step_count < 2)?;
+        step_count += 1;
+        Ok(false)
     }));
+
     let error = driver.run().await.unwrap_err().to_string();
     assert!(error.contains("SUBSET is too large to search"), "{error}");
+    assert_eq!(driver.counters().commits, 2);
 }
 
 #[tokio::test]
