@@ -2,8 +2,8 @@
 //!
 //! It runs a document's commands in order, in one shell in a temporary directory, and compares their output with the
 //! output shown. In the expected output, `…` matches any text, or any number of lines if it is alone on its line.
-//! Durations are ignored. A command without shown output must succeed. The only files are those that the reader is told
-//! to create or copy.
+//! Durations are ignored. A command without shown output must succeed. There are no hidden fixtures: the document
+//! must create or copy each input file.
 
 mod files;
 

@@ -19,7 +19,7 @@ pub(super) struct Outcome {
 
 /// The outcomes for one state of the sources, by the name of the part.
 pub(super) struct Results {
-    /// Where the outcomes are stored, or `None` if the sources are those of no commit.
+    /// The results file, or `None` if the working tree is dirty or is not a git checkout.
     pub(super) file: Option<PathBuf>,
     outcomes: BTreeMap<String, Outcome>,
 }
