@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
-use crate::codec::Encoded;
+use crate::codec::EncodedOutput;
 use crate::error::{Error, Result};
 use crate::ledger::KeyedCommand;
 
@@ -47,7 +47,7 @@ impl ApplyCost {
 /// A command whose caller waits for its output.
 pub(crate) struct Call {
     pub command: KeyedCommand,
-    pub reply: oneshot::Sender<Result<Encoded>>,
+    pub reply: oneshot::Sender<Result<EncodedOutput>>,
     pub started: Instant,
 }
 
@@ -101,6 +101,7 @@ pub(crate) struct CommandQueue {
     samples: VecDeque<Sample>,
     next_sample: Sample,
     is_overloaded: bool,
+    is_closed: bool,
     last_refusal: Option<Instant>,
     /// The time at which the last batch was taken.
     taken: Option<Instant>,
@@ -122,6 +123,7 @@ impl CommandQueue {
             samples: VecDeque::new(),
             next_sample: Sample::default(),
             is_overloaded: false,
+            is_closed: false,
             last_refusal: None,
             taken: None,
             apply_time: Duration::ZERO,
@@ -137,8 +139,19 @@ impl CommandQueue {
         self.calls.is_empty()
     }
 
+    /// Drops the queued calls and all later ones, without a reply.
+    pub(crate) fn close(&mut self) {
+        self.is_closed = true;
+        self.calls.clear();
+        self.load = Load::default();
+    }
+
     /// Queues `call`, or fails with [`Error::Overloaded`].
     pub(crate) fn push(&mut self, call: Call) -> Result<()> {
+        if self.is_closed {
+            return Ok(());
+        }
+
         // No batch leaves while the group lacks a majority. Its expired calls must neither pile up nor pass for load.
         while self
             .calls
@@ -336,7 +349,7 @@ mod tests {
     const TIMEOUT: Duration = Duration::from_secs(10);
     const APPLY_TIME: Duration = Duration::from_millis(2);
 
-    fn call(started: Instant, size: usize) -> (Call, oneshot::Receiver<Result<Encoded>>) {
+    fn call(started: Instant, size: usize) -> (Call, oneshot::Receiver<Result<EncodedOutput>>) {
         let (reply, output) = oneshot::channel();
         let command = (None, vec![0; size].into());
         (

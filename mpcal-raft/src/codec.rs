@@ -10,6 +10,7 @@
 
 mod buffered_fields;
 mod extended;
+mod output;
 #[cfg(test)]
 mod tests;
 mod tree;
@@ -18,21 +19,22 @@ mod unknown_fields;
 use std::any::type_name;
 use std::fmt::Display;
 use std::io::{self, BufRead, Cursor, Read, Seek, SeekFrom, Write};
+use std::ops::Deref;
 
 pub(crate) use mpcal_runtime::value::opaque::fingerprint::Fingerprint;
 use serde::de::DeserializeOwned;
-use serde::{Deserializer, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 
 use self::buffered_fields::Histogram;
+pub(crate) use self::output::EncodedOutput;
 use self::tree::Tree;
-use crate::error::Error;
 
 /// The byte that starts no MessagePack value.
 const RESERVED: u8 = 0xc1;
 /// The start of a value in the extended encoding.
 const EXTENDED: [u8; 2] = [RESERVED, 1];
-/// The start of the text that replaces an output which cannot be encoded.
-const NO_OUTPUT: [u8; 2] = [RESERVED, 0];
+/// The initial size of a buffer. Growing it would cost more than encoding a typical command.
+const INITIAL_CAPACITY: usize = 256;
 
 /// An encoded value.
 pub(crate) type Encoded = serde_bytes::ByteBuf;
@@ -80,36 +82,25 @@ fn encode_as<T: Serialize>(value: &T, encoding: Encoding) -> io::Result<Encoded>
 pub(crate) fn encode_checked<T: Serialize + DeserializeOwned>(
     value: &T,
 ) -> Result<(Encoded, Encoding), String> {
+    let (bytes, encoding) = encode_checked_into(value, || Vec::with_capacity(INITIAL_CAPACITY))?;
+    Ok((bytes.into(), encoding))
+}
+
+fn encode_checked_into<T: Serialize + DeserializeOwned, B: Write + Deref<Target = [u8]>>(
+    value: &T,
+    new_buffer: impl Fn() -> B,
+) -> Result<(B, Encoding), String> {
     let expected = Fingerprint::of(value)?;
     let attempt = |encoding| {
-        let bytes =
-            encode_as(value, encoding).map_err(|error| format!("cannot be encoded: {error}"))?;
+        let mut bytes = new_buffer();
+        write_as(&mut bytes, value, encoding)
+            .map_err(|error| format!("cannot be encoded: {error}"))?;
         Reading::<T>::of_bytes(&bytes)?.compare(expected)?;
         Ok((bytes, encoding))
     };
 
     let [first, second] = Encoding::candidates(expected);
     attempt(first).or_else(|_| attempt(second))
-}
-
-/// Encodes an output, or else the reason why that fails. Its command is committed, so only the caller gets the error.
-pub(crate) fn encode_output<T: Serialize + DeserializeOwned>(output: &T) -> Encoded {
-    match encode_checked(output) {
-        Ok((bytes, _)) => bytes,
-        Err(reason) => [&NO_OUTPUT, reason.as_bytes()].concat().into(),
-    }
-}
-
-pub(crate) fn decode_output<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> Result<T, Error> {
-    let output = match bytes.strip_prefix(&NO_OUTPUT) {
-        Some(reason) => Err(String::from_utf8_lossy(reason).into_owned()),
-        None => decode(bytes),
-    };
-    output.map_err(|reason| {
-        Error::Incompatible(format!(
-            "the command has taken effect, but its output {reason}"
-        ))
-    })
 }
 
 pub(crate) fn decode<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
@@ -119,7 +110,7 @@ pub(crate) fn decode<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> Result<T,
 }
 
 /// Decodes one of this crate's own types, without the cost of looking for unknown fields.
-pub(crate) fn decode_own<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
+pub(crate) fn decode_own<'b, T: Deserialize<'b>>(bytes: &'b [u8]) -> Result<T, String> {
     rmp_serde::from_slice(bytes).map_err(mismatch::<T>)
 }
 

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::audit::Report;
-use crate::codec::{Encoded, Encoding};
+use crate::codec::{Encoded, EncodedOutput, Encoding};
 use crate::model::Configuration;
 use crate::versions::{Record, Role, Versions};
 
@@ -20,11 +20,11 @@ const MAX_KEYS: usize = 100_000;
 const MAX_OUTPUT_BYTES: usize = 64 << 20;
 
 /// An optional idempotency key and an encoded command.
-pub(crate) type KeyedCommand = (Option<u128>, Encoded);
+pub(crate) type KeyedCommand<C = Encoded> = (Option<u128>, C);
 
-/// The payload of a log entry: a batch of commands from one node.
+/// The payload of a log entry: a batch of commands from one node. The applier borrows their bytes `C` from the entry.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct Proposal {
+pub(crate) struct Proposal<C = Encoded> {
     /// A number by which the origin recognizes its receipt.
     pub token: i64,
     /// The last index that the origin had applied.
@@ -36,7 +36,7 @@ pub(crate) struct Proposal {
     /// Release 0.1.3 ignores this field.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub notices: BTreeSet<Notice>,
-    pub commands: Vec<KeyedCommand>,
+    pub commands: Vec<KeyedCommand<C>>,
 }
 
 /// A statement about a member, which a node enters in the log.
@@ -53,7 +53,7 @@ pub(crate) enum Notice {
 pub(crate) struct Receipt {
     pub token: i64,
     pub index: i64,
-    pub outputs: Vec<Encoded>,
+    pub outputs: Vec<EncodedOutput>,
 }
 
 /// A member of a group.
@@ -213,7 +213,7 @@ impl Membership {
 pub(crate) struct Ledger {
     pub membership: Arc<Membership>,
     pub receipts: BTreeMap<i64, Arc<Receipt>>,
-    outputs: BTreeMap<u128, Arc<Encoded>>,
+    outputs: BTreeMap<u128, Arc<EncodedOutput>>,
     /// The keys of `outputs`, oldest first.
     keys: VecDeque<u128>,
     output_bytes: usize,
@@ -245,14 +245,14 @@ impl<'de> Deserialize<'de> for Ledger {
 
 impl Ledger {
     /// Returns `true` if the proposal of the node `origin` takes effect.
-    pub(crate) fn admits(&self, origin: i64, proposal: &Proposal) -> bool {
+    pub(crate) fn admits<C>(&self, origin: i64, proposal: &Proposal<C>) -> bool {
         self.receipts
             .get(&origin)
             .is_none_or(|last| last.index <= proposal.base)
     }
 
     /// Records the disputes, versions and notices that the node `origin` reports in an admitted proposal.
-    pub(crate) fn record_disputes(&mut self, origin: i64, proposal: &Proposal) {
+    pub(crate) fn record_disputes<C>(&mut self, origin: i64, proposal: &Proposal<C>) {
         let announcement = proposal.report.announcement();
         let has_news = !proposal.disputed.is_empty() || !proposal.notices.is_empty();
         if !has_news && self.membership.versions.knows(origin, announcement) {
@@ -326,11 +326,11 @@ impl Ledger {
         self.membership.outvoting(version, id)
     }
 
-    pub(crate) fn output_for(&self, key: u128) -> Option<&Encoded> {
+    pub(crate) fn output_for(&self, key: u128) -> Option<&EncodedOutput> {
         self.outputs.get(&key).map(Arc::as_ref)
     }
 
-    pub(crate) fn remember(&mut self, key: u128, output: Encoded) {
+    pub(crate) fn remember(&mut self, key: u128, output: EncodedOutput) {
         self.output_bytes += output.len();
         while self.keys.len() >= MAX_KEYS || self.output_bytes > MAX_OUTPUT_BYTES {
             let Some(oldest) = self.keys.pop_front() else {
@@ -385,7 +385,7 @@ mod tests {
 
     fn propose(ledger: &mut Ledger, origin: i64, report: Report, disputed: &[i64]) {
         let disputed = disputed.iter().copied().collect();
-        let proposal = Proposal {
+        let proposal: Proposal = Proposal {
             token: 1,
             base: 0,
             report,

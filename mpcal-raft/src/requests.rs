@@ -17,7 +17,7 @@ use tokio::sync::{mpsc, oneshot, Notify};
 
 use self::batch::Batch;
 use crate::admission::{Call, CommandQueue};
-use crate::codec::{self, Encoded};
+use crate::codec::{self, EncodedOutput};
 use crate::error::{Error, Result};
 use crate::group::{Group, Progress};
 use crate::ledger::{KeyedCommand, Proposal};
@@ -44,6 +44,15 @@ pub(crate) struct Requests {
     reads: mpsc::Sender<oneshot::Sender<()>>,
 }
 
+/// A guard that closes the queue when its task ends, so that the callers learn why the replica has stopped.
+struct CloseOnDrop(Arc<Mutex<CommandQueue>>);
+
+impl Drop for CloseOnDrop {
+    fn drop(&mut self) {
+        self.0.lock().close();
+    }
+}
+
 impl Requests {
     /// Returns the queues, and the task that passes them on to the model's `server`.
     pub(crate) fn start(
@@ -62,7 +71,9 @@ impl Requests {
         };
 
         let batcher = requests.clone();
+        let guard = CloseOnDrop(requests.commands.clone());
         let task = async move {
+            let _guard = guard;
             tokio::select! {
                 biased;
                 result = batcher.serve_commands() => result,
@@ -73,7 +84,7 @@ impl Requests {
     }
 
     /// Replicates `command`, and returns its output.
-    pub(crate) async fn propose(&self, command: KeyedCommand) -> Result<Encoded> {
+    pub(crate) async fn propose(&self, command: KeyedCommand) -> Result<EncodedOutput> {
         let (reply, output) = oneshot::channel();
         let call = Call {
             command,

@@ -27,13 +27,19 @@ pub(crate) async fn admit(
     }
 
     // This replica may lag, and members that have just started need a moment to announce their versions.
-    requests.read_barrier().await?;
-    group.progressed(has_announced).await;
-    let patience = group
-        .settings
-        .election_timeout
-        .min(group.settings.request_timeout / 4);
-    let _ = host::timeout(patience, group.progressed(is_admitted)).await;
+    let catch_up = group.while_running(async {
+        requests.read_barrier().await?;
+        group.progressed(has_announced).await;
+        let patience = group
+            .settings
+            .election_timeout
+            .min(group.settings.request_timeout / 4);
+        let _ = host::timeout(patience, group.progressed(is_admitted)).await;
+        Ok(())
+    });
+
+    // Boxing this rare path keeps the future of every proposal small.
+    Box::pin(catch_up).await?;
 
     check(&group.progress.borrow())
         .map_err(|reason| Error::UpgradePending(format!("the command {reason}")))

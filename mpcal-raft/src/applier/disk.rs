@@ -20,7 +20,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 use super::backend::{Backend, ExportJob, SaveJob, SaveOutcome};
 use super::interpreter::{catch_panic, execute, Interpreter};
 use crate::audit::Audit;
-use crate::codec::{self, Encoded};
+use crate::codec::{self, EncodedOutput};
 use crate::digest::Digest;
 use crate::disk_state_machine::{Batch, DiskStateMachine, Executor, OnDisk};
 use crate::error::{Error, Result};
@@ -38,7 +38,7 @@ struct EntryRecord {
     /// The checksum of the log up to this entry.
     checksum: u64,
     /// The idempotency key and the output of each command that was executed.
-    outputs: Vec<(Option<u128>, Encoded)>,
+    outputs: Vec<(Option<u128>, EncodedOutput)>,
 }
 
 /// The part of a snapshot that follows the ledger.

@@ -7,16 +7,17 @@ use std::time::Duration;
 use mpcal_runtime::host;
 use serde::de::DeserializeOwned;
 use serde::Serialize;
+use serde_bytes::Bytes;
 
 use crate::audit::Audit;
-use crate::codec::{self, Encoded};
+use crate::codec::{self, EncodedOutput};
 use crate::digest::Digest;
 use crate::error::{Error, Result};
 use crate::ledger::{KeyedCommand, Ledger, Proposal, Receipt};
 use crate::model::{Entry, Machine};
 
 /// A function that executes a command, and returns the encoding and the digest of its output.
-type Execute<'e> = dyn FnMut(&KeyedCommand) -> Result<(Encoded, Digest)> + 'e;
+type Execute<'e> = dyn FnMut(&KeyedCommand<&Bytes>) -> Result<(EncodedOutput, Digest)> + 'e;
 
 pub(crate) struct Interpreter {
     pub ledger: Ledger,
@@ -69,7 +70,7 @@ impl Interpreter {
             self.ledger.reconfigure(configuration);
         }
         for payload in entry.request.command.payloads.iter() {
-            let proposal =
+            let proposal: Proposal<&Bytes> =
                 codec::decode_own(payload).map_err(|reason| incompatible(self.index, &reason))?;
             if !self.ledger.admits(entry.origin, &proposal) {
                 continue;
@@ -87,7 +88,7 @@ impl Interpreter {
 
     fn apply_proposal(
         &mut self,
-        proposal: &Proposal,
+        proposal: &Proposal<&Bytes>,
         execute: &mut Execute<'_>,
     ) -> Result<Receipt> {
         let started_at = host::now();
@@ -126,12 +127,12 @@ pub(super) fn execute<C: Serialize + DeserializeOwned, O: Serialize + Deserializ
     command: &[u8],
     is_ordered: bool,
     apply: impl FnOnce(C) -> Result<O>,
-) -> Result<(Encoded, Digest)> {
+) -> Result<(EncodedOutput, Digest)> {
     catch_panic(index, || {
         let command = codec::decode(command).map_err(|reason| incompatible(index, &reason))?;
         let output = apply(command)?;
         Ok((
-            codec::encode_output(&output),
+            EncodedOutput::new(&output),
             Digest::for_audit(&output, is_ordered),
         ))
     })

@@ -80,14 +80,14 @@ impl<S: Replicated> Replica<S> {
             )));
         }
 
-        let call = async {
+        // Unlike `Group::call`, this does not watch for a stop, on whose signal all callers would contend. A stop closes
+        // the queue of commands instead.
+        let call = std::pin::pin!(async {
             crate::upgrade::admit(&self.group, &self.requests, version, encoding).await?;
             self.requests.propose((key, command)).await
-        };
-
-        // Each layer of `Group::call` would otherwise store and copy this large future.
-        let call = std::pin::pin!(call);
-        codec::decode_output(&self.group.call(call).await?)
+        });
+        let output = mpcal_runtime::host::timeout(self.group.settings.request_timeout, call).await;
+        output.unwrap_or(Err(Error::TimedOut))?.decode()
     }
 
     /// Calls `query` on a state that reflects every command acknowledged before this call, on any member.

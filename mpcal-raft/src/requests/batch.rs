@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use tokio::sync::oneshot;
 
 use crate::admission::Call;
-use crate::codec::Encoded;
+use crate::codec::EncodedOutput;
 use crate::error::Result;
 use crate::ledger::{Proposal, Receipt};
 
 pub(super) struct Batch {
     pub proposal: Proposal,
     /// The caller of each of the proposal's commands, with its position in the original batch.
-    callers: Vec<(usize, oneshot::Sender<Result<Encoded>>)>,
+    callers: Vec<(usize, oneshot::Sender<Result<EncodedOutput>>)>,
     /// The original positions of the commands in each attempt, in ascending order, by token.
     attempts: BTreeMap<i64, Vec<usize>>,
 }
@@ -107,7 +107,9 @@ mod tests {
                 batch.begin_attempt(token);
                 callers.remove(0);
                 let commands = batch.proposal.commands.iter();
-                let outputs = commands.map(|(_, command)| command.clone()).collect();
+                let outputs = commands
+                    .map(|(_, command)| command.to_vec().into())
+                    .collect();
                 Receipt {
                     token,
                     outputs,
