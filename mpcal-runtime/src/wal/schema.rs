@@ -264,7 +264,8 @@ impl ResourceTypes {
     pub(crate) fn undecodable(&self) -> io::Error {
         self.refusal(&format!(
             "it holds a value of another type than {}\n  help: run the program that wrote it, or register a migration that \
-             takes the old type with `Wal::migrate`",
+             takes the old type with `Wal::migrate`\n  help: if one of your Rust types has gained a field, give that field \
+             `#[serde(default)]`",
             shown(self.current.schemas[PAYLOAD].as_ref())
         ))
     }
