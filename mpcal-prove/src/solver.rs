@@ -110,7 +110,7 @@ impl Solvers {
             cvc5: locate("cvc5", "MPCAL_CVC5")?,
         };
         if solvers.names().is_empty() {
-            return Err("no SMT solver was found: install z3 with `pip install z3-solver`, or set MPCAL_Z3 to its path".into());
+            return Err("no SMT solver was found: run `pip install z3-solver` in a virtual environment, and set MPCAL_Z3 to its `bin/z3`".into());
         }
         Ok(solvers)
     }
