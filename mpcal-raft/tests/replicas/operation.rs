@@ -55,6 +55,31 @@ async fn renew(replica: &Replica<Journal>) -> Result<Replica<Journal>> {
 }
 
 #[test]
+fn a_stop_ends_the_calls_in_flight_and_in_the_queue() {
+    simulate(|| async {
+        let [one, two, three] = found().await?;
+        stop([two, three]).await;
+
+        let pause = ELECTION_TIMEOUT / 10;
+        let queued = async {
+            host::sleep(pause).await;
+            one.propose("queued".into()).await
+        };
+        let stopping = async {
+            host::sleep(2 * pause).await;
+            one.node().stop_group(GROUP).await
+        };
+        let (in_flight, queued, stopped) =
+            tokio::join!(one.propose("in flight".into()), queued, stopping);
+
+        for result in [in_flight, queued, one.propose("late".into()).await] {
+            assert_eq!(result, Err(Error::Stopped));
+        }
+        stopped
+    });
+}
+
+#[test]
 fn a_change_that_would_lose_the_majority_is_refused() {
     simulate(|| async {
         let [one, two, three] = found().await?;
