@@ -11,10 +11,12 @@ pub mod rewrites;
 use std::fmt;
 use std::ops::Range;
 
+use mpcal_test_support::RandomSource;
+
 pub use self::compiled::evaluate as evaluate_compiled;
 pub use self::judge::{expressions, interpreted, FuzzOutcome};
 use crate::expressions::{expression_of, NAMES};
-use crate::generate::{self, RandomSource};
+use crate::generate;
 use crate::plain::Plain;
 use crate::Tools;
 

@@ -4,70 +4,9 @@
 //! the same seed gives the same model.
 
 use std::fmt::Write;
+use std::sync::LazyLock;
 
-/// The source of a generator's random choices: a seeded generator, or a replay of recorded numbers.
-///
-/// Recording and replaying lets the fuzzer shrink an input by generating it again from fewer or smaller numbers.
-#[derive(Clone, Debug)]
-pub struct RandomSource {
-    rng: fastrand::Rng,
-    /// The numbers left to replay, in reverse order. Zeros follow them. `None` if the numbers are random.
-    given: Option<Vec<usize>>,
-    /// The numbers drawn so far, or `None` if they are not recorded.
-    taken: Option<Vec<usize>>,
-}
-
-impl RandomSource {
-    /// Creates a source of pseudo-random numbers from `seed`.
-    #[must_use]
-    pub fn new(seed: u64) -> Self {
-        Self {
-            rng: fastrand::Rng::with_seed(seed),
-            given: None,
-            taken: None,
-        }
-    }
-
-    /// Creates a source like [`new`](Self::new) that also records the numbers it draws.
-    #[must_use]
-    pub fn recording(seed: u64) -> Self {
-        Self {
-            taken: Some(Vec::new()),
-            ..Self::new(seed)
-        }
-    }
-
-    /// Creates a recording source that replays `numbers` and then returns zeros.
-    #[must_use]
-    pub fn replaying(numbers: &[usize]) -> Self {
-        Self {
-            given: Some(numbers.iter().rev().copied().collect()),
-            ..Self::recording(0)
-        }
-    }
-
-    /// Returns the numbers drawn so far. The list is empty unless the source records them.
-    #[must_use]
-    pub fn into_recorded(self) -> Vec<usize> {
-        self.taken.unwrap_or_default()
-    }
-
-    /// Draws a number in `0..limit`.
-    pub fn below(&mut self, limit: usize) -> usize {
-        let number = match &mut self.given {
-            Some(given) => given.pop().unwrap_or(0).min(limit - 1),
-            // Draw a `u64`, so that a seed gives the same numbers on 32-bit and 64-bit targets.
-            None => self.rng.u64(..limit as u64) as usize,
-        };
-        self.taken.iter_mut().for_each(|taken| taken.push(number));
-        number
-    }
-
-    /// Picks a random item of `list`.
-    pub fn one_of<'t>(&mut self, list: &[&'t str]) -> &'t str {
-        list[self.below(list.len())]
-    }
-}
+use mpcal_test_support::{Generator, Grammar, RandomSource, Shape};
 
 /// Returns the text of the random model for `seed`, as a module called `name`.
 ///
@@ -81,7 +20,7 @@ pub fn model(name: &str, seed: u64) -> String {
 #[must_use]
 pub fn model_of(name: &str, seed: u64, numbers: RandomSource) -> (String, RandomSource) {
     let live = seed > LIVE;
-    let mut cx = Generator {
+    let mut cx = ModelWriter {
         live,
         numbers,
         names: 0,
@@ -178,7 +117,60 @@ const MACROS: &str = "  macro bump(place, by) { place := (place + by) % 4; }
   }
 ";
 
-struct Generator {
+/// The operators that every place allows. None of them fails, and their results are small.
+const OPERATORS: &str = r"[Int]
+leaf: `0;1;2`
+7x (($Int `+;*` $Int) % 3)
+2x (IF $Bool THEN $Int ELSE $Int)
+
+[Bool]
+5x $^comparison
+~($^comparison)
+($^comparison /\ `self < 2;TRUE;self = 1`)
+
+[comparison]
+($^Int) `=;<;>;#;<=` ($_Int)";
+
+/// The reads of the archetype's resources and variables.
+const ARCHETYPE_READS: &str = r#"[Int]
+2x leaf: `x;k;m;self`
+2x box[`1;2;self`]
+link
+
+[Bool]
+$typedTest
+
+[typedTest]
+mood = "wild"
+mood \in {"calm"}
+note.kind = "num"
+(note.kind = "num" /\ note.n > 0)
+(note.kind = "set" /\ m \in note.s)
+1 \in seen
+f[1] = 0
+(q # <<>> /\ Head(q) = mood)
+(sort = "int" /\ mix > 0)
+(sort = "rec" /\ mix.n > m)
+(sort = "seq" /\ mix[2] > 0 /\ Len(mix) = 2)
+(sort = "set" /\ 1 \in mix)
+(sort = "text" /\ mix = mood)"#;
+
+static IN_ARCHETYPE: LazyLock<Grammar> = LazyLock::new(|| grammar(ARCHETYPE_READS));
+static IN_PROCEDURE: LazyLock<Grammar> =
+    LazyLock::new(|| grammar("[Int]\n2x leaf: `n;t;out;self`"));
+static IN_CLOSED_MACRO: LazyLock<Grammar> =
+    LazyLock::new(|| grammar("[Int]\n2x leaf: `place;u;v;self`"));
+
+fn grammar(reads: &str) -> Grammar {
+    let shape = Shape {
+        early_leaf: 33,
+        name_for_leaf: 33,
+        ..Shape::default()
+    };
+    Grammar::new(&format!("{OPERATORS}\n\n{reads}"), shape)
+}
+
+struct ModelWriter {
     /// `true` if no generated statement may block.
     live: bool,
     numbers: RandomSource,
@@ -202,7 +194,7 @@ enum Place {
 /// The number of random macros that mention only their parameters. One more uses the archetype's variables.
 const CLOSED_MACROS: usize = 2;
 
-impl Generator {
+impl ModelWriter {
     /// Generates the random macros. Each has a variable and two integers as parameters, and may use the earlier ones.
     fn macros(&mut self) -> String {
         let mut text = String::new();
@@ -271,69 +263,26 @@ impl Generator {
         }
     }
 
-    /// Generates an integer expression.
     fn int(&mut self, depth: usize) -> String {
-        let leaves: &[&str] = match self.place {
-            Place::Archetype => &["x", "k", "m", "self"],
-            Place::Procedure => &["n", "t", "out", "self"],
-            Place::ClosedMacro => &["place", "u", "v", "self"],
-        };
-        match self.numbers.below(if depth == 0 { 3 } else { 9 }) {
-            0 => self.numbers.below(3).to_string(),
-            1 if !self.bound.is_empty() => {
-                let at = self.numbers.below(self.bound.len());
-                self.bound[at].clone()
-            }
-            1 | 2 => self.numbers.one_of(leaves).to_owned(),
-            3 | 4 => format!("(({} + {}) % 3)", self.int(depth - 1), self.int(depth - 1)),
-            5 => {
-                format!(
-                    "(IF {} THEN {} ELSE {})",
-                    self.condition(depth - 1),
-                    self.int(depth - 1),
-                    self.int(depth - 1)
-                )
-            }
-            6 if self.in_archetype() => {
-                format!("box[{}]", self.numbers.one_of(&["1", "2", "self"]))
-            }
-            7 if self.in_archetype() && self.numbers.below(2) == 0 => "link".to_owned(),
-            _ => format!("(({} * {}) % 3)", self.int(depth - 1), self.int(depth - 1)),
-        }
+        self.expression("Int", depth)
     }
 
-    /// Generates a Boolean expression.
     fn condition(&mut self, depth: usize) -> String {
-        let op = self.numbers.one_of(&["=", "<", ">", "#", "<="]);
-        let one = format!("({}) {op} ({})", self.int(depth), self.int(0));
-        match self.numbers.below(8) {
-            0 => format!("~({one})"),
-            2 if self.in_archetype() => self
-                .numbers
-                .one_of(&[
-                    "mood = \"wild\"",
-                    "mood \\in {\"calm\"}",
-                    "note.kind = \"num\"",
-                    "(note.kind = \"num\" /\\ note.n > 0)",
-                    "(note.kind = \"set\" /\\ m \\in note.s)",
-                    "1 \\in seen",
-                    "f[1] = 0",
-                    "(q # <<>> /\\ Head(q) = mood)",
-                    "(sort = \"int\" /\\ mix > 0)",
-                    "(sort = \"rec\" /\\ mix.n > m)",
-                    "(sort = \"seq\" /\\ mix[2] > 0 /\\ Len(mix) = 2)",
-                    "(sort = \"set\" /\\ 1 \\in mix)",
-                    "(sort = \"text\" /\\ mix = mood)",
-                ])
-                .to_owned(),
-            1 => format!(
-                "({one} /\\ {})",
-                self.numbers
-                    .one_of(&["k < 2", "TRUE", "self = 1"])
-                    .replace('k', "self")
-            ),
-            _ => one,
+        self.expression("Bool", depth)
+    }
+
+    fn expression(&mut self, ty: &str, depth: usize) -> String {
+        let grammar = match self.place {
+            Place::Archetype => &IN_ARCHETYPE,
+            Place::Procedure => &IN_PROCEDURE,
+            Place::ClosedMacro => &IN_CLOSED_MACRO,
+        };
+
+        let mut generator = Generator::new(grammar, &mut self.numbers);
+        for name in &self.bound {
+            generator.bind(name, "Int");
         }
+        generator.expression(ty, depth)
     }
 
     /// Generates an assignment to a non-integer variable.

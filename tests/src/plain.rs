@@ -7,8 +7,9 @@
 
 use std::collections::BTreeSet;
 use std::fmt::Write;
+use std::sync::LazyLock;
 
-use crate::generate::RandomSource;
+use mpcal_test_support::{Generator, Grammar, RandomSource, Shape};
 
 /// A generated plain PlusCal algorithm.
 #[derive(Clone, Debug)]
@@ -29,7 +30,7 @@ impl Plain {
     /// Generates an algorithm like [`new`](Self::new), drawing from `numbers`. Returns it and the advanced `numbers`.
     #[must_use]
     pub fn of(name: &str, numbers: RandomSource, live: bool) -> (Self, RandomSource) {
-        let mut cx = Generator::new(numbers, live);
+        let mut cx = AlgorithmWriter::new(numbers, live);
         let fair = cx.numbers.below(6) == 0;
         (
             Self {
@@ -99,6 +100,36 @@ const MACROS: &str = "  macro bump(place, by) { place := (place + by) % 3; }
   }
 ";
 
+/// The allowed operators. None of them fails, and their results are small.
+const OPERATORS: &str = r"[Int]
+leaf: `0;1;2`
+2x leaf: `x;y`
+leaf: `f[1];f[2];m[1].a;m[2].b;r.a;r.b[2];g[0][1]`
+Sum
+Square($Int)
+(IF $_Bool THEN $Int ELSE $Int)
+(LET #z == $_Int IN (#z + #z) % 3)
+(CASE x = 0 -> 1 [] x = 1 -> 0 [] OTHER -> 2)
+(($Int + $Int) % 3)
+
+[Bool]
+1 \in s
+Bounded
+\E #z \in {0, 1} : #z = $_Int
+q # <<>> /\ Head(q) = $_Int
+~($^Int = $_Int)
+m[1] = m[2] \/ $^Int > 0
+2x $^Int `<;=;>;#;<=` $_Int";
+
+static GRAMMAR: LazyLock<Grammar> = LazyLock::new(|| {
+    let shape = Shape {
+        early_leaf: 45,
+        name_for_leaf: 30,
+        ..Shape::default()
+    };
+    Grammar::new(OPERATORS, shape)
+});
+
 /// The kind of body that is being generated.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum BodyKind {
@@ -106,7 +137,7 @@ enum BodyKind {
     Procedure,
 }
 
-struct Generator {
+struct AlgorithmWriter {
     numbers: RandomSource,
     live: bool,
     /// `true` if labels are explicit, `false` if the translator must insert them.
@@ -131,7 +162,7 @@ struct Generator {
 /// The loop counters, outermost first.
 const COUNTERS: [&str; 2] = ["k", "j"];
 
-impl Generator {
+impl AlgorithmWriter {
     fn new(mut numbers: RandomSource, live: bool) -> Self {
         for _ in 0..8 {
             numbers.below(2);
@@ -570,67 +601,20 @@ impl Generator {
         }
     }
 
-    /// Generates an integer expression whose value is in `0..=2`.
     fn int(&mut self, depth: usize) -> String {
-        match self.numbers.below(if depth == 0 { 5 } else { 11 }) {
-            0 => self.numbers.below(3).to_string(),
-            1 if !self.bound.is_empty() => {
-                let at = self.numbers.below(self.bound.len());
-                self.bound[at].clone()
-            }
-            1 | 2 => self.numbers.one_of(&["x", "y"]).to_owned(),
-            3 => {
-                let at = self.numbers.below(self.locals.len());
-                self.locals[at].to_owned()
-            }
-            4 => self
-                .numbers
-                .one_of(&[
-                    "f[1]", "f[2]", "m[1].a", "m[2].b", "r.a", "r.b[2]", "g[0][1]",
-                ])
-                .to_owned(),
-            5 => "Sum".to_owned(),
-            6 => format!("Square({})", self.int(depth - 1)),
-            7 => format!(
-                "(IF {} THEN {} ELSE {})",
-                self.condition(0),
-                self.int(depth - 1),
-                self.int(depth - 1)
-            ),
-            8 => format!(
-                "(LET z{0} == {1} IN (z{0} + z{0}) % 3)",
-                self.next_bound(),
-                self.int(0)
-            ),
-            9 => "(CASE x = 0 -> 1 [] x = 1 -> 0 [] OTHER -> 2)".to_owned(),
-            _ => format!("(({} + {}) % 3)", self.int(depth - 1), self.int(depth - 1)),
-        }
+        self.generator().expression("Int", depth)
     }
 
-    fn next_bound(&mut self) -> usize {
-        self.bounds += 1;
-        self.bounds
-    }
-
-    /// Generates a Boolean expression.
     fn condition(&mut self, depth: usize) -> String {
-        match self.numbers.below(8) {
-            0 => "1 \\in s".to_owned(),
-            1 => "Bounded".to_owned(),
-            2 => format!(
-                "\\E z{0} \\in {{0, 1}} : z{0} = {1}",
-                self.next_bound(),
-                self.int(0)
-            ),
-            3 => format!("q # <<>> /\\ Head(q) = {}", self.int(0)),
-            4 => format!("~({} = {})", self.int(depth), self.int(0)),
-            5 => format!("m[1] = m[2] \\/ {} > 0", self.int(depth)),
-            _ => format!(
-                "{} {} {}",
-                self.int(depth),
-                self.numbers.one_of(&["<", "=", ">", "#", "<="]),
-                self.int(0)
-            ),
+        self.generator().expression("Bool", depth)
+    }
+
+    fn generator(&mut self) -> Generator<'_> {
+        let mut generator = Generator::new(&GRAMMAR, &mut self.numbers);
+        let bound = self.bound.iter().map(String::as_str);
+        for name in bound.chain(self.locals.iter().copied()) {
+            generator.bind(name, "Int");
         }
+        generator
     }
 }

@@ -6,8 +6,9 @@
 mod grammar;
 
 use mpcal_prove::Verdict;
+use mpcal_test_support::{Generator, RandomSource};
 
-use self::grammar::{Generator, PRELUDE, TYPES};
+use self::grammar::{GRAMMAR, PRELUDE, TYPES};
 use crate::campaign::campaign;
 use crate::oracle::{brief_options, Finding, Model};
 
@@ -24,12 +25,19 @@ fn instance(body: &str, constants: &str) -> Model {
     Model::new(body, &format!("{formulas} CONSTANTS Nil = Nil {constants}"))
 }
 
+/// Returns an expression that uses `name`, unless many attempts find none.
+fn using(generator: &mut Generator<'_>, name: &str, ty: &str, depth: usize) -> String {
+    let mut attempts = (0..200).map(|_| generator.expression(ty, depth));
+    let found = attempts.find(|text| text != name && text.contains(name));
+    found.unwrap_or_else(|| generator.expression(ty, depth))
+}
+
 /// Returns an action that assigns the variable `name`.
-fn assignment(generator: &mut Generator, name: &str, letter: char) -> String {
-    let one = generator.using(name, letter, 2);
-    let other = generator.expression(letter, 1);
-    let condition = generator.using("var", 'B', 1);
-    match generator.rng.u8(..8) {
+fn assignment(generator: &mut Generator<'_>, name: &str, ty: &str) -> String {
+    let one = using(generator, name, ty, 2);
+    let other = generator.expression(ty, 1);
+    let condition = using(generator, "var", "Bool", 1);
+    match generator.numbers.below(8) {
         0 => format!(r"{name}' \in {{{one}, {other}}}"),
         1 => format!("(IF {condition} THEN {name}' = {one} ELSE UNCHANGED {name})"),
         2 => format!(r"(({condition} /\ {name}' = {one}) \/ {name}' = {other})"),
@@ -38,23 +46,23 @@ fn assignment(generator: &mut Generator, name: &str, letter: char) -> String {
     }
 }
 
-fn candidate(generator: &mut Generator) -> String {
-    let [first, second, parameter] = [(); 3].map(|()| generator.rng.choice(TYPES).unwrap());
-    generator.scope = vec![
-        ("var1".into(), first.letter),
-        ("var2".into(), second.letter),
-    ];
-    let invariant = generator.using("var1", 'B', 3);
+fn candidate(numbers: &mut RandomSource) -> String {
+    let types = [(); 3].map(|()| TYPES[numbers.below(TYPES.len())]);
+    let [first, second, parameter] = types.map(|(ty, _)| ty);
 
-    generator
-        .scope
-        .extend([("self".into(), 'N'), ("choice".into(), parameter.letter)]);
-    let guard = generator.using("var", 'B', 2);
-    let second_update = assignment(generator, "var2", second.letter);
-    generator.scope.push(("(var2')".into(), second.letter));
-    let first_update = assignment(generator, "var1", first.letter);
+    let generator = &mut Generator::new(&GRAMMAR, numbers);
+    generator.bind("var1", first);
+    generator.bind("var2", second);
+    let invariant = using(generator, "var1", "Bool", 3);
 
-    let [first, second, parameter] = [first, second, parameter].map(|ty| ty.domain);
+    generator.bind("self", "Node");
+    generator.bind("choice", parameter);
+    let guard = using(generator, "var", "Bool", 2);
+    let second_update = assignment(generator, "var2", second);
+    generator.bind("(var2')", second);
+    let first_update = assignment(generator, "var1", first);
+
+    let [first, second, parameter] = types.map(|(_, domain)| domain);
     format!(
         r#"CONSTANTS Node, Root, Limit, Nil
 ASSUME Root \in Node /\ Limit \in Nat
@@ -72,14 +80,14 @@ IsEarly == TLCGet("level") < 3"#
 
 /// Returns the units of the model with this seed. One in three has a violation in the smallest instance.
 fn generate(seed: u64) -> String {
-    let mut generator = Generator::new(seed);
+    let mut numbers = RandomSource::new(seed);
     let is_wanted = |body: &String| match instance(body, INSTANCES[0]).verify() {
         Finding::Nothing => !seed.is_multiple_of(3),
         Finding::Violation { state_count, .. } => seed.is_multiple_of(3) && state_count > 0,
         Finding::Unusable => false,
     };
     (0..500)
-        .map(|_| candidate(&mut generator))
+        .map(|_| candidate(&mut numbers))
         .find(is_wanted)
         .expect("the grammar yields usable models")
 }

@@ -1,16 +1,20 @@
-//! Child processes, free ports and fuzzing campaigns for the tests of every crate, and for `xtask`.
+//! Child processes, free ports, random expressions and fuzzing campaigns for the tests of every crate, and for `xtask`.
 //!
-//! This crate has no dependencies, because it is built before `xtask`. Depend on it by path and without a version, so
-//! that `cargo package` drops the dependency. Its functions panic on failure, as a test would.
+//! This crate depends on no product crate, because it is built before `xtask`. Depend on it by path and without a
+//! version, so that `cargo package` drops the dependency. Its functions panic on failure, as a test would.
 
 mod campaign;
 mod cluster;
 mod command;
+mod generator;
 mod ports;
 mod process;
+mod random;
 
 pub use self::campaign::{env_number, Campaign};
 pub use self::cluster::Cluster;
 pub use self::command::{command, executable, java, mpcal_build, text, CommandExt, OutputExt};
+pub use self::generator::{Generator, Grammar, Shape};
 pub use self::ports::{free_address, free_port, free_ports};
 pub use self::process::{forward_lines, signal, wait_until, Process};
+pub use self::random::RandomSource;

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use mpcal_check::linearizability::{linearize, partition, Explained, Object, Operation, Verdict};
-use mpcal_tests::generate::RandomSource;
+use mpcal_test_support::RandomSource;
 use todc_utils::linearizability::history::History;
 use todc_utils::{Action, Specification, WGLChecker};
 

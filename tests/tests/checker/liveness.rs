@@ -9,8 +9,7 @@ use mpcal_check::{
     System, Verdict, Worker,
 };
 use mpcal_runtime::value::{EvalError, Value};
-use mpcal_test_support::CommandExt;
-use mpcal_tests::generate::RandomSource;
+use mpcal_test_support::{CommandExt, RandomSource};
 use mpcal_tests::tier::{is_nightly, is_sampled, scale};
 use mpcal_tests::{fixtures, mpcal_build, Tools};
 

@@ -4,7 +4,7 @@
 use std::fs;
 use std::path::Path;
 
-use mpcal_test_support::{CommandExt, OutputExt};
+use mpcal_test_support::{CommandExt, OutputExt, RandomSource};
 use mpcal_tests::tier::{is_sampled, scale};
 use mpcal_tests::{generate, mpcal_build, sizes, text, Tools};
 use serde_json::Value;
@@ -194,7 +194,7 @@ fn constraints_on_random_models_match_tlc() {
         .and_then(|n| n.parse().ok())
         .unwrap_or(scale(1, 4));
     for seed in first..first + count {
-        let mut numbers = generate::RandomSource::new(seed);
+        let mut numbers = RandomSource::new(seed);
         let name = format!("cut{seed}");
         let state = numbers.one_of(&["x < 3", "x # y", "Len(queue) < 2", "box[1] < 2"]);
         let step = numbers.one_of(&[

@@ -11,8 +11,8 @@ use mpcal_build::Config;
 use mpcal_runtime::generated as rt;
 use mpcal_runtime::value::steps::{Access, Parameter};
 use mpcal_runtime::value::{Data, Function, Schema, Seq, Set, Slot, Str, Value};
+use mpcal_test_support::RandomSource;
 use mpcal_tests::fixture::Fixture;
-use mpcal_tests::generate::RandomSource;
 use mpcal_tests::tier::sample;
 use mpcal_tests::{endless_examples, files, fixtures, name, Tools};
 

@@ -2,8 +2,8 @@
 //!
 //! The specifications combine constraints, views and symmetry, and most have one planted evaluation error.
 
-mod expressions;
 mod generate;
+mod grammar;
 mod outcome;
 mod routes;
 mod tlc;

@@ -1,9 +1,8 @@
-//! Random well-typed expressions.
-//!
-//! In a template, `$X` is an expression of the type with the letter `X`. `@X` is a new bound name of that type, which
-//! only the expressions written `?X` can use.
+//! The types and operators that the prover's random models may contain.
 
-use fastrand::Rng;
+use std::sync::LazyLock;
+
+use mpcal_test_support::{Grammar, Shape};
 
 /// The operators that templates use. Most of them guard a partial operator.
 pub(super) const PRELUDE: &str = r"At(f, k, other) == IF k \in DOMAIN f THEN f[k] ELSE other
@@ -14,266 +13,165 @@ Take(s, n) == IF n <= Len(s) THEN SubSeq(s, 1, n) ELSE s
 Image(f) == {f[k] : k \in DOMAIN f}
 OrElse(o, other) == IF o = Nil THEN other ELSE o";
 
-/// A type, with the templates of its expressions.
-pub(super) struct Type {
-    pub(super) letter: char,
-    /// A small set of values of the type.
-    pub(super) domain: &'static str,
-    leaves: &'static [&'static str],
-    templates: &'static [&'static str],
-}
-
-pub(super) const TYPES: &[Type] = &[
-    Type {
-        letter: 'B',
-        domain: "BOOLEAN",
-        leaves: &["$I < $I", r"$N \in $P", r"$I \in $S"],
-        templates: &[
-            r"$B /\ $B",
-            r"$B \/ $B",
-            "$B => $B",
-            "$B <=> $B",
-            "~$B",
-            "$I <= $I",
-            "$I < $I",
-            "$I = $I",
-            "$I # $I",
-            "$N = $N",
-            "$O = $O",
-            "$S = $S",
-            "$Q = $Q",
-            "$F = $F",
-            "$R # $R",
-            "$P # $P",
-            r"$I \in $S",
-            r"$N \notin $P",
-            r"$R \in $M",
-            r"$P \in $C",
-            r"$S \subseteq $S",
-            r"$P \subseteq $P",
-            r"$M \subseteq $M",
-            r"$Q \in Seq($S)",
-            r"$F \in [$P -> Nat]",
-            r"$G \in [Node -> SUBSET $P]",
-            r"$R \in [a : $S]",
-            r"$O \in $S \cup {Nil}",
-            r"\A @I \in $S : ?B",
-            r"\E @I \in $S : ?B",
-            r"\A @N \in $P : ?B",
-            r"\E @N \in $P : ?B",
-            r"\A @R \in $M : ?B",
-            r"\A @P \in $C : ?B",
-            "2 * Cardinality($P) > Cardinality(Node)",
-            "Cardinality($P) <= 1",
-        ],
-    },
-    Type {
-        letter: 'I',
-        domain: "-1..Limit",
-        leaves: &["0", "1", "2", "Limit"],
-        templates: &[
-            "$I + $I",
-            "$I - $I",
-            "$I % 2",
-            r"$I \div 2",
-            "Len($Q)",
-            "Cardinality($P)",
-            "Cardinality($S)",
-            "Cardinality($M)",
-            "At($F, $N, 0)",
-            "At($Q, $I, 0)",
-            "$F[$N]",
-            "Head($Q)",
-            "$R.a",
-            "Top($S)",
-            "Pick($S, 1)",
-            "OrElse($O, $I)",
-        ],
-    },
-    Type {
-        letter: 'N',
-        domain: "Node",
-        leaves: &["Root"],
-        templates: &["Pick($P, Root)", r#"At($R, "b", $N)"#],
-    },
-    Type {
-        letter: 'O',
-        domain: "{Nil, 0, Limit}",
-        leaves: &["Nil", "$I"],
-        templates: &["$I", "At($F, $N, Nil)", "At($Q, $I, Nil)"],
-    },
-    Type {
-        letter: 'S',
-        domain: "SUBSET (0..Limit)",
-        leaves: &["{}", "{$I}", "0..Limit"],
-        templates: &[
-            "{$I, $I}",
-            "$I..$I",
-            r"$S \cup $S",
-            r"$S \cap $S",
-            r"$S \ $S",
-            r"{@I \in $S : ?B}",
-            r"{?I : @I \in $S}",
-            r"{?I : @R \in $M}",
-            "DOMAIN $Q",
-            "Image($Q)",
-            "Image($F)",
-            r"{$O} \ {Nil}",
-        ],
-    },
-    Type {
-        letter: 'P',
-        domain: "SUBSET Node",
-        leaves: &["{}", "{$N}", "Node"],
-        templates: &[
-            r"$P \cup {$N}",
-            r"$P \cup $P",
-            r"$P \cap $P",
-            r"$P \ $P",
-            r"{@N \in $P : ?B}",
-            r"{?N : @R \in $M}",
-            "DOMAIN $F",
-            "At($G, $N, {})",
-            "UNION $C",
-            "Pick($C, {})",
-        ],
-    },
-    Type {
-        letter: 'Q',
-        domain: r"{<<>>, <<0>>, <<Limit, 1>>, <<0, 1, 2>>}",
-        leaves: &["<<>>", "<<$I>>"],
-        templates: &[
-            "Append($Q, $I)",
-            r"$Q \o $Q",
-            "Rest($Q)",
-            "Take($Q, $I)",
-            "SelectSeq($Q, LAMBDA @I : ?B)",
-            "[$Q EXCEPT ![$I] = $I]",
-            r"[@I \in 1..$I |-> ?I]",
-        ],
-    },
-    Type {
-        letter: 'F',
-        domain: "[Node -> 0..1]",
-        leaves: &[r"[@N \in Node |-> ?I]", "$N :> $I"],
-        templates: &[
-            "[$F EXCEPT ![$N] = $I]",
-            "[$F EXCEPT ![$N] = @ + 1]",
-            r"[@N \in $P |-> ?I]",
-            "$F @@ $F",
-        ],
-    },
-    Type {
-        letter: 'G',
-        domain: "[Node -> {{}, {Root}, Node}]",
-        leaves: &[r"[@N \in Node |-> ?P]"],
-        templates: &["[$G EXCEPT ![$N] = $P]", r"[$G EXCEPT ![$N] = @ \cup {$N}]"],
-    },
-    Type {
-        letter: 'R',
-        domain: r"[a : 0..1] \cup [a : {Limit}, b : Node]",
-        leaves: &["[a |-> $I]", "[a |-> $I, b |-> $N]"],
-        templates: &[
-            "[$R EXCEPT !.a = $I]",
-            "[$R EXCEPT !.b = $N]",
-            "$R @@ $R",
-            "Pick($M, $R)",
-        ],
-    },
-    Type {
-        letter: 'M',
-        domain: r"SUBSET ({[a |-> 0]} \cup [a : {1}, b : Node])",
-        leaves: &["{}", "{$R}"],
-        templates: &[
-            r"$M \cup {$R}",
-            r"$M \ {$R}",
-            r"{@R \in $M : ?B}",
-            "[a : $S, b : $P]",
-            r"{?R : @N \in $P}",
-        ],
-    },
-    Type {
-        letter: 'C',
-        domain: r"SUBSET {{}, {Root}, Node \ {Root}}",
-        leaves: &["{$P}", "SUBSET Node"],
-        templates: &[
-            r"$C \cup {$P}",
-            r"$C \ {$P}",
-            r"{@P \in $C : ?B}",
-            "Image($G)",
-            "SUBSET $P",
-        ],
-    },
+/// Each type, with a small set of its values.
+pub(super) const TYPES: [(&str, &str); 12] = [
+    ("Bool", "BOOLEAN"),
+    ("Int", "-1..Limit"),
+    ("Node", "Node"),
+    ("Option", "{Nil, 0, Limit}"),
+    ("Ints", "SUBSET (0..Limit)"),
+    ("Nodes", "SUBSET Node"),
+    ("Seq", r"{<<>>, <<0>>, <<Limit, 1>>, <<0, 1, 2>>}"),
+    ("Counts", "[Node -> 0..1]"),
+    ("Graph", "[Node -> {{}, {Root}, Node}]"),
+    ("Record", r"[a : 0..1] \cup [a : {Limit}, b : Node]"),
+    ("Records", r"SUBSET ({[a |-> 0]} \cup [a : {1}, b : Node])"),
+    ("Quorums", r"SUBSET {{}, {Root}, Node \ {Root}}"),
 ];
 
-/// The state of the generation of one model.
-pub(super) struct Generator {
-    pub(super) rng: Rng,
-    /// The visible names, each with the letter of its type.
-    pub(super) scope: Vec<(String, char)>,
-    name_count: usize,
-}
+pub(super) static GRAMMAR: LazyLock<Grammar> = LazyLock::new(|| {
+    let shape = Shape {
+        early_leaf: 23,
+        name_for_leaf: 75,
+        generic: 11,
+        adds_parentheses: true,
+        ..Shape::default()
+    };
+    Grammar::new(OPERATORS, shape)
+});
 
-impl Generator {
-    pub(super) fn new(seed: u64) -> Self {
-        Self {
-            rng: Rng::with_seed(seed),
-            scope: Vec::new(),
-            name_count: 0,
-        }
-    }
+const OPERATORS: &str = r#"
+[T]
+IF $Bool THEN $T ELSE $T
 
-    /// Returns an expression that uses `name`, unless many attempts find none.
-    pub(super) fn using(&mut self, name: &str, letter: char, depth: usize) -> String {
-        let mut attempts = (0..200).map(|_| self.expression(letter, depth));
-        let found = attempts.find(|text| text != name && text.contains(name));
-        found.unwrap_or_else(|| self.expression(letter, depth))
-    }
+[Bool]
+leaf: `$_Int < $_Int;$_Node \in $_Nodes;$_Int \in $_Ints`
+4x $Bool `/\;\/;=>;<=>` $Bool
+~$Bool
+4x $Int `<=;<;=;#` $Int
+$Node = $Node
+$Option = $Option
+$Ints = $Ints
+$Seq = $Seq
+$Counts = $Counts
+$Record # $Record
+$Nodes # $Nodes
+$Int \in $Ints
+$Node \notin $Nodes
+$Record \in $Records
+$Nodes \in $Quorums
+$Ints \subseteq $Ints
+$Nodes \subseteq $Nodes
+$Records \subseteq $Records
+$Seq \in Seq($Ints)
+$Counts \in [$Nodes -> Nat]
+$Graph \in [Node -> SUBSET $Nodes]
+$Record \in [a : $Ints]
+$Option \in $Ints \cup {Nil}
+\A #x \in $Ints : $Bool{#x:Int}
+\E #x \in $Ints : $Bool{#x:Int}
+\A #x \in $Nodes : $Bool{#x:Node}
+\E #x \in $Nodes : $Bool{#x:Node}
+\A #x \in $Records : $Bool{#x:Record}
+\A #x \in $Quorums : $Bool{#x:Nodes}
+2 * Cardinality($Nodes) > Cardinality(Node)
+Cardinality($Nodes) <= 1
 
-    pub(super) fn expression(&mut self, letter: char, depth: usize) -> String {
-        let ty = TYPES.iter().find(|ty| ty.letter == letter).unwrap();
-        if depth > 0 && self.rng.u8(..12) == 0 {
-            return self.fill(&format!("IF $B THEN ${letter} ELSE ${letter}"), depth - 1);
-        }
-        if depth > 0 && self.rng.u8(..4) > 0 {
-            let template = self.rng.choice(ty.templates).unwrap();
-            return self.fill(template, depth - 1);
-        }
+[Int]
+leaf: `0;1;2;Limit`
+2x $Int `+;-` $Int
+$Int % 2
+$Int \div 2
+Len($Seq)
+Cardinality($Nodes)
+Cardinality($Ints)
+Cardinality($Records)
+At($Counts, $Node, 0)
+At($Seq, $Int, 0)
+$Counts[$Node]
+Head($Seq)
+$Record.a
+Top($Ints)
+Pick($Ints, 1)
+OrElse($Option, $Int)
 
-        let names: Vec<_> = self
-            .scope
-            .iter()
-            .filter(|(_, declared)| *declared == letter)
-            .collect();
-        if let Some((name, _)) = self.rng.choice(names).filter(|_| self.rng.u8(..4) > 0) {
-            return name.clone();
-        }
-        let leaf = self.rng.choice(ty.leaves).unwrap();
-        self.fill(leaf, 0)
-    }
+[Node]
+leaf: Root
+Pick($Nodes, Root)
+At($Record, "b", $Node)
 
-    fn fill(&mut self, template: &str, depth: usize) -> String {
-        self.name_count += 1;
-        let name = format!("k{}", self.name_count);
-        let bound = template.chars().skip_while(|c| *c != '@').nth(1);
+[Option]
+leaf: `Nil;$_Int`
+$Int
+At($Counts, $Node, Nil)
+At($Seq, $Int, Nil)
 
-        let mut text = String::new();
-        let mut rest = template.chars().peekable();
-        while let Some(next) = rest.next() {
-            match (
-                next,
-                rest.next_if(|c| "$?@".contains(next) && c.is_ascii_uppercase()),
-            ) {
-                ('$', Some(letter)) => text += &self.expression(letter, depth),
-                ('?', Some(letter)) => {
-                    self.scope.push((name.clone(), bound.unwrap()));
-                    text += &self.expression(letter, depth);
-                    self.scope.pop();
-                }
-                (_, Some(_)) => text += &name,
-                (_, None) => text.push(next),
-            }
-        }
-        format!("({text})")
-    }
-}
+[Ints]
+leaf: `{};{$_Int};0..Limit`
+{$Int, $Int}
+$Int..$Int
+3x $Ints `\cup;\cap;\` $Ints
+{#x \in $Ints : $Bool{#x:Int}}
+{$Int{#x:Int} : #x \in $Ints}
+{$Int{#x:Record} : #x \in $Records}
+DOMAIN $Seq
+Image($Seq)
+Image($Counts)
+{$Option} \ {Nil}
+
+[Nodes]
+leaf: `{};{$_Node};Node`
+$Nodes \cup {$Node}
+3x $Nodes `\cup;\cap;\` $Nodes
+{#x \in $Nodes : $Bool{#x:Node}}
+{$Node{#x:Record} : #x \in $Records}
+DOMAIN $Counts
+At($Graph, $Node, {})
+UNION $Quorums
+Pick($Quorums, {})
+
+[Seq]
+leaf: `<<>>;<<$_Int>>`
+Append($Seq, $Int)
+$Seq \o $Seq
+Rest($Seq)
+Take($Seq, $Int)
+SelectSeq($Seq, LAMBDA #x : $Bool{#x:Int})
+[$Seq EXCEPT ![$Int] = $Int]
+[#x \in 1..$Int |-> $Int{#x:Int}]
+
+[Counts]
+leaf: `[#x \in Node |-> $_Int{#x:Node}];$_Node :> $_Int`
+[$Counts EXCEPT ![$Node] = $Int]
+[$Counts EXCEPT ![$Node] = @ + 1]
+[#x \in $Nodes |-> $Int{#x:Node}]
+$Counts @@ $Counts
+
+[Graph]
+leaf: [#x \in Node |-> $_Nodes{#x:Node}]
+[$Graph EXCEPT ![$Node] = $Nodes]
+[$Graph EXCEPT ![$Node] = @ \cup {$Node}]
+
+[Record]
+leaf: `[a |-> $_Int];[a |-> $_Int, b |-> $_Node]`
+[$Record EXCEPT !.a = $Int]
+[$Record EXCEPT !.b = $Node]
+$Record @@ $Record
+Pick($Records, $Record)
+
+[Records]
+leaf: `{};{$_Record}`
+$Records \cup {$Record}
+$Records \ {$Record}
+{#x \in $Records : $Bool{#x:Record}}
+[a : $Ints, b : $Nodes]
+{$Record{#x:Node} : #x \in $Nodes}
+
+[Quorums]
+leaf: `{$_Nodes};SUBSET Node`
+$Quorums \cup {$Nodes}
+$Quorums \ {$Nodes}
+{#x \in $Quorums : $Bool{#x:Nodes}}
+Image($Graph)
+SUBSET $Nodes
+"#;

@@ -1,33 +1,19 @@
 //! Random steps over stored collections, from the productions in `grammar.txt`.
 //!
-//! The grammar has a section for each sort of expression, with one production on each line. The first production ends
-//! a recursion.
-//!
-//! | in a production | meaning |
-//! | --- | --- |
-//! | `$Set` | an expression of that sort |
-//! | `$Set1` | the same expression at each use in the production |
-//! | `#x`, `#y`, `#z` | fresh names |
-//! | `$Key:x` | an expression in which `#it` stands for `#x` |
-//! | `a;b` in backticks | one of the alternatives |
-//! | `?` | the case [may stop](Case::may_stop) a node |
-//! | `'` | the case [may skip](Case::may_skip) a failure |
+//! The file has the notation of a [`Grammar`], with two more marks. With `?`, the case [may stop](Case::may_stop) a
+//! node. With `'`, it [may skip](Case::may_skip) a failure.
 
-use std::collections::HashMap;
 use std::sync::LazyLock;
 
-use crate::generate::RandomSource;
+use mpcal_test_support::{Generator, Grammar, RandomSource, Shape};
 
-/// Each production, after its sort.
-static PRODUCTIONS: LazyLock<Vec<(&str, &str)>> = LazyLock::new(|| {
-    let sections = include_str!("grammar.txt").split("\n\n");
-    let productions = sections.flat_map(|section| {
-        let (header, lines) = section.split_once('\n').expect("a section has a header");
-        lines
-            .lines()
-            .map(move |line| (header.trim_matches(['[', ']']), line))
-    });
-    productions.collect()
+static GRAMMAR: LazyLock<Grammar> = LazyLock::new(|| {
+    let shape = Shape {
+        early_leaf: 33,
+        adds_parentheses: true,
+        ..Shape::default()
+    };
+    Grammar::new(include_str!("grammar.txt"), shape)
 });
 
 /// The sorts that describe a bound name, and so cannot stand alone.
@@ -63,9 +49,8 @@ pub struct Case {
 
 /// Returns the productions with which a case can start.
 fn roots() -> impl Iterator<Item = (&'static str, &'static str)> {
-    PRODUCTIONS
-        .iter()
-        .copied()
+    GRAMMAR
+        .templates()
         .filter(|(sort, _)| !BODIES.contains(sort))
 }
 
@@ -86,14 +71,12 @@ impl Case {
         let root = roots().nth((seed % Self::round_length()) as usize);
         let (sort, production) = root.expect("a round has one seed for each root");
 
-        let mut generator = Generator {
-            numbers: RandomSource::new(seed),
-            name_count: 0,
-        };
-        let expression = generator.expand(production, round / 2 % 3);
+        let mut numbers = RandomSource::new(seed);
+        let depth = (round / 2 % 3) as usize;
+        let expression = Generator::new(&GRAMMAR, &mut numbers).fill(production, depth);
 
         let target = TARGETS.iter().find(|(stored, _)| *stored == sort);
-        let text = match target.filter(|_| generator.numbers.below(3) > 0) {
+        let text = match target.filter(|_| numbers.below(3) > 0) {
             Some((_, variable)) => {
                 format!("{variable} := {expression}; out := ToString({variable})")
             }
@@ -106,69 +89,5 @@ impl Case {
             may_skip: text.contains('\''),
             edition: 1 + round % 2,
         }
-    }
-}
-
-struct Generator {
-    numbers: RandomSource,
-    name_count: usize,
-}
-
-impl Generator {
-    fn expression(&mut self, sort: &str, depth: u64) -> String {
-        let of_sort = PRODUCTIONS.iter().filter(|(name, _)| *name == sort);
-        let productions: Vec<_> = of_sort.map(|(_, production)| *production).collect();
-
-        // These sorts have no variable, and recur only through other sorts.
-        let is_compound = sort == "Part" || BODIES.contains(&sort);
-        let production = if is_compound || (depth > 0 && self.numbers.below(3) > 0) {
-            self.numbers.one_of(&productions)
-        } else {
-            productions[0]
-        };
-
-        let text = self.expand(production, depth.saturating_sub(1));
-        if text.chars().all(char::is_alphanumeric) {
-            text
-        } else {
-            format!("({text})")
-        }
-    }
-
-    fn expand(&mut self, production: &str, depth: u64) -> String {
-        let mut chosen = String::new();
-        for (index, part) in production.split('`').enumerate() {
-            let alternatives: Vec<_> = part.split(';').collect();
-            chosen += if index % 2 == 1 {
-                self.numbers.one_of(&alternatives)
-            } else {
-                part
-            };
-        }
-
-        let mut parts = chosen.split('$');
-        let mut text = parts.next().unwrap_or_default().to_owned();
-        let mut shared = HashMap::new();
-        for part in parts {
-            let end = part.find(|c: char| !c.is_alphanumeric() && c != ':');
-            let (hole, rest) = part.split_at(end.unwrap_or(part.len()));
-            let (name, subject) = hole.split_once(':').unwrap_or((hole, "it"));
-
-            let operand = match name.strip_suffix('1') {
-                Some(sort) => shared
-                    .entry(sort)
-                    .or_insert_with(|| self.expression(sort, depth))
-                    .clone(),
-                None => self.expression(name, depth),
-            };
-            text += &operand.replace("#it", &format!("#{subject}"));
-            text += rest;
-        }
-
-        self.name_count += 1;
-        for name in ["x", "y", "z"] {
-            text = text.replace(&format!("#{name}"), &format!("{name}{}", self.name_count));
-        }
-        text
     }
 }

@@ -4,18 +4,18 @@
 //! reads. Constraints do read `h`, and invariants read it in the states that a constraint excludes. A constraint breaks
 //! the symmetry only among the initial states.
 
-use fastrand::Rng;
+use mpcal_test_support::{Generator, RandomSource};
 
-use super::expressions::{Expressions, DEFINITIONS};
+use super::grammar::{DEFINITIONS, GRAMMAR};
 
 /// The variables that actions choose from, each with the templates of its new values.
 const UPDATES: [(&str, &[&str]); 6] = [
-    ("x", &["(x + 1) % 3", "$I % 3"]),
-    ("y", &["(y + 1) % 3", "$I % 3"]),
-    ("s", &[r"$S \cap {0, 1}"]),
-    ("r", &["[r EXCEPT !.a = $I % 2]"]),
+    ("x", &["(x + 1) % 3", "$Int % 3"]),
+    ("y", &["(y + 1) % 3", "$Int % 3"]),
+    ("s", &[r"$Set \cap {0, 1}"]),
+    ("r", &["[r EXCEPT !.a = $Int % 2]"]),
     ("owners", &[r"owners \cup {p}", r"owners \ {p}", "{p}"]),
-    ("h", &["0", "1", "2", "x", "$I % 3"]),
+    ("h", &["0", "1", "2", "x", "$Int % 3"]),
 ];
 
 /// The state constraints.
@@ -24,7 +24,7 @@ const BOUNDS: [&str; 7] = [
     "h < 2",
     "h # x",
     "x + y < 4",
-    r"h = 1 \/ $B",
+    r"h = 1 \/ $Bool",
     "Cardinality(owners) + h < 4",
     r"started \/ p1 \notin owners",
 ];
@@ -48,19 +48,15 @@ struct Action {
     updates: Vec<(&'static str, &'static str)>,
 }
 
-fn pick(random: &mut Rng, choices: &[&'static str]) -> &'static str {
-    choices[random.usize(..choices.len())]
-}
-
 impl Case {
     pub(super) fn generate(seed: u64) -> Self {
-        let random = &mut Rng::with_seed(seed);
+        let random = &mut RandomSource::new(seed);
         let mut case = Self {
             module: format!(
                 "---- MODULE M ----\nEXTENDS Integers, Sequences, FiniteSets, TLC\nCONSTANTS P, p1\n{DEFINITIONS}\n"
             ),
             configuration: "SPECIFICATION Spec\nCONSTANTS P = {p1, p2, p3} p1 = p1\n".to_owned(),
-            is_mpcal: random.u8(..4) == 0,
+            is_mpcal: random.below(4) == 0,
             features: Vec::new(),
         };
 
@@ -71,24 +67,24 @@ impl Case {
         case
     }
 
-    fn add_behaviour(&mut self, random: &mut Rng) {
-        let is_wide = random.u8(..40) == 0;
+    fn add_behaviour(&mut self, random: &mut RandomSource) {
+        let is_wide = random.below(40) == 0;
         self.features.extend(is_wide.then_some("a wide frontier"));
         self.features
             .extend(self.is_mpcal.then_some("an MPCal block"));
 
         let copies = format!(r"copy \in 1..{}", if is_wide { WIDE } else { 1 });
         let initial = [
-            pick(random, &["x = 0", r"x \in 0..1"]),
+            random.one_of(&["x = 0", r"x \in 0..1"]),
             "y = 0",
-            pick(random, &["s = {}", "s = {1}"]),
+            random.one_of(&["s = {}", "s = {1}"]),
             "r = [a |-> 0, b |-> {1, 2}]",
-            pick(random, &["owners = {}", r"owners \in {{o} : o \in P}"]),
+            random.one_of(&["owners = {}", r"owners \in {{o} : o \in P}"]),
             "started = FALSE",
             &copies,
-            pick(random, &["h = 1", r"h \in 0..2", r"h \in 0..1"]),
+            random.one_of(&["h = 1", r"h \in 0..2", r"h \in 0..1"]),
         ];
-        let actions: Vec<_> = (0..random.u8(2..5))
+        let actions: Vec<_> = (0..2 + random.below(3))
             .map(|_| Action::generate(random))
             .collect();
 
@@ -105,17 +101,14 @@ impl Case {
             )
         } else {
             let names = "x, y, s, r, owners, started, copy, h";
-            let init = initial.join(r" /\ ") + pick(random, &["", "", r" /\ (x = 0 \/ $B)"]);
+            let init = initial.join(r" /\ ") + random.one_of(&["", "", r" /\ (x = 0 \/ $Bool)"]);
             let next: String = actions.iter().map(Action::as_disjunct).collect();
-            let fairness = pick(
-                random,
-                &[
-                    "",
-                    "",
-                    r" /\ WF_x($B /\ x' = $I % 3)",
-                    r" /\ SF_vars($B /\ Next)",
-                ],
-            );
+            let fairness = random.one_of(&[
+                "",
+                "",
+                r" /\ WF_x($Bool /\ x' = $Int % 3)",
+                r" /\ SF_vars($Bool /\ Next)",
+            ]);
             format!(
                 "VARIABLES {names}\nvars == <<{names}>>\nInit == {init}\nNext ==\n{next}\
                  Spec == Init /\\ [][Next]_vars /\\ WF_vars(Next){fairness}\n"
@@ -123,65 +116,65 @@ impl Case {
         };
     }
 
-    fn add_checks(&mut self, random: &mut Rng) {
+    fn add_checks(&mut self, random: &mut RandomSource) {
         // `x >= 0` keeps an invariant from being a constant, which TLC treats as a part of the configuration.
         let invariants = [
-            r"x >= 0 /\ $B \in BOOLEAN",
-            r"x >= 0 /\ $B \in BOOLEAN",
-            r"x + y < 3 \/ $B",
+            r"x >= 0 /\ $Bool \in BOOLEAN",
+            r"x >= 0 /\ $Bool \in BOOLEAN",
+            r"x + y < 3 \/ $Bool",
         ];
-        self.define("INVARIANT", "Inv", pick(random, &invariants));
+        self.define("INVARIANT", "Inv", random.one_of(&invariants));
 
-        if random.u8(..3) > 0 {
-            self.define("CONSTRAINT", "Bound", pick(random, &BOUNDS));
-            if random.u8(..3) == 0 {
+        if random.below(3) > 0 {
+            self.define("CONSTRAINT", "Bound", random.one_of(&BOUNDS));
+            if random.below(3) == 0 {
                 self.module += &format!(
                     "Outside == Bound \\/ {}\n",
-                    pick(random, &["~started", "x + y < 2", "$B"])
+                    random.one_of(&["~started", "x + y < 2", "$Bool"])
                 );
                 self.configuration += "INVARIANT Outside\n";
             }
         }
-        if random.u8(..3) == 0 {
+        if random.below(3) == 0 {
             let steps = [
                 "h' # 2",
                 "h' # y",
                 "x' >= x",
-                r"h' = 1 \/ $B",
-                r"x' = x \/ $B'",
+                r"h' = 1 \/ $Bool",
+                r"x' = x \/ $Bool'",
             ];
-            self.define("ACTION_CONSTRAINT", "Step", pick(random, &steps));
+            self.define("ACTION_CONSTRAINT", "Step", random.one_of(&steps));
         }
 
-        let has_view = random.bool();
+        let has_view = random.chance(50);
         if has_view {
-            let extra = pick(random, &["", "", ", $I"]);
+            let extra = random.one_of(&["", "", ", $Int"]);
             self.define(
                 "VIEW",
                 "Visible",
                 &format!("<<x, y, s, r, owners, started, copy{extra}>>"),
             );
         }
-        let has_symmetry = random.bool();
+        let has_symmetry = random.chance(50);
         if has_symmetry {
             self.define("SYMMETRY", "Swaps", "Permutations(P)");
         }
 
         // Liveness checking is unsound on a reduced graph.
         let properties = [
-            r"[][$B \/ x' > x]_x",
-            r"[][$B' \in BOOLEAN]_<<x, y>>",
-            r"[]<>(x = 0 \/ $B)",
+            r"[][$Bool \/ x' > x]_x",
+            r"[][$Bool' \in BOOLEAN]_<<x, y>>",
+            r"[]<>(x = 0 \/ $Bool)",
         ];
         let property_count = if has_view || has_symmetry { 2 } else { 3 };
-        if random.u8(..4) == 0 {
+        if random.below(4) == 0 {
             self.define(
                 "PROPERTY",
                 "Prop",
-                pick(random, &properties[..property_count]),
+                random.one_of(&properties[..property_count]),
             );
         }
-        if random.u8(..5) > 0 {
+        if random.below(5) > 0 {
             self.configuration += "CHECK_DEADLOCK FALSE\n";
         }
     }
@@ -194,31 +187,31 @@ impl Case {
     }
 
     /// Replaces the holes in the module by expressions, usually with one error among them.
-    fn fill_holes(&mut self, random: &mut Rng) {
-        let seed = random.u64(..);
-        let depth = random.u32(1..4);
+    fn fill_holes(&mut self, random: &mut RandomSource) {
+        let depth = 1 + random.below(3);
+        let has_error = random.below(3) > 0;
+        let mut generator = Generator::new(&GRAMMAR, random);
 
-        // Both passes generate the same subexpressions up to the error, so the first one tells where it can be.
-        let mut clean = Expressions::new(seed, None);
-        clean.fill(&self.module, depth);
-        let planted = (random.u8(..3) > 0).then(|| random.u32(..clean.count));
-
-        self.features.extend(planted.map(|_| "a planted error"));
-        self.module = Expressions::new(seed, planted).fill(&self.module, depth);
+        self.module = if has_error {
+            self.features.push("a planted error");
+            generator.fill_with_error(&self.module, depth)
+        } else {
+            generator.fill(&self.module, depth)
+        };
     }
 }
 
 impl Action {
-    fn generate(random: &mut Rng) -> Self {
+    fn generate(random: &mut RandomSource) -> Self {
         let mut updates = vec![("started", "TRUE")];
         for (variable, templates) in UPDATES {
             // Leaving `h` unchanged would read it.
-            if variable == "h" || random.u8(..5) < 2 {
-                updates.push((variable, pick(random, templates)));
+            if variable == "h" || random.below(5) < 2 {
+                updates.push((variable, random.one_of(templates)));
             }
         }
         Self {
-            guard: pick(random, &["TRUE", "$B", "$B", r"p \notin owners"]),
+            guard: random.one_of(&["TRUE", "$Bool", "$Bool", r"p \notin owners"]),
             updates,
         }
     }
