@@ -207,6 +207,12 @@ mod scripts {
     fn importer() {
         config().build("M.tla");
     }
+
+    #[test]
+    #[ignore = "a build script that another test runs"]
+    fn git_importer() {
+        importer();
+    }
 }
 
 /// The tests that compile the dependencies of the templates. `cargo xtask nightly` runs this module.

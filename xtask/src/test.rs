@@ -46,10 +46,11 @@ const LONGEST: [&str; 5] = [
 
 /// The tests that `cargo test` ignores because they need a tool: the tool, the start of an executable's source path,
 /// and its filter.
-const TOOL_TESTS: [(Tool, &str, &str); 6] = [
+const TOOL_TESTS: [(Tool, &str, &str); 7] = [
     (Tool::Z3, "mpcal-prove/", "--skip=corpus --skip=slow"),
     (Tool::Z3, "mpcal-build/tests/compat.rs", "proof"),
     (Tool::Z3, "mpcal-build/tests/configuration.rs", "proofs::"),
+    (Tool::Git, "mpcal-build/tests/crates.rs", "imports_from_git"),
     (Tool::Openssl, "raftkv/tests/etcd/", "certificates::"),
     (
         Tool::Etcdctl,
@@ -67,6 +68,7 @@ const TOOL_TESTS: [(Tool, &str, &str); 6] = [
 #[derive(Clone, Copy, Debug)]
 enum Tool {
     Etcdctl,
+    Git,
     Openssl,
     Tlc,
     Z3,
@@ -78,6 +80,7 @@ struct Available {
     jar: Option<OsString>,
     z3: Option<PathBuf>,
     path_with_etcdctl: Option<OsString>,
+    has_git: bool,
     has_openssl: bool,
 }
 
@@ -87,7 +90,7 @@ pub(crate) struct Suite {
     /// Run the second tier as well: all other tests, and the doctests
     #[arg(long)]
     pub(crate) all: bool,
-    /// Fail if TLC, z3 or openssl is not available
+    /// Fail if TLC, z3, git or openssl is not available
     #[arg(long, requires = "all")]
     pub(crate) require_tlc: bool,
     /// Compile with Clippy. With `--all`, this covers the steps `lints`, `docs` and `compat` of `ci` in one build
@@ -189,10 +192,12 @@ impl Suite {
     fn find_tools(&self, totals: &mut Totals) -> Result<Available> {
         let jar = totals.unless_missing("TLC", jar());
         let z3 = totals.unless_missing("z3", tools::z3());
-        let openssl = command("openssl", "version")
-            .output()
-            .context("it is not on the PATH");
-        let has_openssl = totals.unless_missing("openssl", openssl).is_some();
+        let [has_git, has_openssl] = ["git", "openssl"].map(|name| {
+            let version = command(name, "version")
+                .output()
+                .context("it is not on the PATH");
+            totals.unless_missing(name, version).is_some()
+        });
         ensure!(
             !self.require_tlc || totals.left_out.is_empty(),
             "cannot run {}",
@@ -205,6 +210,7 @@ impl Suite {
             jar,
             z3,
             path_with_etcdctl,
+            has_git,
             has_openssl,
         })
     }
@@ -267,6 +273,7 @@ impl Available {
                 }
                 self.jar.is_some()
             }
+            Tool::Git => self.has_git,
             Tool::Openssl => self.has_openssl,
             Tool::Z3 => self.z3.is_some(),
         })

@@ -39,21 +39,26 @@ fn run(program: &str, arguments: &str, directory: &Path) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
-#[test]
-fn a_build_script_imports_from_each_kind_of_dependency() {
-    let krate = Crate::with_script("importer");
+/// Creates a crate whose model imports from `renamed`. Also returns a function that sets the keys of that dependency.
+fn importer(name: &str) -> (Crate, impl Fn(&str)) {
+    let krate = Crate::with_script(name);
     let text =
         model("", "a: Set(x);").replace("archetype", "import Set from renamed::L; archetype");
     krate.write("M.tla", text);
-    krate.assert_fails("`renamed` is not a dependency");
 
-    let manifest = fs::read_to_string(krate.0.join("Cargo.toml")).unwrap();
-    let depend = |keys: &str| {
-        krate.write(
-            "Cargo.toml",
-            format!("{manifest}[dependencies]\nrenamed = {{ package = \"the-lib\", {keys} }}\n"),
-        );
+    let path = krate.0.join("Cargo.toml");
+    let manifest = fs::read_to_string(&path).unwrap();
+    let depend = move |keys: &str| {
+        let table = format!("[dependencies]\nrenamed = {{ package = \"the-lib\", {keys} }}\n");
+        fs::write(&path, format!("{manifest}{table}")).unwrap();
     };
+    (krate, depend)
+}
+
+#[test]
+fn a_build_script_imports_from_paths_and_registries() {
+    let (krate, depend) = importer("importer");
+    krate.assert_fails("`renamed` is not a dependency");
 
     depend("path = \"beside\"");
     for value in [7001, 7002] {
@@ -84,7 +89,12 @@ fn a_build_script_imports_from_each_kind_of_dependency() {
     .unwrap();
     depend("version = \"2\"");
     assert!(krate.generated().contains("7005"));
+}
 
+#[test]
+#[ignore = "needs git: cargo xtask test --all"]
+fn a_build_script_imports_from_git() {
+    let (krate, depend) = importer("git_importer");
     let repository = scratch("importer-repository");
     write_library(&repository.join("nested"), 7004);
     for arguments in [
