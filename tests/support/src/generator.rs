@@ -8,7 +8,7 @@ mod grammar;
 mod tests;
 mod types;
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::mem;
 
 pub use self::grammar::{Grammar, Shape};
@@ -37,13 +37,15 @@ struct Expansion {
     depth: usize,
     types: Substitution,
     /// The operands that are the same at each use.
-    shared: HashMap<Type, String>,
+    shared: BTreeMap<Type, String>,
 }
 
 impl Expansion {
     fn with_fresh_names(&self, mut text: String) -> String {
-        for name in ["x", "y", "z"] {
-            text = text.replace(&format!("#{name}"), &format!("{name}{}", self.id));
+        for (mark, name) in [("#x", 'x'), ("#y", 'y'), ("#z", 'z')] {
+            if text.contains(mark) {
+                text = text.replace(mark, &format!("{name}{}", self.id));
+            }
         }
         text
     }
@@ -137,7 +139,7 @@ impl<'a> Generator<'a> {
             id: self.expansion_count,
             depth,
             types,
-            shared: HashMap::new(),
+            shared: BTreeMap::new(),
         };
 
         let template = grammar::choose_alternatives(template, self.numbers);

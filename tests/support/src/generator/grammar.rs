@@ -1,5 +1,7 @@
 //! The notation in which a fuzzer lists its operators, and the choice among them.
 
+use std::collections::BTreeMap;
+
 use super::types::{split_word, Substitution, Type};
 use crate::RandomSource;
 
@@ -30,7 +32,7 @@ use crate::RandomSource;
 /// | `CALL WHERE DEFINITION` | a call of an operator that joins the [`definitions`](crate::Generator::definitions) |
 pub struct Grammar {
     pub(super) shape: Shape,
-    productions: Vec<Production>,
+    sections: Vec<Section>,
 }
 
 /// The shape of a grammar's expressions. The numbers are probabilities in percent.
@@ -48,69 +50,79 @@ pub struct Shape {
     pub adds_parentheses: bool,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Role {
-    Operator,
     Leaf,
+    Operator,
     Error,
     Type,
 }
 
-#[derive(Clone)]
-struct Production {
+struct Section {
     result: Type,
-    role: Role,
-    template: String,
+    /// The templates of each role. A template is repeated according to its weight.
+    lines: BTreeMap<Role, Vec<String>>,
+}
+
+impl Section {
+    fn parse(text: &str) -> Self {
+        let mut source = text.lines().filter(|line| !line.starts_with(r"\*"));
+        let header = source.next().and_then(|line| line.strip_prefix('['));
+        let (result, _) = Type::parse(header.expect("a section has a header"));
+
+        let mut lines: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for line in source {
+            let (weight, line) = line
+                .split_once("x ")
+                .and_then(|(weight, rest)| Some((weight.parse().ok()?, rest)))
+                .unwrap_or((1, line));
+            let (role, template) = match line.split_once(": ") {
+                Some(("leaf", rest)) => (Role::Leaf, rest),
+                Some(("error", rest)) => (Role::Error, rest),
+                Some(("type", rest)) => (Role::Type, rest),
+                _ => (Role::Operator, line),
+            };
+
+            let copies = vec![template.to_owned(); weight];
+            lines.entry(role).or_default().extend(copies);
+        }
+        Self { result, lines }
+    }
+
+    fn templates(&self, role: Role) -> &[String] {
+        self.lines.get(&role).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns the types of the header's variables, or `None` if no line has this role for `ty`.
+    fn match_with(&self, ty: &Type, role: Role) -> Option<Substitution> {
+        // Most sections have another name, which is much cheaper to see than a failed match.
+        let may_match = self.result.name == ty.name || self.result.is_variable();
+        if !may_match || self.templates(role).is_empty() {
+            return None;
+        }
+        self.result.match_with(ty)
+    }
 }
 
 impl Grammar {
     /// Parses `text`.
     pub fn new(text: &str, shape: Shape) -> Self {
-        let mut productions = Vec::new();
-        for section in text.trim().split("\n\n") {
-            let mut lines = section.lines().filter(|line| !line.starts_with(r"\*"));
-            let header = lines.next().and_then(|line| line.strip_prefix('['));
-            let (result, _) = Type::parse(header.expect("a section has a header"));
-
-            for line in lines {
-                let (weight, line) = line
-                    .split_once("x ")
-                    .and_then(|(weight, rest)| Some((weight.parse().ok()?, rest)))
-                    .unwrap_or((1, line));
-                let (role, template) = match line.split_once(": ") {
-                    Some(("leaf", rest)) => (Role::Leaf, rest),
-                    Some(("error", rest)) => (Role::Error, rest),
-                    Some(("type", rest)) => (Role::Type, rest),
-                    _ => (Role::Operator, line),
-                };
-
-                let production = Production {
-                    result: result.clone(),
-                    role,
-                    template: template.to_owned(),
-                };
-                productions.extend(vec![production; weight]);
-            }
-        }
-        Self { shape, productions }
+        let sections = text.trim().split("\n\n").map(Section::parse).collect();
+        Self { shape, sections }
     }
 
-    /// Returns the template of each operator and leaf, after the name of its type.
+    /// Returns the template of each leaf and operator, after the name of its type.
     pub fn templates(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.productions
-            .iter()
-            .filter(|production| matches!(production.role, Role::Operator | Role::Leaf))
-            .map(|production| (&*production.result.name, &*production.template))
-    }
-
-    fn with_role(&self, role: Role) -> impl Iterator<Item = &Production> {
-        let productions = self.productions.iter();
-        productions.filter(move |production| production.role == role)
+        self.sections.iter().flat_map(|section| {
+            let leaves = section.templates(Role::Leaf).iter();
+            let templates = leaves.chain(section.templates(Role::Operator));
+            templates.map(|template| (section.result.name.as_str(), template.as_str()))
+        })
     }
 
     pub(super) fn has_leaves(&self, ty: &Type) -> bool {
-        self.with_role(Role::Leaf)
-            .any(|leaf| leaf.result.match_with(ty).is_some())
+        let mut sections = self.sections.iter();
+        sections.any(|section| section.match_with(ty, Role::Leaf).is_some())
     }
 
     /// Picks a template for `ty`, and returns it with the types of the variables in its section's header.
@@ -121,30 +133,35 @@ impl Grammar {
         numbers: &mut RandomSource,
     ) -> (&str, Substitution) {
         let (generic, specific): (Vec<_>, Vec<_>) = self
-            .with_role(role)
-            .filter_map(|production| Some((production, production.result.match_with(ty)?)))
-            .partition(|(production, _)| production.result.is_variable());
-
+            .sections
+            .iter()
+            .filter_map(|section| Some((section, section.match_with(ty, role)?)))
+            .partition(|(section, _)| section.result.is_variable());
         let is_generic =
             specific.is_empty() || (!generic.is_empty() && numbers.chance(self.shape.generic));
-        let mut candidates = if is_generic { generic } else { specific };
-        let index = match candidates.len() {
+
+        let mut candidates = Vec::new();
+        for (section, types) in if is_generic { &generic } else { &specific } {
+            candidates.extend(section.templates(role).iter().map(|line| (line, types)));
+        }
+
+        let (template, types) = match candidates.len() {
             0 if role == Role::Operator => return self.choose(ty, Role::Leaf, numbers),
             0 => panic!("the grammar has no {role:?} for {ty:?}"),
-            1 => 0,
-            count => numbers.below(count),
+            1 => candidates[0],
+            count => candidates[numbers.below(count)],
         };
-
-        let (production, types) = candidates.swap_remove(index);
-        (&production.template, types)
+        (template, types.clone())
     }
 
     /// Picks a type for `variable`. Each variable in the chosen line is drawn independently in turn.
     pub(super) fn choose_type(&self, variable: &Type, numbers: &mut RandomSource) -> Type {
         let choices: Vec<_> = self
-            .with_role(Role::Type)
-            .filter(|production| production.result == *variable)
-            .map(|production| &*production.template)
+            .sections
+            .iter()
+            .filter(|section| section.result == *variable)
+            .flat_map(|section| section.templates(Role::Type))
+            .map(String::as_str)
             .collect();
         assert!(!choices.is_empty(), "{variable:?} has no `type:` line");
 

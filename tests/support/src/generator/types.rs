@@ -1,16 +1,16 @@
 //! The types of generated expressions, and the patterns that select productions for them.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 
 /// A type such as `Set<Int>`, or a pattern such as `Set<T>`.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Type {
     pub(super) name: String,
     arguments: Vec<Type>,
 }
 
 /// The type that each variable stands for.
-pub(super) type Substitution = HashMap<Type, Type>;
+pub(super) type Substitution = BTreeMap<Type, Type>;
 
 /// Splits `text` after its leading letters.
 pub(super) fn split_word(text: &str) -> (&str, &str) {
