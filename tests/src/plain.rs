@@ -153,6 +153,8 @@ struct AlgorithmWriter {
     bound: Vec<String>,
     /// The variables that the current step has assigned.
     assigned: BTreeSet<String>,
+    /// The variables that were assigned when the enclosing branch with labels began.
+    assigned_before_branch: BTreeSet<String>,
     /// The current loop nesting depth.
     loops: usize,
     /// The number of `goto` statements that the current body may still contain.
@@ -178,6 +180,7 @@ impl AlgorithmWriter {
             bounds: 0,
             bound: Vec::new(),
             assigned: BTreeSet::new(),
+            assigned_before_branch: BTreeSet::new(),
             loops: 0,
             jumps: 0,
         }
@@ -192,7 +195,7 @@ impl AlgorithmWriter {
         text.push_str(DEFINITIONS);
         text.push_str(MACROS);
         for n in 0..procedures {
-            self.procedure(n, &mut text);
+            self.procedure(n, kind > 0, &mut text);
         }
         self.callable = procedures;
         match kind {
@@ -237,18 +240,20 @@ impl AlgorithmWriter {
         text.push_str("  }\n");
     }
 
-    fn procedure(&mut self, n: usize, text: &mut String) {
+    fn procedure(&mut self, n: usize, has_processes: bool, text: &mut String) {
         self.owner = BodyKind::Procedure;
         self.callable = n;
         self.jumps = 0;
-        // Reuse names that other procedures and processes also declare.
-        let parameters = self
-            .numbers
-            .one_of(&["n, a", "n, a = 2", "n = 1, a = 0", "n, t = 1"]);
+
+        // Reuse names that other procedures and processes also declare. Without processes, `t` and `k` are global,
+        // and the translator rejects the last choice of each list.
+        let choice_count = if has_processes { 4 } else { 3 };
+        let parameters = ["n, a", "n, a = 2", "n = 1, a = 0", "n, t = 1"];
+        let parameters = self.numbers.one_of(&parameters[..choice_count]);
         let second = if parameters.contains('t') { "t" } else { "a" };
-        let variable =
-            self.numbers
-                .one_of(&["", "variable w = 1;", "variable k = 0;", "variable w;"]);
+        let variables = ["", "variable w = 1;", "variable w;", "variable k = 0;"];
+        let variable = self.numbers.one_of(&variables[..choice_count]);
+
         // Sometimes initialize the variable from a parameter that has a default value.
         let variable = if parameters.contains("a = ") && self.numbers.below(2) == 0 {
             "variable w = a + 1;"
@@ -385,7 +390,9 @@ impl AlgorithmWriter {
         let before = self.assigned.clone();
         self.statement(1, text, &pad);
         if self.numbers.below(2) == 0 {
+            let outer = std::mem::replace(&mut self.assigned_before_branch, before.clone());
             self.segments(1, depth - 1, text);
+            self.assigned_before_branch = outer;
         }
         self.assigned = before;
     }
@@ -465,6 +472,9 @@ impl AlgorithmWriter {
                 self.assigned = after;
             }
             n => {
+                // The translator rejects a `with` that assigns one of these again, even after a label.
+                self.assigned.extend(self.assigned_before_branch.clone());
+
                 self.bounds += 1;
                 let name = format!("b{}", self.bounds);
                 let value = self.int(1);
