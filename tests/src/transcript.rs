@@ -20,6 +20,14 @@ const MARK: char = '\u{1}';
 /// The text that the script prints if a command without shown output fails.
 const FAILED: &str = "error: exit status";
 
+/// Parts of the progress reports of `trace check`, `prove` and `verify`, which appear only on a slow machine.
+const PROGRESS: [&str; 4] = [
+    " steps matched (",
+    " obligations are done",
+    " left at depth ",
+    "; checking liveness, ",
+];
+
 /// Runs the commands in `document`. Returns an error message for each command whose output does not match.
 ///
 /// `command` is the `mpcal-build` executable, and `first` is the prebuilt program of the crate that `mpcal-build init`
@@ -145,7 +153,7 @@ fn output_matches(call: &ConsoleCommand<'_>, printed: &str) -> bool {
         return !printed.contains("error") && !printed.contains("not found");
     }
     let mut shown = call.output.clone();
-    let mut printed = printed.lines().collect::<Vec<_>>();
+    let mut printed = without_progress(printed);
     if !call.varies {
         return lines_match(&shown, &printed);
     }
@@ -158,6 +166,11 @@ fn output_matches(call: &ConsoleCommand<'_>, printed: &str) -> bool {
             .iter()
             .zip(&printed)
             .all(|(a, b)| without(a) == without(b))
+}
+
+fn without_progress(printed: &str) -> Vec<&str> {
+    let is_progress = |line: &str| PROGRESS.iter().any(|part| line.contains(part));
+    printed.lines().filter(|line| !is_progress(line)).collect()
 }
 
 /// Returns `true` if the `printed` lines match the `shown` pattern, in which `…` is a wildcard.
@@ -211,6 +224,12 @@ fn mask_durations(line: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn progress_reports_are_ignored() {
+        let printed = "3 of 4 steps matched (75 %), 4 states visited, 5 s\nmatched 3 of 4 steps";
+        assert_eq!(without_progress(printed), ["matched 3 of 4 steps"]);
+    }
 
     #[test]
     fn ellipses_and_durations_are_wildcards() {
