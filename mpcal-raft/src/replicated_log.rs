@@ -85,11 +85,13 @@ impl<R: Data, W: Data> LibraryResource for ReplicatedLog<R, W> {
         // The peers may need this node's vote to read as far as it has.
         let progress = acknowledged.clone();
         context.drain(move || {
-            let own = cursor();
+            let target = cursor();
             let mut progress = progress.clone();
             async move {
                 let _ = progress
-                    .wait_for(|it| it.committed >= own.appended && it.read_by_all >= own.read)
+                    .wait_for(|now| {
+                        now.committed >= target.appended && now.read_by_all >= target.read
+                    })
                     .await;
             }
         });

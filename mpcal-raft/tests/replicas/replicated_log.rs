@@ -86,8 +86,8 @@ fn replicas_read_each_append_once_and_in_one_order_under_faults() {
             .unwrap_or_else(|failure| panic!("seed {seed}: {failure}"));
         assert!(all.iter().all(|notes| *notes == all[0]), "seed {seed}");
         for author in 1..=3 {
-            let own = all[0].iter().filter(|note| note.0 == author);
-            assert!(own.map(|note| note.1).eq(1..=40), "seed {seed}");
+            let authored = all[0].iter().filter(|note| note.0 == author);
+            assert!(authored.map(|note| note.1).eq(1..=40), "seed {seed}");
         }
     }
 }
