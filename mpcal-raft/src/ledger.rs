@@ -147,8 +147,19 @@ impl Membership {
         };
         let older: Vec<_> = ids.clone().filter(is_older).collect();
         if !older.is_empty() {
+            // Such a founder is a voter, which may yet start with the older program and be needed for a majority.
+            let absent: Vec<_> = older
+                .iter()
+                .filter(|id| self.absent_founders.contains(id))
+                .collect();
+            let hint = if absent.is_empty() {
+                String::new()
+            } else {
+                format!(" (no leader has ever reached the founders {absent:?})")
+            };
             return Err(format!(
-                "needs `VERSION` {version}, which the members {older:?} have not announced: upgrade or remove them"
+                "needs `VERSION` {version}, which the members {older:?} have not announced{hint}: start them with that \
+                 version, or remove them"
             ));
         }
 

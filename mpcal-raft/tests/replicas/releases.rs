@@ -138,3 +138,22 @@ fn a_founder_that_never_started_blocks_no_encoding_and_no_demotion() {
         Ok::<_, Error>(())
     });
 }
+
+#[test]
+fn a_founder_that_never_started_holds_back_an_upgrade_until_it_is_removed() {
+    simulate(|| async {
+        let old = [start(config(1)).await?, start(config(2)).await?];
+        old[0].propose(None).await?;
+        stop(old).await;
+
+        let one = Replica::<Limit<2>>::start(config(1)).await?;
+        let _two = Replica::<Limit<2>>::start(config(2)).await?;
+        assert_fails(
+            one.propose(None).await,
+            "(no leader has ever reached the founders [3]): start them with that version, or remove them",
+        );
+
+        one.remove(3).await?;
+        one.propose(None).await
+    });
+}
