@@ -45,21 +45,12 @@ impl Group {
                 return None;
             }
             if order.operation.as_str() == DEMOTE {
-                // The leader announces removals, so it must have applied the notice. It would halt at its own removal.
+                // Without the notice, the removal would last. A leader would halt at its own removal.
                 if !self.is_demoting(order.server) || order.server == self.settings.id {
                     return None;
                 }
                 order.operation = REMOVE;
                 order.base = order.base.saturating_neg();
-            }
-        } else if let Message::Hello { from, .. } = envelope.message {
-            // Until the applier has caught up, this replica cannot tell a removal from a demotion.
-            let applied = self.progress.borrow().applied;
-            let is_undecided = self
-                .settled
-                .inspect(|now| now.index > applied && now.retired.contains(&envelope.disk));
-            if is_undecided && self.disk_of(from).is_none() {
-                return None;
             }
         }
         Some(envelope)
@@ -67,14 +58,20 @@ impl Group {
 
     /// Returns `true` if `envelope` would halt the node `to` during its demotion. The model lets any message be lost.
     pub(crate) fn withholds(&self, to: i64, envelope: &Envelope) -> bool {
+        // This node has lost its leadership with the removal still queued, and its successor would remove itself.
+        if let Message::Propose { order, .. } = &envelope.message {
+            return order.operation == REMOVE && order.server == to && self.is_demoting(to);
+        }
+
         let Message::Standing { configuration, .. } = &envelope.message else {
             return false;
         };
+        let may_dismiss =
+            configuration.members.get(&to).is_none() && !configuration.retired.is_empty();
 
-        // The removal may have committed after the `Hello` was screened. The sender will ask again.
-        let is_undecided = self.leader.load() != self.settings.id
-            && configuration.index > self.progress.borrow().applied;
-        configuration.members.get(&to).is_none() && (is_undecided || self.is_demoting(to))
+        // Until the applier has caught up, this replica cannot tell a removal from a demotion.
+        let is_undecided = configuration.index > self.progress.borrow().applied;
+        may_dismiss && (is_undecided || self.is_demoting(to))
     }
 
     /// Returns `true` if the group has left release 0.1.3, and the node `id` has not announced a later one.

@@ -15,8 +15,8 @@ use crate::error::{Error, Result};
 use crate::group::{Group, Progress};
 use crate::ledger::Membership;
 use crate::model::{
-    Beginning, Configuration, Envelope, Machine, Order, Server, ServerParameters, ADD_LEARNER,
-    DESCRIBE, DISMISSED, NOBODY, OLD_COPY, OTHER_DISK,
+    Beginning, Configuration, Envelope, Machine, Message, Order, Server, ServerParameters,
+    ADD_LEARNER, DESCRIBE, DISMISSED, NOBODY, OLD_COPY, OTHER_DISK,
 };
 use crate::parts::compaction::GatedSnapshot;
 use crate::parts::heartbeat;
@@ -190,6 +190,7 @@ impl RunningNode {
         self.spawn(group, send_control_messages(group.clone(), outbox));
         self.spawn(group, leadership::forget_former_members(group.clone()));
         self.spawn(group, transport.clone().follow(group.clone()));
+        self.spawn(group, announce_removals(route.clone()));
         self.spawn(group, transfer::receive(transport, route, offers));
     }
 }
@@ -265,6 +266,35 @@ async fn send_control_messages(group: Arc<Group>, mut outbox: Outbox<Envelope>) 
         let _ = atomically(|section| outbox.write(section, &(), envelopes.clone())).await;
     }
     Ok(())
+}
+
+/// Tells each removed node of its removal, once the applier has reached that. Never returns.
+///
+/// The server's announcement comes too early, and is [withheld](Group::withholds). A `Hello` in the name of the removed
+/// node makes the server repeat it, and changes nothing else. If that is lost, the node asks after an election timeout.
+async fn announce_removals(route: Arc<Route>) -> Result<()> {
+    let group = &route.group;
+    let mut before = group.progress.borrow().membership.clone();
+    loop {
+        let progress = group
+            .reconfigured(|now| now.membership.index != before.index)
+            .await;
+        let after = progress.membership;
+
+        for id in before.members.keys() {
+            let from = id.cast_signed();
+            if from != group.settings.id && !after.members.contains_key(id) {
+                route.inbox.offer(Envelope {
+                    message: Message::Hello { from, term: 0 },
+                    disk: 0,
+                    cluster: 0,
+                    your_disk: 0,
+                    your_index: 0,
+                });
+            }
+        }
+        before = after;
+    }
 }
 
 /// Logs and measures each change of the leader. Never returns.

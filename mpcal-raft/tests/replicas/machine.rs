@@ -9,11 +9,11 @@ use mpcal_sim::simulation::{Faults, Simulation};
 use tokio::sync::Notify;
 
 /// Runs `scenario` on the machine `10.0.0.1`.
-pub fn simulate<E: Display + 'static, F>(scenario: fn() -> F)
+pub(crate) fn simulate<E: Display + 'static, F>(scenario: fn() -> F)
 where
     F: Future<Output = Result<(), E>> + Send + 'static,
 {
-    for seed in 1..=crate::size("MPCAL_SIMULATIONS", 1, 20) {
+    for seed in 1..=size("MPCAL_SIMULATIONS", 1, 20) {
         let finished = Arc::new(Notify::new());
         let finish = finished.clone();
         let mut simulation = Simulation::new(seed);
@@ -38,4 +38,10 @@ where
         run.outcome
             .unwrap_or_else(|failure| panic!("seed {seed}: {failure}"));
     }
+}
+
+/// Returns the number in the environment variable `name`, or else the size for CI or for the nightly tests.
+pub(crate) fn size(name: &str, ci: u64, nightly: u64) -> u64 {
+    let default = std::env::var_os("MPCAL_NIGHTLY").map_or(ci, |_| nightly);
+    std::env::var(name).map_or(default, |text| text.parse().unwrap())
 }

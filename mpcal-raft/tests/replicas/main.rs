@@ -24,8 +24,4 @@ mod tls;
 mod upgrades;
 mod values;
 
-/// Returns the number in the environment variable `name`, or else the size for CI or for the nightly tests.
-fn size(name: &str, ci: u64, nightly: u64) -> u64 {
-    let default = std::env::var_os("MPCAL_NIGHTLY").map_or(ci, |_| nightly);
-    std::env::var(name).map_or(default, |text| text.parse().unwrap())
-}
+use self::machine::size;

@@ -469,3 +469,15 @@ fn a_demotion_is_refused_while_the_release_of_a_member_is_unknown() {
         Ok::<_, Error>(())
     });
 }
+
+#[test]
+fn a_removed_node_learns_of_it_before_its_election_timeout() {
+    simulate(|| async {
+        let [one, _two, three] = found().await?;
+        one.remove(3).await?;
+
+        let reason = host::timeout(ELECTION_TIMEOUT / 4, three.stopped()).await;
+        assert_eq!(reason.ok(), Some(Error::Removed));
+        Ok::<_, Error>(())
+    });
+}
