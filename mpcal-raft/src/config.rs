@@ -123,6 +123,7 @@ impl Config {
     /// Sets the election timeout, from 10 ms to one minute. Default: 500 ms.
     ///
     /// A follower campaigns after one to two timeouts without a leader. Each leader sends ten heartbeats per timeout.
+    /// After two elections in a row have failed, a group prolongs its timeout for a while, to at most 10 s.
     pub fn election_timeout(mut self, timeout: Duration) -> Self {
         self.election_timeout = timeout;
         self

@@ -2,6 +2,7 @@
 //!
 //! This module is not a stable interface.
 
+mod backoff;
 pub mod compaction;
 pub mod followers;
 pub mod heartbeat;

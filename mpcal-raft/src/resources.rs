@@ -48,6 +48,7 @@ fn entry_bytes(request: &Request) -> i64 {
 /// The server's outbox, which drops the messages that the group [withholds](Group::withholds).
 pub(crate) struct ScreenedOutbox {
     pub group: Arc<Group>,
+    pub timer: ElectionTimer,
     pub outbox: Outbox<Envelope>,
 }
 
@@ -67,6 +68,10 @@ impl MappingMacro for ScreenedOutbox {
         mut envelopes: Self::Write,
     ) -> StepResult<()> {
         let group = &self.group;
+        for envelope in envelopes.values() {
+            group.observe_election(&self.timer, &envelope.message);
+        }
+
         if envelopes
             .iter()
             .any(|(to, envelope)| group.withholds(to, envelope))

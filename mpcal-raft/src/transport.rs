@@ -263,6 +263,7 @@ impl Route {
 
         if !is_foreign {
             envelope.report_to(&group.followers);
+            group.observe_election(&self.timer, &envelope.message);
             if let Message::Appended { from, .. } = envelope.message {
                 self.timer.observe_response(from);
             }

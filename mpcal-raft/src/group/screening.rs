@@ -10,6 +10,7 @@ use super::Group;
 use crate::control::DEMOTE;
 use crate::model::{Envelope, Message, Order, PROMOTE, REMOVE};
 use crate::parts::link::RaftEnvelope;
+use crate::parts::timer::ElectionTimer;
 
 impl Group {
     /// Returns the envelope for the server, or `None` if it is dropped.
@@ -72,6 +73,31 @@ impl Group {
         // Until the applier has caught up, this replica cannot tell a removal from a demotion.
         let is_undecided = configuration.index > self.progress.borrow().applied;
         may_dismiss && (is_undecided || self.is_demoting(to))
+    }
+
+    /// Tells `timer` if the sent or received `message` begins an election, other than a pre-vote or a transfer.
+    pub(crate) fn observe_election(&self, timer: &ElectionTimer, message: &Message) {
+        let Message::RequestVote {
+            ballot,
+            term,
+            in_spite,
+            ..
+        } = *message
+        else {
+            return;
+        };
+        if ballot != term || in_spite {
+            return;
+        }
+
+        let applied = self.machine.inspect(|machine| machine.index);
+        if let Some(timeout) = timer.observe_election(term, applied) {
+            tracing::warn!(
+                group = self.name,
+                "elections keep failing, so the election timeout is {timeout:?} for a while: check the CPU and the disk, \
+                 or raise `Config::election_timeout`"
+            );
+        }
     }
 
     /// Returns `true` if the group has left release 0.1.3, and the node `id` has not announced a later one.

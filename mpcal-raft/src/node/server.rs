@@ -92,6 +92,7 @@ impl RunningNode {
             inbox: messages,
             send: ScreenedOutbox {
                 group: group.clone(),
+                timer: timer.clone(),
                 outbox: Outbox(link),
             },
             requests: Submissions(submissions),

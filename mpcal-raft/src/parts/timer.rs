@@ -14,6 +14,8 @@ use mpcal_runtime::{MappingMacro, Section, StepResult};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
+use super::backoff::Backoff;
+
 pub(crate) const HEARTBEATS_PER_TIMEOUT: u32 = 10;
 /// The longest time by which a busy server, this one or a peer, can postpone a timeout.
 const MAX_POSTPONEMENT: Duration = Duration::from_secs(10);
@@ -34,8 +36,9 @@ pub struct ElectionTimer {
 }
 
 struct Schedule {
-    /// The time from a restart to the expiry. It is drawn again after each expiry.
+    /// The time from a restart to the expiry, without the backoff. It is drawn again after each expiry.
     length: Duration,
+    backoff: Backoff,
     started: Instant,
     deadline: Instant,
     /// The time of the last read. An idle server reads the timer once in each heartbeat interval.
@@ -47,10 +50,15 @@ struct Schedule {
 }
 
 impl Schedule {
+    fn prolonged_length(&mut self, now: Instant) -> Duration {
+        self.backoff.factor(now) * self.length
+    }
+
     fn postpone(&mut self, until: Instant) {
+        let length = self.prolonged_length(host::now());
         self.deadline = self
             .deadline
-            .max(until.min(self.started + self.length + MAX_POSTPONEMENT));
+            .max(until.min(self.started + length + MAX_POSTPONEMENT));
     }
 }
 
@@ -61,6 +69,7 @@ impl ElectionTimer {
         let length = host::between(&(timeout..2 * timeout));
         let schedule = Schedule {
             length,
+            backoff: Backoff::new(timeout, now),
             started: now,
             deadline: if is_alone { now } else { now + length },
             polled: now,
@@ -83,6 +92,15 @@ impl ElectionTimer {
     /// Records that `follower` has responded to this leader.
     pub fn observe_response(&self, follower: i64) {
         self.schedule.lock().responders.insert(follower);
+    }
+
+    /// Records that the election for `term` has begun at the index `applied`. Returns the new timeout if that has grown.
+    pub(crate) fn observe_election(&self, term: i64, applied: i64) -> Option<Duration> {
+        let now = host::now();
+        let mut schedule = self.schedule.lock();
+        let timeout = schedule.backoff.observe_election(term, applied, now)?;
+        schedule.deadline = now + schedule.prolonged_length(now);
+        Some(timeout)
     }
 
     /// Restarts a follower's timeout, because the leader's heartbeats are waiting behind data.
@@ -180,7 +198,9 @@ impl MappingMacro for ElectionTimer {
         if now >= schedule.deadline {
             schedule.length = host::between(&(self.timeout..2 * self.timeout));
         }
-        (schedule.started, schedule.deadline, schedule.polled) = (now, now + schedule.length, now);
+
+        let length = schedule.prolonged_length(now);
+        (schedule.started, schedule.deadline, schedule.polled) = (now, now + length, now);
         schedule.responders.clear();
         schedule.excused.clear();
         Ok(())

@@ -218,3 +218,43 @@ fn ten_times_the_sustainable_load_is_refused_without_effect() {
         Ok(())
     });
 }
+
+#[test]
+fn a_group_serves_although_each_vote_outlasts_the_election_timeout() {
+    let mut simulation = Simulation::new(crate::size("MPCAL_SEED", 1, 1));
+    simulation
+        .faults(Faults::none())
+        .recovery_timeout(600 * SECOND);
+    let (served, mut terms) = tokio::sync::mpsc::unbounded_channel();
+
+    for id in 1..=3 {
+        let served = served.clone();
+        simulation.fault(
+            SECOND / 4,
+            Fault::SlowDisk(id.to_string(), SECOND, 300 * SECOND),
+        );
+        simulation.node(id.to_string(), move || {
+            let served = served.clone();
+            async move {
+                let founders = (1..=3).map(|id| (id, format!("10.0.0.{id}:7000")));
+                let config = Config::member(id, "data", founders).request_timeout(200 * SECOND);
+                let replica = Replica::<Tally>::start(config).await?;
+
+                replica.propose(String::new()).await?;
+                served.send(replica.status().term).unwrap();
+                Err::<(), _>(replica.stopped().await)
+            }
+        });
+    }
+
+    let run = simulation.run(|_| async move {
+        for _ in 1..=3 {
+            assert!(
+                terms.recv().await > Some(2),
+                "the first elections must fail"
+            );
+        }
+        Ok::<_, Error>(())
+    });
+    run.outcome.unwrap();
+}
