@@ -193,6 +193,16 @@ impl Follower {
         if self.heard_at.is_none_or(|at| now - at >= MAX_SILENCE) {
             return false;
         }
+
+        // A state on disk can be so large that the memory runs out before the limit is reached.
+        if retained > MIN_RETAINED_BYTES {
+            let reason = format!(
+                "its backlog takes {} MiB of memory, and may grow to {} MiB",
+                retained >> 20,
+                limit >> 20
+            );
+            self.warn(id, &reason);
+        }
         if self
             .transfer
             .as_ref()
@@ -290,6 +300,15 @@ mod tests {
             count("the log that is retained for it has exceeded 256 MiB"),
             1
         );
+
+        assert!(sending().need_log(|_| LogExtent {
+            snapshot_index: 0,
+            last_index: 1,
+            retained_bytes: 300 << 20,
+            state_bytes: 4 << 30,
+            is_follower_close: false,
+        }));
+        assert_eq!(count("its backlog takes 300 MiB of memory"), 1);
     }
 
     #[tokio::test(start_paused = true)]
