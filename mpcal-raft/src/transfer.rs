@@ -125,6 +125,9 @@ pub(crate) async fn receive(
 
                 let _ = group.with_files(|files| files.discard_download()).await;
                 host::sleep(group.settings.election_timeout).await;
+
+                // Under heavy load, an offer that has waited this long names a snapshot that has been replaced.
+                let _ = offers.try_recv();
                 continue;
             }
             downloaded = offer;
