@@ -61,7 +61,7 @@ async fn main() -> Result<()> {
 async fn compare() -> Result<()> {
     let data = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR"))?;
     let (_etcd_servers, etcd) = start(&data.path().join("etcd"), etcd_command).await?;
-    let (_own_servers, own) = start(&data.path().join("own"), own_command).await?;
+    let (_raft_servers, raft) = start(&data.path().join("raft"), raft_command).await?;
 
     println!(
         "| clients | etcd, writes/s | mpcal-raft, writes/s | ratio |\n| --- | --- | --- | --- |"
@@ -70,7 +70,7 @@ async fn compare() -> Result<()> {
         let mut rates = [Vec::new(), Vec::new()];
         for _ in 0..ROUNDS {
             rates[0].push(measure(&etcd, client_count).await?);
-            rates[1].push(measure(&own, client_count).await?);
+            rates[1].push(measure(&raft, client_count).await?);
         }
 
         let [theirs, ours] = rates.map(|mut rates| {
@@ -85,7 +85,7 @@ async fn compare() -> Result<()> {
     Ok(())
 }
 
-fn own_command(id: usize, directory: &Path, clients: &str, peers: &[String]) -> Result<Command> {
+fn raft_command(id: usize, directory: &Path, clients: &str, peers: &[String]) -> Result<Command> {
     let mut command = Command::new(std::env::current_exe()?);
     command
         .arg(id.to_string())
