@@ -57,7 +57,7 @@ use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::BoxFuture;
+use futures_util::future::{try_join_all, BoxFuture, TryFutureExt};
 use tokio::task::JoinSet;
 use tracing::Instrument;
 
@@ -106,6 +106,9 @@ impl<M: Wiring> Deployable for M {}
 
 /// A function that surveys an embedded model, given the constants and the plan of the outer one.
 type Embedding<C> = dyn Fn(&C, &Plan) -> Result<EmbeddedModel> + Send + Sync;
+
+/// A function that opens the resources of a model in one shard of a node.
+type Wire<'a> = dyn Fn(&Arc<NodeCore>, &mut Launches) -> Result<()> + Sync + 'a;
 
 type Hook<C> = dyn Fn(&NodeHandle<C>) -> Result<(), BoxError> + Send + Sync;
 
@@ -321,6 +324,9 @@ impl<M: Wiring> Deployment<M> {
 
     /// Starts the node `name` of `cluster`. It recovers from its log, and reconnects to its peers as they come up.
     ///
+    /// If a crash has left a write to a [replicated](BindContext::replicated) variable in doubt, this waits for a majority
+    /// of its nodes, so start those concurrently.
+    ///
     /// # Errors
     /// Fails if a binding is missing, if `cluster` does not fit the model, or if a resource cannot be opened.
     pub async fn start(
@@ -492,18 +498,20 @@ impl<M: Wiring> Deployment<M> {
             .into_iter()
             .partition(|(index, _)| members.contains(index));
 
-        let mut nodes = Vec::<RunningNode<_>>::new();
-        for (index, listener) in first.into_iter().chain(last) {
-            let opened = self
-                .open(&cluster, index, &checked, listener, console)
-                .await;
-            let node = opened
-                .map_err(|error| error.about(format!("node `{}`", cluster.nodes[index].name)))?;
-            nodes.insert(
-                nodes.partition_point(|running| running.core.index < index),
-                node,
-            );
+        let open = |(index, listener): (usize, Listener)| {
+            let subject = format!("node `{}`", cluster.nodes[index].name);
+            self.open(&cluster, index, &checked, listener, console)
+                .map_err(|error| error.about(subject))
+        };
+
+        // Fixed nodes start together, because one whose last step is in doubt waits for a majority.
+        let opening = try_join_all(first.into_iter().map(open));
+        let mut nodes = opening.await?;
+        for member in last {
+            nodes.push(open(member).await?);
         }
+
+        nodes.sort_by_key(|running| running.core.index);
         Ok(RunningCluster::new(cluster, nodes))
     }
 
@@ -625,15 +633,15 @@ async fn bind(address: SocketAddr) -> io::Result<Listener> {
 /// Opens the node at `index` of `cluster`, and returns the future that starts it.
 ///
 /// Only a model with an open set has `constants`. `wire` is the only part that depends on the model's types.
-fn open_node(
+fn open_node<'a>(
     model: &'static str,
     cluster: &cluster::AnyCluster,
     index: usize,
     (plan, identity): &(Arc<Plan>, Identity),
     listener: Listener,
     constants: Option<membership::ConstantValues>,
-    wire: &dyn Fn(&Arc<NodeCore>, &mut Launches) -> Result<()>,
-) -> Result<host::Boxed<Result<Tasks>>> {
+    wire: &'a Wire<'a>,
+) -> Result<BoxFuture<'a, Result<Tasks>>> {
     let name = &cluster.nodes[index].name;
     let span = tracing::info_span!("node", name = %name);
     let _entered = span.enter();
@@ -668,6 +676,7 @@ fn open_node(
         node,
         services: JoinSet::new(),
         monitor,
+        has_started: false,
         is_interrupted: false,
     };
 
@@ -675,27 +684,32 @@ fn open_node(
         .map(|constants| Membership::attach(&core, constants))
         .transpose()?;
 
-    let mut launches = Launches::default();
-    wire(&core, &mut launches)?;
-    core.open_shards(&mut |shard| wire(shard, &mut launches))?;
+    core.create_embedded();
+    core.create_shards()?;
 
-    Ok(Box::pin(
-        launch(tasks, launches, membership).in_current_span(),
-    ))
+    Ok(Box::pin(launch(tasks, wire, membership).in_current_span()))
 }
 
-/// Starts the archetypes and services of a node whose resources are all open.
+/// Opens the resources of a node, and then starts its archetypes and services.
 async fn launch(
     mut tasks: Tasks,
-    launches: Launches,
+    wire: &Wire<'_>,
     membership: Option<Membership>,
 ) -> Result<Tasks> {
     let core = tasks.core.clone();
+    core.recover_replicated().await?;
+
+    let mut launches = Launches::default();
+    wire(&core, &mut launches)?;
+    core.open_shards(&mut |shard| wire(shard, &mut launches))?;
+    core.check_replicated();
+
     if let Some(membership) = membership {
         let task = membership.enter(&core).await?;
         tasks.services.spawn(host::task(task.in_current_span()));
     }
 
+    tasks.has_started = true;
     launches
         .spawns
         .into_iter()

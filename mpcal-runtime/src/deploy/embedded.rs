@@ -80,8 +80,15 @@ impl NodeCore {
         [&resources.embedded[..], &resources.shards].concat()
     }
 
-    /// Opens the resources of the embedded models.
-    pub(super) fn open_embedded(self: &Arc<Self>, launches: &mut Launches) -> Result<()> {
+    /// Returns this core, and those of all models and shards below it.
+    pub(super) fn with_descendants(self: &Arc<Self>) -> Vec<Arc<Self>> {
+        let mut cores = vec![self.clone()];
+        cores.extend(self.children().iter().flat_map(Self::with_descendants));
+        cores
+    }
+
+    /// Creates the cores of the embedded models, at any depth.
+    pub(super) fn create_embedded(self: &Arc<Self>) {
         for model in &self.plan.embedded {
             let channels = self.resources.lock().channels.clone();
             let core = Arc::new(Self {
@@ -103,8 +110,15 @@ impl NodeCore {
                 shard: self.shard,
                 resources: channels.map(NodeResources::new).unwrap_or_default().into(),
             });
-            self.resources.lock().embedded.push(core.clone());
-            (model.open)(&core, launches)
+            core.create_embedded();
+            self.resources.lock().embedded.push(core);
+        }
+    }
+
+    /// Opens the resources of the embedded models.
+    pub(super) fn open_embedded(&self, launches: &mut Launches) -> Result<()> {
+        for (core, model) in self.embedded().iter().zip(&self.plan.embedded) {
+            (model.open)(core, launches)
                 .map_err(|error| error.about(format!("the model `{}`", model.name)))?;
         }
         Ok(())

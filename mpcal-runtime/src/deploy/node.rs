@@ -4,7 +4,7 @@ use std::any::{type_name, Any};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 use std::ops::Deref;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use std::sync::atomic::AtomicBool;
 use std::sync::Arc;
@@ -16,6 +16,7 @@ use super::error::{list, BoxError, Error, Result};
 use super::links::DurableLink;
 use super::membership::Directory;
 use super::plan::{Placement, Plan};
+use super::replication::SetMember;
 use crate::base::identity::Identity;
 use crate::base::shard_name;
 use crate::exec::node::{FinalState, StopHandle};
@@ -86,6 +87,8 @@ pub(super) struct NodeResources {
     /// The cores of the shards after the first, and the connections that they share. Only shard 0 has these.
     pub(super) shards: Vec<Arc<NodeCore>>,
     pub(super) tunnels: Option<Arc<Tunnels>>,
+    /// The members of replicated sets, by their channels.
+    pub(super) replicated: BTreeMap<String, SetMember>,
     /// The names in the log, each with a description of the state that it stores.
     pub(super) stored: BTreeMap<String, String>,
 }
@@ -129,6 +132,10 @@ impl NodeCore {
         Error::new(format!("the node `{}` has ended", self.spec().name))
     }
 
+    pub(super) fn log_path(&self) -> PathBuf {
+        self.root().data().join(format!("{}.wal", self.spec().name))
+    }
+
     pub(super) fn wal(&self) -> Result<Wal> {
         if let Some(outer) = &self.outer {
             return outer.wal();
@@ -138,7 +145,7 @@ impl NodeCore {
             return Ok(wal.clone());
         }
         resources.channels.as_ref().ok_or_else(|| self.ended())?;
-        let path = self.data().join(format!("{}.wal", self.spec().name));
+        let path = self.log_path();
         let opened = host::disk().create_directory(self.data());
         self.warn_of_foreign_logs();
         let opened =
@@ -604,6 +611,8 @@ pub(super) struct Target {
     pub(super) variable: Option<&'static str>,
     /// `true` if all parameters over the variable must have the same settings.
     pub(super) is_joint: bool,
+    /// `true` if the parameter is a plain variable that survives a crash in the model.
+    pub(super) is_durable: bool,
 }
 
 impl Target {

@@ -11,6 +11,7 @@ use super::cluster::{name_with_id, NodeSpec, ResourceSettings, Settings};
 use super::embedded::EmbeddedModel;
 use super::error::{list, Error, Result};
 use super::links::LinkPlan;
+use super::node::Target;
 use super::selection::Selection;
 use crate::value::opaque::renaming::SetDescription;
 use crate::value::Value;
@@ -40,6 +41,8 @@ pub(super) struct Plan {
     pub(super) missing: BTreeSet<String>,
     /// The plain variables that are durable.
     pub(super) durable_variables: BTreeSet<&'static str>,
+    /// The durable parameters without an index that the program binds. Only running a binding shows if it replicates.
+    pub(super) replicable: Vec<Target>,
     /// The [patterns](super::stored) of all other durable state.
     pub(super) durable: BTreeSet<String>,
     /// The patterns that the program replaces, each with its replacement.

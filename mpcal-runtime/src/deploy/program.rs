@@ -110,7 +110,7 @@ impl<M: Wiring> Deployment<M> {
         set_aside: Vec<String>,
     ) -> Result<()> {
         // From here on, signals no longer kill the process, which may spend a while on recovery.
-        let shutdown = process::shutdown_signal();
+        let mut shutdown = Box::pin(process::shutdown_signal());
         let hangups = process::Signals::hangups();
         let status_requests = status::listen();
 
@@ -124,7 +124,12 @@ impl<M: Wiring> Deployment<M> {
             prometheus::serve(address).await?;
         }
         let console = Console::default();
-        let mut node = self.start_with(&cluster, &name, Some(&console)).await?;
+        let mut node = tokio::select! {
+            biased;
+            started = self.start_with(&cluster, &name, Some(&console)) => started?,
+            // A node whose last step is in doubt may wait for its peers indefinitely.
+            () = &mut shutdown => return Ok(()),
+        };
         process::notify_ready();
         let handle = node.handle();
         tokio::select! {

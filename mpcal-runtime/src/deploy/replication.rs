@@ -3,15 +3,16 @@
 //! The *members* of such a variable are the processes whose parameters over it the program binds. Each member has a
 //! copy and a channel of its own on its node's port, so the placement of the processes does not affect the protocol.
 
+mod paxos;
+
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::error::{list, BoxError, Error, Result};
+pub(super) use self::paxos::SetMember;
+use super::error::{BoxError, Error, Result};
 use super::node::{addresses, BindContext, NodeCore, Target};
 use crate::host::{Address, Listener};
-use crate::resource::{
-    Crdt, CrdtConfig, Peers, Replica, Replicated, ReplicatedConfig, ReplicatedSet,
-};
+use crate::resource::{Crdt, CrdtConfig, Peers, Replica};
 use crate::value::{Data, Value};
 
 /// One member's connection to the others.
@@ -125,33 +126,6 @@ impl NodeCore {
             },
         )
     }
-
-    /// Returns the process's member of the set that holds the variable of `target`.
-    fn replicated_set(&self, target: &Target) -> Result<ReplicatedSet<Value>> {
-        let members = self.members(target);
-        // A step can write to only one set, so variables with the same members share theirs.
-        let declarations: BTreeSet<_> = members
-            .iter()
-            .map(|process| self.plan.processes[*process].name)
-            .collect();
-        let group = format!("replicated({})", Vec::from_iter(declarations).join(","));
-        self.shared(&format!("the set {}", self.member_channel(&group, target.process)), || {
-            // The address book defines the majority, so nodes must not disagree on its entries.
-            let absent: Vec<_> = members.iter().filter(|process| self.placement[**process].is_none()).collect();
-            if !absent.is_empty() {
-                let absent = list(absent.into_iter().map(|process| self.plan.describe(*process)));
-                return Err(Error::new(format!(
-                    "each process that uses a replicated variable needs a node: add {absent} to the cluster"
-                )));
-            }
-            let settings = target.settings(self);
-            let default = ReplicatedConfig::default();
-            let retry = settings.timeout.unwrap_or(default.retry);
-            let config = ReplicatedConfig { retry, mailbox: self.mailbox_config(&settings), ..default };
-            let Membership { id, listener, peers } = self.join_group(&group, target)?;
-            Ok(ReplicatedSet::open_with_peers(id, listener, &peers, &config)?)
-        })
-    }
 }
 
 impl<C: Any + Send + Sync, I: Data> BindContext<C, I> {
@@ -173,22 +147,5 @@ impl<C: Any + Send + Sync, I: Data> BindContext<C, I> {
     /// Fails if the log cannot be opened, or if it holds other data under the name.
     pub fn durable_replica<T: Crdt>(&self, name: &str) -> Result<Replica<T>, BoxError> {
         Ok(self.node().core.replica(&self.target, Some(name))?)
-    }
-
-    /// Returns the process's copy of a plain variable that is replicated with Paxos among all processes that use it.
-    /// `initial` must be the same for all of them.
-    ///
-    /// The copies are kept in memory, so the value survives the crash of a minority of these processes. One step can
-    /// write several such variables if the same processes use them. The [setting](Self::settings) `timeout` is the time
-    /// after which a request is sent again.
-    ///
-    /// # Errors
-    /// Fails if no node of the cluster runs one of the processes.
-    pub fn replicated<T: Data>(&self, initial: T) -> Result<Replicated<Value, T>, BoxError> {
-        Ok(self
-            .node()
-            .core
-            .replicated_set(&self.target)?
-            .variable(self.target.channel(), initial))
     }
 }

@@ -32,6 +32,8 @@ pub(super) struct Tasks {
     pub(super) node: Node,
     pub(super) services: JoinSet<Result<()>>,
     pub(super) monitor: Monitor,
+    /// `true` once the archetypes have been spawned.
+    pub(super) has_started: bool,
     /// `true` if a signal has stopped the archetypes.
     pub(super) is_interrupted: bool,
 }
@@ -39,6 +41,11 @@ pub(super) struct Tasks {
 impl Drop for Tasks {
     fn drop(&mut self) {
         self.core.stop.stop();
+
+        // Closing the log stores converted values, which a node that failed to start must not do.
+        if self.has_started {
+            self.core.halt_replicated();
+        }
         self.core.release();
     }
 }

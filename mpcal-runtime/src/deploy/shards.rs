@@ -17,11 +17,8 @@ use crate::resource::Tunnels;
 const MAX_SHARDS: usize = 1 << 14;
 
 impl NodeCore {
-    /// Opens the shards after the first, each with `wire`.
-    pub(super) fn open_shards(
-        self: &Arc<Self>,
-        wire: &mut dyn FnMut(&Arc<Self>) -> Result<()>,
-    ) -> Result<()> {
+    /// Creates the cores of the shards after the first.
+    pub(super) fn create_shards(self: &Arc<Self>) -> Result<()> {
         let settings = &self.cluster.settings;
         let count = settings.shards;
         if !(1..=MAX_SHARDS).contains(&count) {
@@ -53,11 +50,19 @@ impl NodeCore {
                 resources: resources.into(),
                 ..**self
             });
-            self.resources.lock().shards.push(core.clone());
+            core.create_embedded();
+            self.resources.lock().shards.push(core);
+        }
+        Ok(())
+    }
 
+    /// Opens the resources of the shards after the first, each with `wire`.
+    pub(super) fn open_shards(&self, wire: &mut dyn FnMut(&Arc<Self>) -> Result<()>) -> Result<()> {
+        let shards = self.resources.lock().shards.clone();
+        for core in shards {
             // A gauge has no label for its shard, so only the first shard may set it.
             measure::without_metrics(|| wire(&core))
-                .map_err(|error| error.about(format!("shard {shard}")))?;
+                .map_err(|error| error.about(format!("shard {}", core.shard)))?;
         }
         Ok(())
     }

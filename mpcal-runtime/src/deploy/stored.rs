@@ -4,6 +4,7 @@
 //! The program can replace a pattern with another, so that the log of an earlier version still opens.
 
 use std::collections::btree_map::Entry;
+use std::collections::BTreeSet;
 
 use super::error::{list, Error, Result};
 use super::node::NodeCore;
@@ -20,17 +21,30 @@ pub(super) fn fill(pattern: &str, index: Option<&Value>) -> String {
 }
 
 impl Plan {
+    /// Returns the program's replacement for `pattern`, or else `pattern` itself.
+    pub(super) fn stored_pattern<'a>(&'a self, pattern: &'a str) -> &'a str {
+        self.stored_names
+            .get(pattern)
+            .map_or(pattern, String::as_str)
+    }
+
     /// Fails if the program replaces a pattern that the model does not have, which would leave stored data unused.
     pub(super) fn check_stored_names(&self) -> Result<()> {
         let pattern = |variable: &&str| match self.undivided.contains(variable) {
             true => (*variable).to_owned(),
             false => format!("{variable}[_]"),
         };
+        let replicable: BTreeSet<_> = self
+            .replicable
+            .iter()
+            .flat_map(|target| [target.channel().to_owned(), self.set_pattern(target)])
+            .collect();
         let known: Vec<_> = self
             .durable_variables
             .iter()
             .map(pattern)
             .chain(self.durable.iter().cloned())
+            .chain(replicable)
             .collect();
         self.stored_names
             .keys()
@@ -47,13 +61,7 @@ impl Plan {
 impl NodeCore {
     /// Returns the name under which the log stores `pattern` at `index`. Fails if other state has that name.
     pub(super) fn stored_name(&self, pattern: &str, index: Option<&Value>) -> Result<String> {
-        let name = fill(
-            self.plan
-                .stored_names
-                .get(pattern)
-                .map_or(pattern, String::as_str),
-            index,
-        );
+        let name = fill(self.plan.stored_pattern(pattern), index);
         let name = shard_name::qualify(self.shard, &name);
         let role = if self.outer.is_some() {
             "the embedded "

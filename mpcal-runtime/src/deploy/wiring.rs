@@ -253,6 +253,7 @@ impl<'a> ProcessWiring<'_, 'a> {
             binding: name,
             variable: None,
             is_joint: false,
+            is_durable: false,
         };
         let usage = Usage {
             target,

@@ -53,6 +53,7 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use parking_lot::Mutex;
 
 use self::cell::SetCell;
@@ -69,6 +70,9 @@ use crate::txn::mapping::{Durability, MappingMacro, PlainVariable};
 use crate::txn::section::Section;
 use crate::value::{check_nesting, Data};
 use crate::wal::{name_in_use, ResourceTypes, Wal};
+
+/// The start of the name under which a variable's descriptor is replicated beside its value. No model has such a name.
+const DESCRIPTOR_PREFIX: char = '\0';
 
 /// Settings for replicated variables.
 #[derive(Clone, Debug)]
@@ -200,13 +204,23 @@ impl<K: Data> ReplicatedSet<K> {
         wal: &Wal,
         name: &str,
     ) -> io::Result<Self> {
-        let other = || {
-            let message =
-                format!("log entry `{name}` does not hold replicated variables: use another name");
-            io::Error::new(io::ErrorKind::InvalidData, message)
-        };
-        // Each variable carries its own descriptor, so only the members' ids have a type here.
-        let types = ResourceTypes::new(name, vec![None, K::schema()]);
+        let set = Self::recover(me, listener, peers, config, wal, name)?;
+        set.resolve_intent().await?;
+        Ok(set)
+    }
+
+    /// Opens a durable member, which votes at once. No section may use it before
+    /// [`resolve_intent`](Self::resolve_intent) has returned.
+    pub(crate) fn recover(
+        me: K,
+        listener: impl Into<Listener>,
+        peers: &Peers<K>,
+        config: &ReplicatedConfig,
+        wal: &Wal,
+        name: &str,
+    ) -> io::Result<Self> {
+        let other = || not_a_set(name);
+        let types = Self::stored_types(name);
         let (cell, is_new) = wal.claim_typed(name, &types, |content, converter| {
             let acceptor = match content {
                 Some(content) => {
@@ -226,17 +240,103 @@ impl<K: Data> ReplicatedSet<K> {
         if !is_new {
             return Err(name_in_use(name));
         }
-        let set = Self::start(cell, me, listener, peers, config)?;
-        let is_committed = match wal.pending_intention(&intent_name(name)) {
-            Some(id) => set.outcome(decode(&id).ok_or_else(other)?).await,
+        Self::start(cell, me, listener, peers, config)
+    }
+
+    fn stored_types(name: &str) -> ResourceTypes {
+        // Each variable carries its own descriptor, so only the members' ids have a type here.
+        ResourceTypes::new(name, vec![None, K::schema()])
+    }
+
+    /// Applies or discards the writes of the section that a crash left in doubt, if there is one. That needs a majority.
+    pub(crate) async fn resolve_intent(&self) -> io::Result<()> {
+        let Some(log) = self.0.log.get() else {
+            return Ok(());
+        };
+        let wal = log.wal();
+        let intent = intent_name(log.name());
+
+        let is_committed = match wal.pending_intention(&intent) {
+            Some(id) => {
+                self.outcome(decode(&id).ok_or_else(|| not_a_set(log.name()))?)
+                    .await
+            }
             None => false,
         };
-        let position = wal.resolve_intention(&intent_name(name), is_committed)?;
-        set.0.state.lock().marks.add(wal, position);
-        if let Some(log) = &set.0.log {
-            wal.claim(&intent_name(name), |_| Ok(log.intent().clone()))?;
+        let position = wal.resolve_intention(&intent, is_committed)?;
+        self.0.state.lock().marks.add(wal, position);
+        wal.claim(&intent, |_| Ok(log.intent().clone())).map(drop)
+    }
+
+    /// Makes a volatile member durable under `name`, which must be new in `wal`. Does nothing to a durable member.
+    ///
+    /// The member may have voted already. If it crashes before its state is on disk, it returns as a new incarnation,
+    /// like any volatile member.
+    pub(crate) fn store(&self, wal: &Wal, name: &str) -> io::Result<()> {
+        if self.is_durable() {
+            return Ok(());
         }
-        Ok(set)
+        let cell = &self.0;
+        let (_, is_new) =
+            wal.claim_typed(
+                name,
+                &Self::stored_types(name),
+                |content, _| match content {
+                    Some(_) => Err(name_in_use(name)),
+                    None => Ok(cell.clone()),
+                },
+            )?;
+        if !is_new {
+            return Err(name_in_use(name));
+        }
+
+        // The lock keeps the driver from sending a vote that is in neither this record nor a later one.
+        let mut state = cell.state.lock();
+        let log = cell
+            .log
+            .get_or_init(|| AcceptorLog::new(wal, name, &cell.core));
+        let position = wal.append(&[log.entry(state.member.acceptor_state())]);
+        state.marks.add(wal, position);
+        drop(state);
+
+        wal.claim(&intent_name(name), |_| Ok(log.intent().clone()))
+            .map(drop)
+    }
+
+    /// Stops a durable member as a crash would, and closes its log. A section that is in doubt stays so for recovery.
+    pub(crate) fn halt(&self) {
+        let Some(log) = self.0.log.get() else {
+            return;
+        };
+        if let Some(task) = self.0.task.lock().take() {
+            task.abort();
+        }
+
+        // One poll is enough for the log to close in the background.
+        let _ = log.wal().close().now_or_never();
+    }
+
+    pub(crate) fn is_durable(&self) -> bool {
+        self.0.log.get().is_some()
+    }
+
+    /// Returns the names of the variables that have been written, as far as this member knows.
+    pub(crate) fn written_variables(&self) -> Vec<String> {
+        let state = self.0.state.lock();
+        let names = state
+            .member
+            .version()
+            .into_iter()
+            .flat_map(|version| version.state.names());
+        names
+            .filter(|name| !name.starts_with(DESCRIPTOR_PREFIX))
+            .cloned()
+            .collect()
+    }
+
+    /// Returns the former members that still count towards the size of a majority.
+    pub(crate) fn departed_voters(&self) -> Vec<K> {
+        self.0.state.lock().member.departed_voters()
     }
 
     fn start(
@@ -291,12 +391,21 @@ impl<K: Data> ReplicatedSet<K> {
     /// The stored value may have been written with a type other than `T`. A read then converts the value, either by
     /// matching up the names of its fields and variants, or with a registered [migration](Wal::migrate).
     pub fn variable<T: Data>(&self, name: &str, initial: T) -> Replicated<K, T> {
-        let types = self.0.log.as_ref().map_or_else(
+        let types = self.0.log.get().map_or_else(
             || ResourceTypes::new(name, vec![T::schema()]),
             |log| log.types_of::<T>(name),
         );
-        // The descriptor is replicated beside the value, under a name that no model can have.
-        let descriptor_name = format!("\0{name}").into();
+        self.variable_with_types(name, initial, types)
+    }
+
+    /// Returns the [variable](Self::variable) `name`, which has the migrations in `types`.
+    pub(crate) fn variable_with_types<T: Data>(
+        &self,
+        name: &str,
+        initial: T,
+        types: ResourceTypes,
+    ) -> Replicated<K, T> {
+        let descriptor_name = format!("{DESCRIPTOR_PREFIX}{name}").into();
         let set = self.0.clone();
         let types = Arc::new(types);
         Replicated {
@@ -308,6 +417,12 @@ impl<K: Data> ReplicatedSet<K> {
             decoded: Arc::default(),
         }
     }
+}
+
+fn not_a_set(name: &str) -> io::Error {
+    let message =
+        format!("log entry `{name}` does not hold replicated variables: use another name");
+    io::Error::new(io::ErrorKind::InvalidData, message)
 }
 
 /// A variable that is replicated with Paxos and remains available while a majority of its nodes is up.
@@ -432,7 +547,7 @@ impl<K: Data, T: Data> Replicated<K, T> {
             return Ok(self.initial.clone());
         };
         let descriptor = values.get(&self.descriptor_name);
-        let log = self.set.log.as_ref().filter(|_| descriptor.is_none());
+        let log = self.set.log.get().filter(|_| descriptor.is_none());
         let assumed = log.map(|log| log.assumed_descriptor(&self.name, &self.types));
         match self.types.converter(descriptor.or(assumed.as_deref()))? {
             Some(converter) => converter.whole(bytes, &self.initial),
@@ -478,7 +593,7 @@ impl<K: Data, T: Data> MappingMacro for Replicated<K, T> {
     }
 
     fn class(&self) -> Durability {
-        if self.set.log.is_some() {
+        if self.set.log.get().is_some() {
             Durability::Durable
         } else {
             Durability::Volatile

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use mpcal_values::operators::{value_at, value_index_mut};
 
 use super::adapters::{adapt, convert};
-use super::{Erased, Parameter, Start, Usage};
+use super::{Erased, Mode, Parameter, Start, Usage};
 use crate::base::error::StepResult;
 use crate::deploy::aliasing::Provider;
 use crate::deploy::error::{Error, Result};
@@ -204,6 +204,13 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
 
     /// Binds a durable variable that is passed without an index.
     pub fn durable_variable<T: Data>(self, initial: &Shared<T>) -> Result<Erased<I, R, W>> {
+        let target = &self.usage.target;
+        if let Mode::Survey(plan) = &mut self.node.mode {
+            if self.node.bindings.binders.contains_key(target.binding) {
+                plan.replicable.push(target.clone());
+            }
+        }
+
         self.whole::<Durable<T>>(initial)
     }
 
@@ -260,6 +267,7 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
         view: impl FnOnce(C) -> Erased<I, R, W>,
     ) -> Result<Erased<I, R, W>> {
         self.usage.provider = Provider::Variable;
+        self.usage.target.is_durable = C::IS_DURABLE;
         let survey = |usage: &Usage, plan: &mut Plan| usage.claim_plain(plan, true, C::IS_DURABLE);
         self.bind(survey, |usage, Start { core, .. }| {
             let cell = C::open(core, &usage.storage_name(), None, initial)?;
@@ -279,6 +287,7 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
         arity: usize,
     ) -> Result<Erased<I, R, W>> {
         self.usage.provider = Provider::Variable;
+        self.usage.target.is_durable = C::IS_DURABLE;
         let survey = |usage: &Usage, plan: &mut Plan| {
             usage.claim_plain(plan, arity > 1 || usage.keys.is_none(), C::IS_DURABLE);
         };

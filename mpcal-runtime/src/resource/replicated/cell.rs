@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
@@ -36,9 +36,9 @@ pub(super) struct SetCell<K: Data> {
     /// The notifier that wakes the driver task when there are messages to send or a new deadline.
     pub(super) work: Arc<Notify>,
     pub(super) task: Mutex<Option<AbortHandle>>,
-    /// The place in the write-ahead log where this replica persists its Paxos state, or `None` if the replica keeps its
-    /// state only in memory.
-    pub(super) log: Option<AcceptorLog>,
+    /// The place in the write-ahead log where this replica persists its Paxos state. It is empty while the replica keeps
+    /// its state only in memory.
+    pub(super) log: OnceLock<AcceptorLog>,
 }
 
 /// The mutable state of one node's replica of a replicated set. It holds the Paxos state machine, and tracks the
@@ -117,7 +117,7 @@ impl<K: Data> SetCell<K> {
             acceptor,
         );
         let core = CellHeader::new();
-        let log = log(&core);
+        let log = log(&core).map_or_else(OnceLock::new, OnceLock::from);
         Ok(Self {
             core,
             state: Mutex::new(SetState::new(member)),
@@ -136,7 +136,7 @@ impl<K: Data> SetCell<K> {
         if staged.version.is_some() {
             return Ok(());
         }
-        if let Some(log) = &self.log {
+        if let Some(log) = self.log.get() {
             log.wal().check()?;
         }
         let state = self.state.lock();
@@ -287,12 +287,13 @@ impl<K: Data> Cell for SetCell<K> {
         }
         let log = self
             .log
-            .as_ref()
+            .get()
             .filter(|log| records.iter().all(|(wal, _)| wal.ptr_eq(log.wal())));
         let log = log.ok_or_else(|| {
             Error::Resource(
                 "a section writes both a replicated variable and durable state in a log that the variable does not \
-                 use: open the variable with `ReplicatedSet::durable` and that log"
+                 use: mark the variable `@durable` or, in a hand-wired node, open the variable with \
+                 `ReplicatedSet::durable` and that log"
                     .to_owned(),
             )
         })?;
@@ -333,7 +334,7 @@ impl<K: Data> Cell for SetCell<K> {
     }
 
     fn journal(&self, staged: &mut SetStaging) -> Option<(Wal, Entry)> {
-        let log = self.log.as_ref().filter(|_| staged.has_intent)?;
+        let log = self.log.get().filter(|_| staged.has_intent)?;
         Some((log.wal().clone(), log.intent().clear()))
     }
 
@@ -354,7 +355,7 @@ impl<K: Data> Cell for SetCell<K> {
         let Some((attempt, _)) = staged.attempt.take() else {
             return;
         };
-        if let Some(log) = self.log.as_ref().filter(|_| staged.has_intent) {
+        if let Some(log) = self.log.get().filter(|_| staged.has_intent) {
             log.intent().abort();
         }
         let mut state = self.state.lock();
@@ -372,7 +373,7 @@ impl<K: Data> LoggedResource for SetCell<K> {
     }
 
     fn capture(&self) -> Option<ChangeEmitter> {
-        self.log.as_ref().map(|log| {
+        self.log.get().map(|log| {
             log.entry(self.state.lock().member.acceptor_state())
                 .into_emitter()
         })
@@ -384,7 +385,7 @@ impl<K: Data> Drop for SetCell<K> {
         if let Some(task) = self.task.lock().take() {
             task.abort();
         }
-        if let Some(log) = &self.log {
+        if let Some(log) = self.log.get() {
             log.release(self.state.get_mut().member.acceptor_state());
         }
     }

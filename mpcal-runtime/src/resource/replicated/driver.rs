@@ -11,7 +11,7 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use super::cell::SetCell;
-use super::protocol;
+use super::protocol::{self, Member};
 use super::values::Values;
 use crate::host::{self, sleep_until};
 use crate::resource::net::mailbox::Mailboxes;
@@ -158,7 +158,7 @@ impl<K: Data> SetCell<K> {
             state.member.on_timeout();
         }
         let messages = state.member.take_messages();
-        if let (Some(log), Some(acceptor)) = (&self.log, state.member.take_dirty_state()) {
+        if let (Some(log), Some(acceptor)) = (self.log.get(), state.member.take_dirty_state()) {
             let position = log.wal().append(&[log.entry(acceptor)]);
             state.marks.add(log.wal(), position);
         }
@@ -185,15 +185,40 @@ impl<K: Data> SetCell<K> {
         }
     }
 
+    /// Warns if a durable `member` has just learned that copies of the set were lost, which voids its guarantee.
+    /// `known_count` is the number of bootstraps that it knew of before.
+    fn warn_of_lost_copies(&self, member: &Member<K, Values>, known_count: u64) {
+        let count = member.bootstrap_count();
+        let Some(log) = self.log.get().filter(|_| count > known_count) else {
+            return;
+        };
+
+        let name = log.name();
+        if member.read().is_none() {
+            host::log_warning(&format!(
+                "`{name}` was not in this node's log, and is copied from its peers: until all of them store it, which \
+                 generated nodes of 0.1.3 do not, restart only one node at a time"
+            ));
+        } else if count > 1 {
+            host::log_warning(&format!(
+                "a majority has lost its copies of `{name}`, so the latest changes may be lost: check the values, and \
+                 that every node keeps its log and is newer than 0.1.3"
+            ));
+        }
+    }
+
     /// Passes a received message to this replica's Paxos state machine, and wakes the critical sections that the
     /// message may unblock.
     fn on_message(&self, message: Message<K>) {
         let _guard = self.core.outside_change();
         let mut state = self.state.lock();
         let number = state.member.version().map(|version| version.number);
+        let bootstrap_count = state.member.bootstrap_count();
         if !state.member.on_message(message) {
             return;
         }
+        self.warn_of_lost_copies(&state.member, bootstrap_count);
+
         state.made_progress = true;
         state.wake();
         let has_new_version = state.member.version().map(|version| version.number) != number;

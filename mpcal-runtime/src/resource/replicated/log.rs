@@ -83,6 +83,10 @@ impl AcceptorLog {
         }
     }
 
+    pub(super) fn name(&self) -> &str {
+        &self.name
+    }
+
     pub(super) fn wal(&self) -> &Wal {
         &self.wal
     }

@@ -363,6 +363,23 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
         self.acceptor.version.as_ref()
     }
 
+    /// Returns the number of bootstraps that led to this member's version, or 0 if it has no version.
+    pub(super) fn bootstrap_count(&self) -> u64 {
+        self.version().map_or(0, |version| version.bootstrap.0)
+    }
+
+    /// Returns the voters of this member's version that are no longer among the members.
+    pub(super) fn departed_voters(&self) -> Vec<K> {
+        let voters = self
+            .version()
+            .into_iter()
+            .flat_map(|version| version.voters.keys());
+        voters
+            .filter(|voter| !self.members.contains(voter))
+            .cloned()
+            .collect()
+    }
+
     /// Returns the version that critical sections on this node may read, which is the latest one known here. Returns
     /// `None` if this replica has not joined the group as a voter.
     pub(super) fn read(&self) -> Option<&Version<K, S>> {

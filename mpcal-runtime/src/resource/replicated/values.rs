@@ -17,6 +17,10 @@ impl Values {
         self.0.get(name).map(|encoded| &*encoded.0)
     }
 
+    pub(super) fn names(&self) -> impl Iterator<Item = &String> {
+        self.0.keys()
+    }
+
     /// Returns a copy of these values with `written` applied.
     pub(super) fn with(&self, written: &BTreeMap<String, Vec<u8>>) -> Self {
         let mut values = self.0.clone();

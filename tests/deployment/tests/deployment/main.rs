@@ -7,6 +7,7 @@ mod constants;
 mod damage;
 mod damaged_files;
 mod diff;
+mod durable_replication;
 mod editions;
 mod exits;
 mod frames;
