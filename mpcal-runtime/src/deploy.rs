@@ -718,10 +718,12 @@ async fn launch(
         tasks.node.stop_with(wal);
         let unclaimed = wal.unclaimed();
         if !unclaimed.is_empty() {
-            tracing::warn!(
-                "the log holds values that no process of this node uses: {}",
+            host::log_warning(&format!(
+                "the log of `{}` holds values that none of its processes uses: {}; renamed or moved state starts from \
+                 its initial value, so call `.stored_as(NEW, OLD)` on the deployment, or move the process back",
+                core.spec().name,
                 error::list(unclaimed)
-            );
+            ));
         }
     }
 

@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::cluster::ResourceSettings;
-use super::error::{Error, Result};
+use super::error::{list, Error, Result};
 use super::membership::Directory;
 use super::node::NodeCore;
-use crate::host::{Address, Boxed};
+use crate::host::{log_warning, Address, Boxed};
 use crate::resource::{Delivery, DrainGoal, MailboxConfig, Mailboxes, MailboxesBuilder, Peers};
 use crate::txn::section::Section;
 use crate::value::{Data, Value};
@@ -110,8 +110,10 @@ impl NodeCore {
 
         let mailboxes = builder.open()?;
         self.drain(&mailboxes);
-        if delivery == Delivery::Durable {
-            self.register_durable(self.qualified(variable), &mailboxes);
+        match delivery {
+            Delivery::Durable => self.register_durable(self.qualified(variable), &mailboxes),
+            Delivery::Reliable => self.register_reliable(self.qualified(variable), &mailboxes),
+            Delivery::Relaxed => {}
         }
         Ok(mailboxes)
     }
@@ -196,6 +198,40 @@ impl NodeCore {
         local
             .map(|process| self.plan.processes[*process].id.to_string())
             .collect()
+    }
+
+    fn register_reliable<K: Data, M: Data>(&self, name: String, mailboxes: &Mailboxes<K, M>) {
+        let mailboxes = mailboxes.clone();
+        let unconfirmed = move || {
+            let describe = |index: &K| format!("{name}[{}]", index.to_value());
+            mailboxes.unconfirmed().iter().map(describe).collect()
+        };
+        self.root()
+            .resources
+            .lock()
+            .unconfirmed
+            .push(Box::new(unconfirmed));
+    }
+
+    /// Warns if the node's exit may lose reliable messages, which the model delivers.
+    pub(super) fn warn_of_unconfirmed(&self) {
+        let resources = self.resources.lock();
+        let inboxes: BTreeSet<_> = resources
+            .unconfirmed
+            .iter()
+            .flat_map(|link| link())
+            .collect();
+        drop(resources);
+
+        if !inboxes.is_empty() {
+            log_warning(&format!(
+                "the node `{}` has finished, and its reliable messages to {} may be lost: start their receivers within \
+                 `peer_wait` ({:?}), raise that limit, or use `DurableLink`",
+                self.spec().name,
+                list(inboxes),
+                self.cluster.settings.peer_wait
+            ));
+        }
     }
 
     fn register_durable<K: Data, M: Data>(&self, name: String, mailboxes: &Mailboxes<K, M>) {

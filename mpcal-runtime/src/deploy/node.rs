@@ -76,6 +76,9 @@ pub(super) struct NodeResources {
     pub(super) has_finished: Arc<AtomicBool>,
     /// The durable links of all models, each with its name. Only the outermost model has these.
     pub(super) durable_links: Vec<(String, Arc<dyn DurableLink>)>,
+    /// For each reliable link of all models, the function that names the inboxes at which messages may not have arrived.
+    /// Only the outermost model has these.
+    pub(super) unconfirmed: Vec<Box<dyn Fn() -> Vec<String> + Send>>,
     /// The lines that name the durable messages which failed steps have read.
     pub(super) failure_notes: String,
     /// The functions that update an address book, given the address of each process.
@@ -166,7 +169,10 @@ impl NodeCore {
             let is_member = self.plan.open_sets.contains_key(process);
             if !is_member && self.cluster.nodes.iter().all(|node| node.name != owner) {
                 let directory = self.data().display();
-                tracing::warn!("no node reads {directory}/{owner}.wal: a renamed node starts from its initial values");
+                host::log_warning(&format!(
+                    "no node reads {directory}/{owner}.wal: a renamed node starts from its initial values, so name it \
+                     `{owner}` again, or move {owner}.wal and {owner}.wal.* away if they are obsolete"
+                ));
             }
         }
     }

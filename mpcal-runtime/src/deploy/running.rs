@@ -187,8 +187,12 @@ impl Tasks {
     }
 
     /// Fails if the node holds durable messages although its processes have terminated, because a supervisor would not
-    /// start it again.
+    /// start it again. Reliable messages get a warning instead: a restart would repeat the node's steps.
     fn check_delivered(&self, has_terminated: bool) -> Result<()> {
+        if has_terminated && !self.is_interrupted {
+            self.core.warn_of_unconfirmed();
+        }
+
         let Some(messages) = self.core.undelivered() else {
             return Ok(());
         };

@@ -9,9 +9,10 @@ use std::sync::Arc;
 
 use super::error::{Error, Result};
 use super::node::{NodeCore, NodeHandle, NodeResources, HEARTBEATS};
-use crate::host::Address;
+use crate::host::{log_warning, Address};
 use crate::measure;
 use crate::resource::Tunnels;
+use crate::step_log::StepLog;
 
 /// The most shards of a node.
 const MAX_SHARDS: usize = 1 << 14;
@@ -31,6 +32,13 @@ impl NodeCore {
         let Some(port) = port.filter(|_| count > 1) else {
             return Ok(());
         };
+        if self.cluster.step_logs.is_some() || StepLog::from_env().is_some() {
+            log_warning(&format!(
+                "the step log of `{}` records only shard 0 of {count}: set `shards = 1` to validate a whole run",
+                self.spec().name
+            ));
+        }
+
         let tunnels = Tunnels::new(&port, self.known_nodes(), &settings.mailboxes);
         self.resources.lock().tunnels = Some(tunnels);
 

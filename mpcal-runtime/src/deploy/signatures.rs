@@ -9,6 +9,7 @@ use std::fmt;
 
 use super::error::{list, BoxError, Error, Result};
 use super::node::{BindContext, NodeCore};
+use crate::host::log_warning;
 use crate::resource::{Certificates, Signed, Signers, SigningKey, VerifyingKey};
 use crate::value::{Data, Value};
 
@@ -67,6 +68,26 @@ impl<K: fmt::Debug> fmt::Debug for Keyring<K> {
 }
 
 impl NodeCore {
+    /// Records that `variable` has certificates. Warns if it and an earlier variable look like the halves of one pair.
+    fn check_certified(&self, variable: &'static str) -> Result<()> {
+        let first = self.shared("the first certified variable", || Ok::<_, Error>(variable))?;
+
+        // Two variables on which processes sign are two resources in the model too.
+        let is_unwritten = |variable: &&str| {
+            let mut aliases = self.plan.aliases.get(variable).into_iter().flatten();
+            aliases.all(|alias| !alias.is_written)
+        };
+        let unwritten = [variable, first].into_iter().find(is_unwritten);
+        if let Some(unwritten) = unwritten.filter(|_| first != variable && self.shard == 0) {
+            log_warning(&format!(
+                "`certified` gives `{first}` and `{variable}` separate resources, and no process signs on \
+                 `{unwritten}`: pass one variable for both parameters, or call `certified` once and pass the \
+                 certificates on with `node().shared`"
+            ));
+        }
+        Ok(())
+    }
+
     /// Returns the position in `signers` of the one that runs on this node.
     fn own_signer(&self, signers: &[Value]) -> Result<usize> {
         let placed = self.plan.processes.iter().zip(&self.placement);
@@ -151,6 +172,7 @@ impl<C: Any + Send + Sync, I: Data> BindContext<C, I> {
                 let (signed, certificates) =
                     Signed::certified_among(signers, self.listener()?, topics, quorum, &config)?;
                 self.node().drain(signed.mailboxes());
+                self.node().core.check_certified(self.target.channel())?;
                 Ok((signed, certificates))
             })
     }

@@ -18,6 +18,7 @@
 //! heartbeat = "2s"
 //! ```
 
+mod log;
 mod names;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -382,7 +383,8 @@ impl<K: Data> NodeConfig<K> {
     /// Opens the configured write-ahead log. If your program can also run without a log, check that [`log`](Self::log)
     /// is `Some` before calling this method.
     ///
-    /// The log has no watermark. To detect lost records, call [`Wal::open_with_watermark`] instead.
+    /// The log has a watermark. If records are lost, this method warns and opens the rest, because the operator may have
+    /// reset or restored the log without its watermark. [`Wal::open_with_watermark`] refuses such a log.
     ///
     /// # Errors
     /// Fails if the configuration names no log, or if [`Wal::open`] fails.
@@ -397,7 +399,7 @@ impl<K: Data> NodeConfig<K> {
             compact_at: self.compact_at,
             ..config.clone()
         };
-        Wal::open(self.log.as_ref().ok_or_else(missing)?, &config)
+        log::open(self.log.as_ref().ok_or_else(missing)?, &config)
     }
 }
 

@@ -13,6 +13,7 @@ mod exits;
 mod frames;
 mod language;
 mod links;
+mod losses;
 mod macro_arguments;
 mod network;
 mod opaque;

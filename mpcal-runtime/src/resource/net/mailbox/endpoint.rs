@@ -161,6 +161,7 @@ impl Endpoint {
                     return Err(handshake.refuse(WRONG_NODE).await);
                 }
                 handshake.warn_if_outdated(&peer.address);
+                self.warn_of_other_spelling(link, &remote);
                 Connection::establish(self, handshake, &remote, Some((peer.clone(), send_guard)))
                     .await
             })
@@ -171,6 +172,29 @@ impl Endpoint {
             biased;
             result = served => result,
             () = link.moved_from(to.ip(), &traffic, &self.members) => Ok(()),
+        }
+    }
+
+    /// Warns if another link than `link` also leads to the node `remote`, which accepts only the newer connection.
+    fn warn_of_other_spelling(&self, link: &Link, remote: &PeerInfo) {
+        let address = &link.peer.address;
+        let leads_to_remote = |link: &Link| {
+            let mut outboxes = link.peer.outboxes.iter();
+            link.peer.address.port() == address.port()
+                && link.peer.address.channel_name() == address.channel_name()
+                && outboxes.all(|(index, _)| remote.mailboxes.contains(index))
+        };
+
+        let links = self.links.lock();
+        let other = links
+            .iter()
+            .find(|other| other.peer.address != *address && leads_to_remote(other));
+        if let Some(other) = other.filter(|_| leads_to_remote(link)) {
+            self.warnings.local(&format!(
+                "{address} and {} are the same node, so their connections close each other: spell its address the \
+                 same way for all its mailboxes",
+                other.peer.address
+            ));
         }
     }
 

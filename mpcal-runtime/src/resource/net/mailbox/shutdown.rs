@@ -16,6 +16,17 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
         }
     }
 
+    /// Returns the indices of the mailboxes at which reliable messages may not have arrived.
+    pub(crate) fn unconfirmed(&self) -> Vec<K> {
+        let mut indices = Vec::new();
+        for endpoint in self.endpoints() {
+            for (index, outbox) in endpoint.inner.routes.outboxes() {
+                indices.extend(outbox.has_unconfirmed().then_some(index));
+            }
+        }
+        indices
+    }
+
     /// Returns the index and the length of each durable outbox that is not empty.
     ///
     /// Also logs the acknowledgements so far, so that a restarted node does not take those messages for undelivered.

@@ -367,3 +367,24 @@ fn two_spellings_of_an_address_in_a_node_configuration_are_one_peer() {
         Ok(())
     });
 }
+
+#[test]
+fn two_spellings_of_an_address_in_an_address_book_are_reported() {
+    let warnings = crate::warnings::Warnings::capture();
+    run(calm(1).bind_name("two", [OLD]), |_| async move {
+        let config = config(Delivery::Reliable);
+        let listener = listen("10.0.0.2:7000").await;
+        let mut to: Network = Mailboxes::builder(&config)
+            .listener(listener)
+            .local([1, 2])
+            .open()?;
+        let mut from = sender(&book(&[(1, "10.0.0.2:7000"), (2, "two:7000")]), &config);
+
+        send(&mut from, 1, 7).await?;
+        assert_eq!(receive(&mut to, 1, SECOND).await, Some(7));
+        Ok(())
+    });
+    assert!(warnings
+        .text()
+        .contains("10.0.0.2:7000 and two:7000 are the same node"));
+}

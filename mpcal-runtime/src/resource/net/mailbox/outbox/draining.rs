@@ -39,6 +39,11 @@ impl Outbox {
         }
     }
 
+    /// Returns `true` if the outbox has reliable messages that may not have arrived, and that an exit would lose.
+    pub(in super::super) fn has_unconfirmed(&self) -> bool {
+        self.delivery == Delivery::Reliable && !self.is_empty() && !self.is_handed_over()
+    }
+
     fn is_handed_over(&self) -> bool {
         if !self.has_connected.load(Ordering::SeqCst) {
             return false;

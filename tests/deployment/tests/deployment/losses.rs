@@ -1,0 +1,146 @@
+//! The warnings of nodes that lose state or messages, or that record only some of their steps.
+
+use std::fs;
+use std::future::pending;
+
+use anyhow::Result;
+use mpcal_runtime::conformance::commit;
+use mpcal_runtime::deploy::{BindContext, Keyring};
+use mpcal_runtime::resource::{Durable, Shared, SigningKey};
+use mpcal_runtime::value::Str;
+use mpcal_runtime::wal::WalConfig;
+use mpcal_runtime::{MappingMacro, NodeConfig, StepLog};
+
+use crate::durable_replication::tills::{self, Constants};
+use crate::durable_replication::{deployment, sell, warnings_of};
+use crate::links::post::{self, WriterHandle};
+use crate::warnings::Warnings;
+
+#[test]
+fn orphaned_state_is_reported_with_its_remedy() {
+    let warnings = warnings_of(async {
+        let mut cluster = deployment().loopback(7000)?;
+        sell(&deployment().stored_as("sold[_]", "sales[_]"), &cluster, 1).await?;
+        cluster.nodes[2].name = "renamed".to_owned();
+        sell(&deployment(), &cluster, 0).await.map(drop)
+    });
+    for part in [
+        "uses: `sales[1]`;",
+        "`.stored_as(NEW, OLD)`",
+        "name it `till-3` again",
+    ] {
+        assert!(warnings.contains(part), "{warnings}");
+    }
+}
+
+#[test]
+fn a_finished_node_names_the_inboxes_that_it_has_not_reached() {
+    for has_reader in [false, true] {
+        let warnings = warnings_of(async {
+            let deployment = post::deployment();
+            let mut running = deployment.start_all(&deployment.loopback(7000)?).await?;
+            if !has_reader {
+                running.kill(0)?;
+            }
+
+            let requests = running
+                .process::<WriterHandle>(Str::from("ann"))?
+                .requests()?;
+            requests.send(1).await;
+            requests.send(0).await;
+            running.take("writer-ann")?.run_until(pending()).await?;
+            Ok(())
+        });
+        assert_eq!(
+            warnings.contains("reliable messages to `bounded[0]` may be lost"),
+            !has_reader,
+            "{warnings}"
+        );
+    }
+}
+
+#[test]
+fn certificates_without_statements_are_reported() {
+    let certify = |till: &BindContext<Constants, i64>| {
+        let keys = (1..=3).map(|id| (i64::from(id), SigningKey::from_bytes(&[id; 32])));
+        till.certified::<_, i64, i64, bool>(&Keyring::new(keys, []), [], 2)?;
+        Ok(Shared::new(0))
+    };
+    let first = tills::deployment().bind_total(certify);
+
+    let [unwritten, written] =
+        [first.clone().bind_limit(certify), first.bind_sold(certify)].map(|deployment| {
+            warnings_of(async {
+                deployment.start_all(&deployment.loopback(7000)?).await?;
+                Ok(())
+            })
+        });
+    assert!(
+        unwritten.contains("no process signs on `limit`"),
+        "{unwritten}"
+    );
+    assert_eq!(written, "");
+}
+
+#[test]
+fn a_step_log_of_several_shards_is_reported() -> Result<()> {
+    let directory = tempfile::tempdir()?;
+    for shards in [1, 2] {
+        let log = StepLog::create(directory.path().join(format!("{shards}.steps")))?;
+        let mut cluster = deployment()
+            .loopback(7000)?
+            .record_steps(move |_| Ok(log.clone()));
+        cluster.settings.shards = shards;
+
+        let warnings = warnings_of(async { sell(&deployment(), &cluster, 1).await.map(drop) });
+        assert_eq!(
+            warnings.contains("records only shard 0"),
+            shards > 1,
+            "{warnings}"
+        );
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_configured_log_reports_lost_records() -> Result<()> {
+    let warnings = Warnings::capture();
+    let directory = tempfile::tempdir()?;
+    let path = directory.path().join("node.wal");
+    let config = NodeConfig::<i64>::parse(
+        "log = 'node.wal'\nmailbox = []",
+        directory.path().join("node.toml"),
+    )?;
+    let count_start = || async {
+        let wal = config.open_log(&WalConfig::default())?;
+        let mut starts = Durable::new(&wal, "starts", 0_i64)?;
+        let count = starts.load() + 1;
+        commit(|section| starts.write(section, &(), count))
+            .await
+            .unwrap();
+        wal.close().await.map(|()| count)
+    };
+
+    assert_eq!(count_start().await?, 1);
+    let backup = fs::read(&path)?;
+    assert_eq!(count_start().await?, 2);
+    assert_eq!(warnings.text(), "");
+
+    // A log that cannot be opened keeps its watermark.
+    fs::write(&path, [7; 100])?;
+    assert!(count_start().await.is_err());
+    fs::write(&path, backup)?;
+    assert_eq!(count_start().await?, 2);
+    warnings
+        .expect(1, "is truncated, damaged or an old copy")
+        .await;
+
+    fs::remove_file(&path)?;
+    assert_eq!(count_start().await?, 1);
+    assert_eq!(count_start().await?, 2);
+    assert_eq!(
+        warnings.text().matches("without the lost records").count(),
+        2
+    );
+    Ok(())
+}
