@@ -110,6 +110,18 @@ type Embedding<C> = dyn Fn(&C, &Plan) -> Result<EmbeddedModel> + Send + Sync;
 /// A function that opens the resources of a model in one shard of a node.
 type Wire<'a> = dyn Fn(&Arc<NodeCore>, &mut Launches) -> Result<()> + Sync + 'a;
 
+/// The parts of a node's start that depend on the model's types or on the caller.
+struct Startup<'a> {
+    /// The function that runs the `prepare` hooks of all models.
+    prepare: &'a (dyn Fn(&Arc<NodeCore>) -> Result<()> + Sync),
+    wire: &'a Wire<'a>,
+    /// The longest wait for the outcome of a step that is in doubt.
+    recovery_limit: Option<Duration>,
+}
+
+/// The time for which [`Deployment::restart`] waits for the outcome of a step that is in doubt.
+const RESTART_LIMIT: Duration = Duration::from_secs(30);
+
 type Hook<C> = dyn Fn(&NodeHandle<C>) -> Result<(), BoxError> + Send + Sync;
 
 /// A function that returns the tasks of one service on a node.
@@ -334,7 +346,7 @@ impl<M: Wiring> Deployment<M> {
         cluster: &Cluster<M::Constants>,
         name: &str,
     ) -> Result<RunningNode<M::Constants>> {
-        self.start_with(cluster, name, None).await
+        self.start_with(cluster, name, None, None).await
     }
 
     /// Starts all nodes of `cluster` in this program. They communicate over TCP, as they would across machines.
@@ -368,14 +380,19 @@ impl<M: Wiring> Deployment<M> {
     /// Starts the node of the process `id` again after it was [killed](RunningCluster::kill), and adds it to `running`.
     ///
     /// # Errors
-    /// Fails if no node lists the process, or if the node fails to [start](Self::start).
+    /// Fails if no node lists the process, or if the node fails to [start](Self::start). Also fails if the node has a
+    /// step in doubt that no majority settles within 30 seconds; use [`start_all`](Self::start_all) then.
     pub async fn restart(
         &self,
         running: &mut RunningCluster<M::Constants>,
         id: impl Data,
     ) -> Result<()> {
         let cluster = running.cluster().clone();
-        running.insert(self.start(&cluster, cluster.node_of(id)?).await?);
+        let name = cluster.node_of(id)?;
+
+        // The caller cannot restart another node while this call borrows `running`.
+        let starting = self.start_with(&cluster, name, None, Some(RESTART_LIMIT));
+        running.insert(starting.await?);
         Ok(())
     }
 
@@ -458,6 +475,7 @@ impl<M: Wiring> Deployment<M> {
         cluster: &Cluster<M::Constants>,
         name: &str,
         console: Option<&Console>,
+        recovery_limit: Option<Duration>,
     ) -> Result<RunningNode<M::Constants>> {
         let index = cluster.position(name)?;
         let checked = self.check(cluster)?;
@@ -475,7 +493,7 @@ impl<M: Wiring> Deployment<M> {
 
         let mut cluster = cluster.clone();
         let listener = listen(&mut cluster.nodes[index], &cluster.settings).await?;
-        self.open(&cluster, index, &checked, listener, console)
+        self.open(&cluster, index, &checked, listener, console, recovery_limit)
             .await
     }
 
@@ -500,7 +518,7 @@ impl<M: Wiring> Deployment<M> {
 
         let open = |(index, listener): (usize, Listener)| {
             let subject = format!("node `{}`", cluster.nodes[index].name);
-            self.open(&cluster, index, &checked, listener, console)
+            self.open(&cluster, index, &checked, listener, console, None)
                 .map_err(|error| error.about(subject))
         };
 
@@ -523,6 +541,7 @@ impl<M: Wiring> Deployment<M> {
         checked: &(Arc<Plan>, Identity),
         listener: Listener,
         console: Option<&Console>,
+        recovery_limit: Option<Duration>,
     ) -> Result<RunningNode<M::Constants>> {
         let (plan, _) = checked;
         let constants = (!plan.open_sets.is_empty())
@@ -530,6 +549,12 @@ impl<M: Wiring> Deployment<M> {
             .transpose()?;
 
         let wire = |core: &_, launches: &mut _| self.wire(core, launches, console);
+        let prepare = |core: &_| self.run_hooks(core);
+        let startup = Startup {
+            prepare: &prepare,
+            wire: &wire,
+            recovery_limit,
+        };
         let launched = open_node(
             M::NAME,
             &cluster.erased(),
@@ -537,9 +562,18 @@ impl<M: Wiring> Deployment<M> {
             checked,
             listener,
             constants,
-            &wire,
+            startup,
         )?;
         Ok(RunningNode::new(launched.await?))
+    }
+
+    /// Runs the `prepare` hooks of the model, and then those of the models that it embeds.
+    fn run_hooks(&self, core: &Arc<NodeCore>) -> Result<()> {
+        let handle = NodeHandle::new(core);
+        for hook in &self.hooks {
+            hook(&handle).map_err(|error| Error::of_user(&error))?;
+        }
+        core.prepare_embedded()
     }
 
     /// Opens the model's resources on a node, and adds its archetypes and services to `launches`.
@@ -551,11 +585,6 @@ impl<M: Wiring> Deployment<M> {
     ) -> Result<()> {
         let handle = NodeHandle::new(core);
         let is_first_shard = core.shard == 0;
-        self.hooks
-            .iter()
-            .filter(|_| is_first_shard)
-            .try_for_each(|hook| hook(&handle))
-            .map_err(|error| Error::of_user(&error))?;
         core.open_embedded(launches)?;
         // A service of the whole node may serve any process, so it leaves nothing to the console.
         let served: Option<Vec<_>> = self.services.iter().map(|(process, _)| *process).collect();
@@ -632,7 +661,7 @@ async fn bind(address: SocketAddr) -> io::Result<Listener> {
 
 /// Opens the node at `index` of `cluster`, and returns the future that starts it.
 ///
-/// Only a model with an open set has `constants`. `wire` is the only part that depends on the model's types.
+/// Only a model with an open set has `constants`. `startup` is the only part that depends on the model's types.
 fn open_node<'a>(
     model: &'static str,
     cluster: &cluster::AnyCluster,
@@ -640,7 +669,7 @@ fn open_node<'a>(
     (plan, identity): &(Arc<Plan>, Identity),
     listener: Listener,
     constants: Option<membership::ConstantValues>,
-    wire: &'a Wire<'a>,
+    startup: Startup<'a>,
 ) -> Result<BoxFuture<'a, Result<Tasks>>> {
     let name = &cluster.nodes[index].name;
     let span = tracing::info_span!("node", name = %name);
@@ -687,22 +716,32 @@ fn open_node<'a>(
     core.create_embedded();
     core.create_shards()?;
 
-    Ok(Box::pin(launch(tasks, wire, membership).in_current_span()))
+    Ok(Box::pin(
+        launch(tasks, startup, membership).in_current_span(),
+    ))
 }
 
 /// Opens the resources of a node, and then starts its archetypes and services.
 async fn launch(
     mut tasks: Tasks,
-    wire: &Wire<'_>,
+    startup: Startup<'_>,
     membership: Option<Membership>,
 ) -> Result<Tasks> {
     let core = tasks.core.clone();
-    core.recover_replicated().await?;
+    let Startup {
+        prepare,
+        wire,
+        recovery_limit,
+    } = startup;
+
+    // A hook may restore or remove the log, which recovery opens.
+    prepare(&core)?;
+    core.recover_replicated(recovery_limit).await?;
 
     let mut launches = Launches::default();
     wire(&core, &mut launches)?;
     core.open_shards(&mut |shard| wire(shard, &mut launches))?;
-    core.check_replicated();
+    core.store_replicated()?;
 
     if let Some(membership) = membership {
         let task = membership.enter(&core).await?;

@@ -19,6 +19,9 @@ use crate::resource::WatchId;
 use crate::resource::{self, Hears, Says};
 use crate::value::Data;
 
+/// A function that runs the `prepare` hooks of a model on a node.
+type Prepare = dyn Fn(&Arc<NodeCore>) -> Result<()> + Send + Sync;
+
 /// A function that opens the resources of a model on a node.
 type Open = dyn Fn(&Arc<NodeCore>, &mut Launches) -> Result<()> + Send + Sync;
 
@@ -30,6 +33,7 @@ pub(super) struct EmbeddedModel {
     pub(super) plan: Arc<Plan>,
     /// For each process, the position in the outer plan of the process with the same id.
     pub(super) partners: Vec<usize>,
+    prepare: Box<Prepare>,
     open: Box<Open>,
 }
 
@@ -40,6 +44,9 @@ impl<M: Wiring> Deployment<M> {
         let (plan, identity) = self.survey(&constants)?;
         super::aliasing::check(&plan.aliases)?;
         let partners = partners(&plan, outer)?;
+
+        let deployment = self.clone();
+        let prepare = Box::new(move |core: &Arc<NodeCore>| deployment.run_hooks(core));
         let open = Box::new(move |core: &Arc<NodeCore>, launches: &mut Launches| {
             self.wire(core, launches, None)
         });
@@ -49,6 +56,7 @@ impl<M: Wiring> Deployment<M> {
             identity,
             plan: Arc::new(plan),
             partners,
+            prepare,
             open,
         })
     }
@@ -113,6 +121,15 @@ impl NodeCore {
             core.create_embedded();
             self.resources.lock().embedded.push(core);
         }
+    }
+
+    /// Runs the `prepare` hooks of the embedded models.
+    pub(super) fn prepare_embedded(&self) -> Result<()> {
+        for (core, model) in self.embedded().iter().zip(&self.plan.embedded) {
+            (model.prepare)(core)
+                .map_err(|error| error.about(format!("the model `{}`", model.name)))?;
+        }
+        Ok(())
     }
 
     /// Opens the resources of the embedded models.

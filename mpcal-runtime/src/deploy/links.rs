@@ -213,7 +213,7 @@ impl NodeCore {
             .push(Box::new(unconfirmed));
     }
 
-    /// Warns if the node's exit may lose reliable messages, which the model delivers.
+    /// Warns if the node's exit may lose reliable messages to a receiver that has not started or does not answer.
     pub(super) fn warn_of_unconfirmed(&self) {
         let resources = self.resources.lock();
         let inboxes: BTreeSet<_> = resources

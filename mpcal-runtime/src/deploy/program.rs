@@ -126,7 +126,7 @@ impl<M: Wiring> Deployment<M> {
         let console = Console::default();
         let mut node = tokio::select! {
             biased;
-            started = self.start_with(&cluster, &name, Some(&console)) => started?,
+            started = self.start_with(&cluster, &name, Some(&console), None) => started?,
             // A node whose last step is in doubt may wait for its peers indefinitely.
             () = &mut shutdown => return Ok(()),
         };
@@ -157,7 +157,7 @@ impl<M: Wiring> Deployment<M> {
         let cluster = self.discover(&member).await?;
         let console = Console::default();
         let mut node = self
-            .start_with(&cluster, &cluster.nodes[0].name, Some(&console))
+            .start_with(&cluster, &cluster.nodes[0].name, Some(&console), None)
             .await?;
 
         let handle = node.handle();

@@ -45,7 +45,7 @@ mod log;
 mod protocol;
 mod values;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::future::poll_fn;
 use std::io;
 use std::net::SocketAddr;
@@ -53,7 +53,6 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
-use futures_util::FutureExt;
 use parking_lot::Mutex;
 
 use self::cell::SetCell;
@@ -311,9 +310,7 @@ impl<K: Data> ReplicatedSet<K> {
         if let Some(task) = self.0.task.lock().take() {
             task.abort();
         }
-
-        // One poll is enough for the log to close in the background.
-        let _ = log.wal().close().now_or_never();
+        log.close();
     }
 
     pub(crate) fn is_durable(&self) -> bool {
@@ -322,16 +319,31 @@ impl<K: Data> ReplicatedSet<K> {
 
     /// Returns the names of the variables that have been written, as far as this member knows.
     pub(crate) fn written_variables(&self) -> Vec<String> {
-        let state = self.0.state.lock();
-        let names = state
-            .member
-            .version()
-            .into_iter()
-            .flat_map(|version| version.state.names());
-        names
-            .filter(|name| !name.starts_with(DESCRIPTOR_PREFIX))
-            .cloned()
-            .collect()
+        variable_names(self.0.state.lock().member.acceptor_state())
+    }
+
+    /// Returns the [written variables](Self::written_variables) of the set `name` in `wal`, which must not be open.
+    pub(crate) fn stored_variables(wal: &Wal, name: &str) -> io::Result<Vec<String>> {
+        let mut acceptor = None;
+
+        // A claim that fails leaves the content in the log.
+        let claimed = wal.claim::<SetCell<K>>(name, |content| {
+            acceptor = content.and_then(|content| decode(content.bytes()?));
+            Err(not_a_set(name))
+        });
+        match acceptor {
+            Some(acceptor) => Ok(variable_names::<K>(&acceptor)),
+            None => Err(claimed.err().unwrap_or_else(|| name_in_use(name))),
+        }
+    }
+
+    /// Asks the peers for their versions, and logs `warning` if one of them ever belongs to a rival history.
+    pub(crate) fn watch_history(&self, warning: String) {
+        let mut state = self.0.state.lock();
+        state.rival_warning = Some(warning);
+        state.needs_peer_version = true;
+        state.member.request_versions();
+        self.0.work.notify_one();
     }
 
     /// Returns the former members that still count towards the size of a majority.
@@ -417,6 +429,16 @@ impl<K: Data> ReplicatedSet<K> {
             decoded: Arc::default(),
         }
     }
+}
+
+/// Returns the names of the variables that have a value in `acceptor`.
+fn variable_names<K: Data>(acceptor: &AcceptorState<K, Values>) -> Vec<String> {
+    let names: BTreeSet<_> = acceptor.states().flat_map(Values::names).collect();
+    names
+        .into_iter()
+        .filter(|name| !name.starts_with(DESCRIPTOR_PREFIX))
+        .cloned()
+        .collect()
 }
 
 fn not_a_set(name: &str) -> io::Error {

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use mpcal_runtime::resource::{
     Durable, MailboxConfig, Replicated, ReplicatedConfig, ReplicatedSet, Shared,
 };
@@ -275,6 +276,38 @@ async fn a_section_in_doubt_commits_when_there_is_a_majority() {
     conformance::commit(|section| total.write(section, &(), 9))
         .await
         .unwrap();
+}
+
+#[tokio::test]
+async fn a_chosen_section_that_is_dropped_outside_the_runtime_is_recovered() {
+    let directory = tempfile::tempdir().unwrap();
+    let mut cluster = DurableCluster {
+        directory: directory.path().to_owned(),
+        addresses: BTreeMap::from([(0, free_address())]),
+        nodes: BTreeMap::new(),
+    };
+    cluster.open(0).await;
+    let mut variable = cluster.nodes[&0].variable.clone();
+    let mut copy = Durable::new(&cluster.nodes[&0].wal, "copy", 0_i64).unwrap();
+
+    // One poll proposes the section, which then never learns of its outcome.
+    let mut step = Box::pin(conformance::commit(move |section| {
+        variable.write(section, &(), 7)?;
+        copy.write(section, &(), 7)
+    }));
+    assert!(step.as_mut().now_or_never().is_none());
+    let chosen = async {
+        while cluster.nodes[&0].variable.load() != 7 {
+            sleep(Duration::from_millis(1)).await;
+        }
+    };
+    timeout(LIMIT, chosen).await.unwrap();
+    std::thread::spawn(move || drop(step)).join().unwrap();
+
+    cluster.close(0).await;
+    cluster.open(0).await;
+    let copy = Durable::new(&cluster.nodes[&0].wal, "copy", 0_i64).unwrap();
+    assert_eq!(copy.load(), 7);
 }
 
 /// A read may be stale, so a failure is reported only after a majority has confirmed the section's reads.

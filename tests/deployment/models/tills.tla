@@ -2,7 +2,9 @@
 \* Each till adds its sales to a shared total, and reports them to the next till. One step writes all kinds of durable state.
 EXTENDS Naturals, Sequences, TLC
 
-Tills == 1..3
+CONSTANT TillCount
+
+Tills == 1..TillCount
 
 (*
 --mpcal Tills {
@@ -19,7 +21,7 @@ Tills == 1..3
             if (price \in 1..limit) {
               total := total + price;
               sold[self] := sold[self] + price;
-              net[(self % 3) + 1] := price;
+              net[(self % TillCount) + 1] := price;
             };
             receipts := [total |-> total, sold |-> sold[self], reported |-> reported];
           };

@@ -1,15 +1,16 @@
 //! The variables of a generated node that are replicated with Paxos, and their recovery.
 //!
 //! A step can write to only one [`ReplicatedSet`], so variables with the same members share theirs. The node's log stores
-//! a set from the time that a `@durable` variable is bound to it. Storing changes neither its channel nor its messages,
+//! a set if all its variables are `@durable`. Storing changes neither its channel nor its messages,
 //! so its peers may keep theirs in memory, as 0.1.3 does.
 //!
 //! A crash can leave a step in doubt, and the durable resources that it wrote cannot be opened until the peers report its
 //! outcome. Bindings cannot wait, so a node recovers its stored sets before it runs any of them.
+//!
+//! A stored name may end in a *generation*, as in `replicated(till)[1]#2`. The program raises it to abandon the set.
 
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -28,7 +29,10 @@ use crate::wal::Wal;
 const WARNING_INTERVAL: Duration = Duration::from_secs(10);
 
 /// One process's member of a replicated set.
+#[derive(Clone)]
 pub(in crate::deploy) struct SetMember {
+    /// The parameter for which the set was opened.
+    target: Target,
     set: ReplicatedSet<Value>,
     /// The variables that are bound so far, by their names in the set.
     variables: BTreeMap<String, Target>,
@@ -48,6 +52,28 @@ impl Plan {
     pub(in crate::deploy) fn set_pattern(&self, target: &Target) -> String {
         format!("{}[_]", self.set_name(target))
     }
+
+    /// Returns `true` if the log can store the variable of `target`. Recovery finds only the sets of such parameters.
+    fn is_storable(&self, target: &Target) -> bool {
+        let mut replicable = self.replicable.iter();
+        replicable
+            .any(|other| other.process == target.process && other.parameter == target.parameter)
+    }
+
+    /// Returns the call with which the program abandons the stored set of `target`.
+    fn reset_call(&self, target: &Target) -> String {
+        let pattern = self.set_pattern(target);
+        let (base, generation) = split_generation(self.stored_pattern(&pattern));
+        let next = format!("{base}#{}", generation.saturating_add(1));
+        format!("`.stored_as({pattern:?}, {next:?})`")
+    }
+}
+
+/// Splits the stored name of a set from its generation, which is 1 by default.
+fn split_generation(name: &str) -> (&str, u64) {
+    name.rsplit_once('#')
+        .and_then(|(base, generation)| Some((base, generation.parse().ok()?)))
+        .unwrap_or((name, 1))
 }
 
 impl NodeCore {
@@ -111,6 +137,7 @@ impl NodeCore {
         };
 
         let member = SetMember {
+            target: target.clone(),
             set: set.clone(),
             variables: BTreeMap::new(),
         };
@@ -118,23 +145,9 @@ impl NodeCore {
         Ok(set)
     }
 
-    /// Adds the variable of `target` to its set. Returns the set, and the log if the variable is stored.
-    fn bind_replicated(
-        &self,
-        target: &Target,
-        name: &str,
-    ) -> Result<(ReplicatedSet<Value>, Option<Wal>)> {
-        // Recovery finds only the sets of these parameters.
-        let is_stored =
-            self.plan.replicable.iter().any(|other| {
-                other.process == target.process && other.parameter == target.parameter
-            });
-        let wal = is_stored.then(|| self.wal()).transpose()?;
-
+    /// Adds the variable of `target` to its set as `name`, and returns the set.
+    fn bind_replicated(&self, target: &Target, name: &str) -> Result<ReplicatedSet<Value>> {
         let set = self.replicated_set(target, None)?;
-        if let Some(wal) = &wal {
-            set.store(wal, &self.stored_set_name(target))?;
-        }
 
         let mut resources = self.resources.lock();
         let member = resources
@@ -148,11 +161,14 @@ impl NodeCore {
                 other.channel()
             )));
         }
-        Ok((set, wal))
+        Ok(set)
     }
 
     /// Opens the stored sets of all models and shards, and waits until none of their steps is in doubt.
-    pub(in crate::deploy) async fn recover_replicated(self: &Arc<Self>) -> Result<()> {
+    pub(in crate::deploy) async fn recover_replicated(
+        self: &Arc<Self>,
+        limit: Option<Duration>,
+    ) -> Result<()> {
         let mut candidates = Vec::new();
         for core in self.with_descendants() {
             let local = core
@@ -179,7 +195,13 @@ impl NodeCore {
                 0 => open()?,
                 _ => measure::without_metrics(open)?,
             };
-            warn_of_departed_voters(&name, &set);
+
+            let reset = core.plan.reset_call(&target);
+            warn_of_departed_voters(&name, &set, &reset);
+            set.watch_history(format!(
+                "the peers have restarted `{name}` in memory, so this node's stored copy is outdated and would replace \
+                 their values: restart no other node until the deployment calls {reset}"
+));
             sets.push((name, set));
         }
 
@@ -188,7 +210,7 @@ impl NodeCore {
                 biased;
                 resolved = set.resolve_intent() => resolved?,
                 error = wal.failure() => return Err(error.into()),
-                never = warn_while_in_doubt(&self.spec().name, &name) => match never {},
+                error = warn_while_in_doubt(&self.spec().name, &name, limit) => return Err(error),
             }
         }
         Ok(())
@@ -203,71 +225,166 @@ impl NodeCore {
         }
     }
 
-    /// Warns of each replicated variable that a restart treats otherwise than the model says. Call it after the bindings.
-    pub(in crate::deploy) fn check_replicated(self: &Arc<Self>) {
+    /// Stores each set whose variables are all durable. Call it after the bindings.
+    pub(in crate::deploy) fn store_replicated(self: &Arc<Self>) -> Result<()> {
         // Processes and shards have the same variables, and would repeat each warning.
         let mut warnings = BTreeSet::new();
+        let mut storable = Vec::new();
+        let unclaimed = self
+            .opened_wal()
+            .map(|wal| wal.unclaimed())
+            .unwrap_or_default();
         for core in self.with_descendants() {
-            warnings.extend(
-                core.resources
-                    .lock()
-                    .replicated
-                    .values()
-                    .flat_map(SetMember::warnings),
-            );
+            let members = Vec::from_iter(core.resources.lock().replicated.values().cloned());
+            for member in &members {
+                core.check_unmoved(member, &members, &unclaimed)?;
+                if member.check_storable(&core.plan, &mut warnings)? {
+                    storable.push((core.clone(), member.clone()));
+                }
+            }
         }
         warnings.iter().for_each(|warning| log_warning(warning));
+
+        // A node that is refused above leaves no new set in its log.
+        for (core, member) in storable {
+            member
+                .set
+                .store(&core.wal()?, &core.stored_set_name(&member.target))?;
+        }
+        Ok(())
+    }
+
+    fn opened_wal(&self) -> Option<Wal> {
+        self.root().resources.lock().wal.clone()
+    }
+
+    /// Fails if another stored set of the same process holds a durable variable of `member`, which would lose its value.
+    /// That set is among the open `members`, or among the `unclaimed` names of the log.
+    fn check_unmoved(
+        &self,
+        member: &SetMember,
+        members: &[SetMember],
+        unclaimed: &[String],
+    ) -> Result<()> {
+        let Some(wal) = self.opened_wal() else {
+            return Ok(());
+        };
+        let process = member.target.process;
+        let prefix = self.qualified("replicated(");
+        let suffix = format!(")[{}]", self.plan.processes[process].id);
+
+        let open = members
+            .iter()
+            .filter(|other| other.target.process == process && other.set.is_durable())
+            .map(|other| {
+                (
+                    self.stored_set_name(&other.target),
+                    other.set.written_variables(),
+                )
+            });
+        let mut sets = Vec::from_iter(open);
+        for name in unclaimed {
+            if name.starts_with(&prefix) && split_generation(name).0.ends_with(&suffix) {
+                sets.push((
+                    name.clone(),
+                    ReplicatedSet::<Value>::stored_variables(&wal, name)?,
+                ));
+            }
+        }
+
+        let current = self.stored_set_name(&member.target);
+        let (base, generation) = split_generation(&current);
+        for (other, written) in sets {
+            let (other_base, other_generation) = split_generation(&other);
+            if other_base == base && other_generation <= generation {
+                continue;
+            }
+
+            let mut bound = written.iter().filter_map(|name| member.variables.get(name));
+            if let Some(moved) = bound.find(|target| target.is_durable) {
+                let variable = moved.channel();
+                let pattern = self.plan.set_pattern(moved);
+                return Err(Error::new(format!(
+                    "`{variable}` is stored in `{other}`, but now belongs to `{current}`: restore the processes that use \
+                     it, call `.stored_as({pattern:?}, OLD)` if its whole group has moved, or reset it with \
+                     `.stored_as({variable:?}, UNUSED_NAME)`"
+)));
+            }
+        }
+        Ok(())
     }
 }
 
 impl SetMember {
-    fn warnings(&self) -> Vec<String> {
-        let mut warnings = Vec::new();
-        for target in self.variables.values() {
-            let variable = target.channel();
-            match (target.is_durable, self.set.is_durable()) {
-                (true, false) => warnings.push(format!(
-                    "`{variable}` is `@durable`, but its replicas are only in memory: pass it without an index"
-                )),
-                (false, true) => warnings.push(format!(
-                    "`{variable}` is replicated together with durable state, so no restart resets it: mark it \
-                     `@durable`, and verify the model again"
-                )),
-                (true, true) | (false, false) => {}
-            }
+    /// Returns `true` if the log can store all variables, and adds a warning for each value that a restart loses.
+    /// Fails if a stored set has gained a variable that a restart must reset.
+    fn check_storable(&self, plan: &Plan, warnings: &mut BTreeSet<String>) -> Result<bool> {
+        let (storable, volatile): (Vec<_>, Vec<_>) = self
+            .variables
+            .values()
+            .partition(|target| plan.is_storable(target));
+        let obstacles = list(volatile.iter().map(|target| target.channel()));
+        let remedy = "mark them all `@durable`, and pass them without an index";
+
+        if self.set.is_durable() && !volatile.is_empty() {
+            return Err(Error::new(format!(
+                "{obstacles} cannot join the stored variables of `{}`: {remedy}, or abandon the stored values with {}",
+plan.set_name(&self.target), plan.reset_call(&self.target)
+)));
+        }
+
+        for target in volatile.iter().filter(|target| target.is_durable) {
+            warnings.insert(format!(
+                "`{}` is `@durable`, but its replicas are only in memory: pass it without an index",
+                target.channel()
+            ));
+        }
+        for target in storable.iter().filter(|_| !volatile.is_empty()) {
+            warnings.insert(format!(
+                "`{}` is `@durable` but NOT STORED, and a restart of all nodes loses it, because the same processes \
+                 replicate {obstacles} in memory: {remedy}",
+                target.channel()
+));
         }
 
         let mut unused = self.set.written_variables();
         unused.retain(|name| !self.variables.contains_key(name));
         if self.set.is_durable() && !unused.is_empty() {
-            warnings.push(format!(
+            warnings.insert(format!(
                 "the log holds replicated variables that no process uses: {}; renamed state starts from its initial \
                  value, so call `.stored_as(NEW, OLD)` on the deployment",
                 list(unused)
-            ));
+));
         }
-        warnings
+        Ok(volatile.is_empty())
     }
 }
 
-fn warn_of_departed_voters(name: &str, set: &ReplicatedSet<Value>) {
+fn warn_of_departed_voters(name: &str, set: &ReplicatedSet<Value>, reset: &str) {
     let departed = set.departed_voters();
     if !departed.is_empty() {
         log_warning(&format!(
             "`{name}` counts the removed processes {} as crashed, and blocks unless the others are a majority: \
-             restore the earlier constants",
+             restore the earlier constants, or stop all nodes and reset its variables with {reset}",
             list(departed)
         ));
     }
 }
 
-async fn warn_while_in_doubt(node: &str, set: &str) -> Infallible {
+/// Warns periodically, and returns an error once `limit` has passed.
+async fn warn_while_in_doubt(node: &str, set: &str, limit: Option<Duration>) -> Error {
+    let problem = format!(
+        "the node `{node}` cannot start until a majority of `{set}` reports whether its last step committed: \
+         start the other nodes without waiting for this one, as `start_all` does"
+    );
+
+    let started = host::now();
     loop {
         host::sleep(WARNING_INTERVAL).await;
-        log_warning(&format!(
-            "the node `{node}` cannot start until a majority of `{set}` reports whether its last step committed: \
-             start the other nodes without waiting for this one"
-        ));
+        if limit.is_some_and(|limit| host::now() >= started + limit) {
+            return Error::new(problem);
+        }
+        log_warning(&problem);
     }
 }
 
@@ -279,16 +396,20 @@ impl<C: Any + Send + Sync, I: Data> BindContext<C, I> {
     /// survives any number of crashes. If a crash leaves such a step in doubt, the node starts only once a majority is
     /// up. Any other variable survives the crash of a minority of these processes.
     ///
-    /// One step can write several such variables if the same processes use them. If one of them is stored, all are. The
-    /// [setting](Self::settings) `timeout` is the time after which a request is sent again.
+    /// One step can write several such variables if the same processes use them. They are stored only if all are
+    /// `@durable`. The [setting](Self::settings) `timeout` is the time after which a request is sent again.
     ///
     /// # Errors
-    /// Fails if no node of the cluster runs one of the processes, or if the log cannot be opened.
+    /// Fails if no node of the cluster runs one of the processes.
     pub fn replicated<T: Data>(&self, initial: T) -> Result<Replicated<Value, T>, BoxError> {
         let core = &self.node().core;
         let name = core.plan.stored_pattern(self.target.channel());
-        let (set, wal) = core.bind_replicated(&self.target, name)?;
+        let set = core.bind_replicated(&self.target, name)?;
 
+        // A log that is not open has no migrations, and a set that stays in memory must not create one.
+        let wal = core
+            .opened_wal()
+            .filter(|_| core.plan.is_storable(&self.target));
         Ok(match wal {
             // Migrations are registered under the variable's name, as if it were not replicated.
             Some(wal) => set.variable_with_types(name, initial, wal.types(name, vec![T::schema()])),

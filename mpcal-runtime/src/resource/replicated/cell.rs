@@ -56,6 +56,10 @@ pub(super) struct SetState<K: Data> {
     pub(super) timed_out: bool,
     /// `true` if the protocol has made progress since the driver last ran, which resets the retry backoff.
     pub(super) made_progress: bool,
+    /// The warning to log when this member first meets a [rival](Member::is_rival) history.
+    pub(super) rival_warning: Option<String>,
+    /// `true` while this member waits for a peer's version, to compare their histories.
+    pub(super) needs_peer_version: bool,
     /// The log positions that must be on disk before this member sends any message.
     pub(super) marks: FlushBarrier,
 }
@@ -68,6 +72,8 @@ impl<K: Data> SetState<K> {
             waiting: Vec::new(),
             timed_out: false,
             made_progress: false,
+            rival_warning: None,
+            needs_peer_version: false,
             marks: FlushBarrier::default(),
         }
     }
@@ -292,7 +298,7 @@ impl<K: Data> Cell for SetCell<K> {
         let log = log.ok_or_else(|| {
             Error::Resource(
                 "a section writes both a replicated variable and durable state in a log that the variable does not \
-                 use: mark the variable `@durable` or, in a hand-wired node, open the variable with \
+                 use: mark all replicated variables `@durable` or, in a hand-wired node, open the variable with \
                  `ReplicatedSet::durable` and that log"
                     .to_owned(),
             )
@@ -352,12 +358,27 @@ impl<K: Data> Cell for SetCell<K> {
     }
 
     fn abort(&self, staged: &mut SetStaging) {
-        let Some((attempt, _)) = staged.attempt.take() else {
+        let Some((attempt, base)) = staged.attempt.take() else {
             return;
         };
         if let Some(log) = self.log.get().filter(|_| staged.has_intent) {
-            log.intent().abort();
+            let state = self.state.lock();
+            let outcome = state.member.outcome(attempt, base);
+            let may_be_chosen = outcome.unwrap_or_else(|| state.member.is_sent(attempt));
+            drop(state);
+
+            if may_be_chosen {
+                // Only recovery can apply the intent now, and no later write may come between.
+                host::log_warning(&format!(
+                    "a step that `{}` may have committed cannot finish, so the log is closed: restart the node",
+                    log.name()
+));
+                log.close();
+            } else {
+                log.intent().abort();
+            }
         }
+
         let mut state = self.state.lock();
         state.member.abandon(attempt);
         state.deciding = None;

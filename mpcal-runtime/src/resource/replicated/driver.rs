@@ -10,7 +10,7 @@ use std::time::Duration;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-use super::cell::SetCell;
+use super::cell::{SetCell, SetState};
 use super::protocol::{self, Member};
 use super::values::Values;
 use crate::host::{self, sleep_until};
@@ -146,6 +146,26 @@ pub(super) async fn run<K: Data>(
     }
 }
 
+impl<K: Data> SetState<K> {
+    /// Warns if `message` shows a rival history, whose versions the protocol ignores.
+    fn compare_history(&mut self, message: &Message<K>) {
+        if let Message::Learn { version } | Message::Accept { version, .. } = message {
+            self.needs_peer_version = false;
+            if let Some(warning) = self
+                .rival_warning
+                .take_if(|_| self.member.is_rival(version))
+            {
+                host::log_warning(&warning);
+            }
+        }
+
+        // The request may have been lost, so each heartbeat of a peer repeats it.
+        if self.needs_peer_version && matches!(message, Message::Status { number: 1.., .. }) {
+            self.member.request_versions();
+        }
+    }
+}
+
 impl<K: Data> SetCell<K> {
     /// Fires the expired timers, logs the acceptor state if it has changed, and returns the messages to send.
     fn poll_member(&self, timers: &mut DriverTimers) -> DriverOutput<K> {
@@ -214,6 +234,7 @@ impl<K: Data> SetCell<K> {
         let mut state = self.state.lock();
         let number = state.member.version().map(|version| version.number);
         let bootstrap_count = state.member.bootstrap_count();
+        state.compare_history(&message);
         if !state.member.on_message(message) {
             return;
         }

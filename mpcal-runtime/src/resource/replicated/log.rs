@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use futures_util::FutureExt;
 use parking_lot::Mutex;
 
 use super::protocol::{AcceptorState, Attempt};
@@ -89,6 +90,12 @@ impl AcceptorLog {
 
     pub(super) fn wal(&self) -> &Wal {
         &self.wal
+    }
+
+    /// Closes the whole write-ahead log in the background.
+    pub(super) fn close(&self) {
+        // The first poll starts the closing.
+        let _ = self.wal.close().now_or_never();
     }
 
     /// Returns the type information of the replicated variable named `variable`: its schema and its registered

@@ -237,6 +237,15 @@ impl<K: Ord, S> AcceptorState<K, S> {
         }
     }
 
+    /// Returns the state of the latest chosen version, and of an accepted one, which may have been chosen too.
+    pub(super) fn states(&self) -> impl Iterator<Item = &S> {
+        let accepted = self.accepted.iter().map(|(_, version)| version);
+        self.version
+            .iter()
+            .chain(accepted)
+            .map(|version| &version.state)
+    }
+
     fn number(&self) -> u64 {
         self.version.as_ref().map_or(0, |version| version.number)
     }
@@ -366,6 +375,19 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
     /// Returns the number of bootstraps that led to this member's version, or 0 if it has no version.
     pub(super) fn bootstrap_count(&self) -> u64 {
         self.version().map_or(0, |version| version.bootstrap.0)
+    }
+
+    /// Returns `true` if `version` belongs to a *rival* history, which was bootstrapped without knowledge of this member's.
+    pub(super) fn is_rival(&self, version: &Version<K, S>) -> bool {
+        let (count, founder) = version.bootstrap;
+        self.version()
+            .is_some_and(|current| current.bootstrap.0 == count && current.bootstrap.1 != founder)
+    }
+
+    /// Makes each peer send its version, even if that is no later than this member's.
+    pub(super) fn request_versions(&mut self) {
+        let from = self.me.clone();
+        self.broadcast_to_peers(&Message::Status { from, number: 0 });
     }
 
     /// Returns the voters of this member's version that are no longer among the members.

@@ -1,5 +1,6 @@
 //! A `@durable` variable that generated nodes replicate, through crashes, upgrades and renamings.
 
+use std::fs;
 use std::future::Future;
 use std::time::Duration;
 
@@ -7,8 +8,8 @@ use anyhow::{ensure, Context, Result};
 use mpcal_check::simulation::{self, Faults, Simulation};
 use mpcal_runtime::conformance::commit;
 use mpcal_runtime::deploy::{Cluster, RunningCluster};
-use mpcal_runtime::host::{sleep, timeout};
-use mpcal_runtime::resource::{Replicated, Shared};
+use mpcal_runtime::host::sleep;
+use mpcal_runtime::resource::Replicated;
 use mpcal_runtime::value::Value;
 use mpcal_runtime::MappingMacro;
 
@@ -21,8 +22,73 @@ pub(crate) mod tills {
 
 const SECOND: Duration = Duration::from_secs(1);
 
+/// The pattern of the tills' replicated set.
+const GROUP: &str = "replicated(till)[_]";
+
 pub(crate) fn deployment() -> Deployment {
     tills::deployment().bind_total(|till| till.replicated(0_i64))
+}
+
+/// Returns a deployment that also replicates the volatile `limit`, so that it keeps `total` in memory as 0.1.3 does.
+fn mixed() -> Deployment {
+    exposed().bind_limit(|till| till.replicated(9_i64))
+}
+
+/// Returns a deployment in which the test can reach the [`total`].
+fn exposed() -> Deployment {
+    tills::deployment().bind_total(|till| {
+        let total = till.replicated(0_i64)?;
+        till.provide(total.clone());
+        Ok(total)
+    })
+}
+
+fn total(running: &RunningCluster<Constants>) -> Result<Replicated<Value, i64>> {
+    Ok(running.process::<TillHandle>(1)?.handle("total")?)
+}
+
+fn reset(deployment: Deployment) -> Deployment {
+    deployment.stored_as(GROUP, "replicated(till)[_]#2")
+}
+
+/// Starts all nodes, and sets the total to 20 without writing other state.
+async fn start_at_twenty(
+    deployment: &Deployment,
+    cluster: &Cluster<Constants>,
+) -> Result<RunningCluster<Constants>> {
+    let running = deployment.start_all(cluster).await?;
+    sleep(5 * SECOND).await;
+    let mut variable = total(&running)?;
+    commit(move |section| variable.write(section, &(), 20))
+        .await
+        .unwrap();
+    Ok(running)
+}
+
+/// Restarts the nodes `ids` with `deployment`, one at a time.
+async fn roll(
+    deployment: &Deployment,
+    running: &mut RunningCluster<Constants>,
+    ids: &[i64],
+) -> Result<()> {
+    for id in ids {
+        running.kill(*id)?;
+        sleep(SECOND).await;
+        deployment.restart(running, *id).await?;
+        sleep(5 * SECOND).await;
+    }
+    Ok(())
+}
+
+async fn assert_refused(deployment: &Deployment, cluster: &Cluster<Constants>, part: &str) {
+    let error = deployment
+        .start_all(cluster)
+        .await
+        .err()
+        .unwrap()
+        .to_string();
+    assert!(error.contains(part), "{error}");
+    sleep(SECOND).await;
 }
 
 /// Runs `test` on the simulator's clock, network and disk, without faults. Returns the warnings.
@@ -147,12 +213,12 @@ fn a_node_whose_step_is_in_doubt_starts_with_a_majority() {
         running.kill(2)?;
         running.kill(3)?;
         assert!(orders.call(3, SECOND / 2).await.is_err());
-        drop((orders, running));
+        drop(orders);
+        running.kill(1)?;
         sleep(SECOND).await;
 
-        assert!(timeout(15 * SECOND, deployment().start(&cluster, "till-1"))
-            .await
-            .is_err());
+        let error = deployment().restart(&mut running, 1).await.unwrap_err();
+        assert!(error.to_string().contains("`start_all`"), "{error}");
         sleep(SECOND).await;
 
         let running = deployment().start_all(&cluster).await?;
@@ -168,35 +234,14 @@ fn a_node_whose_step_is_in_doubt_starts_with_a_majority() {
 
 #[test]
 fn a_set_in_memory_becomes_stored_in_a_rolling_upgrade() {
-    fn limit(running: &RunningCluster<Constants>) -> Result<Replicated<Value, i64>> {
-        Ok(running.process::<TillHandle>(1)?.handle("limit")?)
-    }
-    let new = deployment().bind_limit(|till| {
-        let limit = till.replicated(9_i64)?;
-        till.provide(limit.clone());
-        Ok(limit)
-    });
-    let old = new.clone().bind_total(|_| Ok(Shared::new(0)));
-
     let warnings = warnings_of(async {
-        let cluster = old.loopback(7000)?;
-        let mut running = old.start_all(&cluster).await?;
-        sleep(5 * SECOND).await;
-        let mut variable = limit(&running)?;
-        commit(move |section| variable.write(section, &(), 20))
-            .await
-            .unwrap();
-
-        for id in 1..=3 {
-            running.kill(id)?;
-            sleep(SECOND).await;
-            new.restart(&mut running, id).await?;
-            sleep(5 * SECOND).await;
-        }
+        let cluster = mixed().loopback(7000)?;
+        let mut running = start_at_twenty(&mixed(), &cluster).await?;
+        roll(&deployment(), &mut running, &[1, 2, 3]).await?;
         drop(running);
         sleep(SECOND).await;
 
-        assert_eq!(limit(&new.start_all(&cluster).await?)?.load(), 20);
+        assert_eq!(sell(&deployment(), &cluster, 0).await?, 20);
         Ok(())
     });
     assert_eq!(
@@ -204,10 +249,122 @@ fn a_set_in_memory_becomes_stored_in_a_rolling_upgrade() {
         3,
         "{warnings}"
     );
-    assert!(
-        warnings.contains("`limit` is replicated together with durable state"),
+}
+
+#[test]
+fn a_copy_from_before_a_rollback_is_reported_and_can_be_abandoned() {
+    let warnings = warnings_of(async {
+        // The stored version has the higher number, so no peer sends its own unasked.
+        let cluster = deployment().loopback(7000)?;
+        for price in 1..=3 {
+            sell(&deployment(), &cluster, price).await?;
+        }
+
+        let mut running = start_at_twenty(&reset(mixed()), &cluster).await?;
+        roll(&deployment(), &mut running, &[1]).await?;
+        roll(&reset(deployment()), &mut running, &[1, 2, 3]).await?;
+        drop(running);
+        sleep(SECOND).await;
+
+        assert_eq!(sell(&reset(deployment()), &cluster, 0).await?, 20);
+        Ok(())
+    });
+    assert_eq!(
+        warnings.matches("stored copy is outdated").count(),
+        1,
         "{warnings}"
     );
+}
+
+#[test]
+fn a_group_with_a_volatile_variable_is_never_stored() {
+    let warnings = warnings_of(async {
+        let cluster = mixed().loopback(7000)?;
+        start_at_twenty(&mixed(), &cluster)
+            .await?
+            .shut_down()
+            .await?;
+        sleep(SECOND).await;
+        assert_eq!(sell(&mixed(), &cluster, 0).await?, 0);
+
+        assert_eq!(sell(&deployment(), &cluster, 2).await?, 2);
+        assert_refused(&mixed(), &cluster, "`limit` cannot join the stored").await;
+        Ok(())
+    });
+    assert!(
+        warnings.contains("`total` is `@durable` but NOT STORED"),
+        "{warnings}"
+    );
+}
+
+#[test]
+fn a_variable_that_another_group_stores_is_refused() {
+    let original = deployment().stored_as(GROUP, "replicated(auditor,till)[_]");
+    warnings_of(async {
+        let cluster = original.loopback(7000)?;
+        sell(&original, &cluster, 2).await?;
+        assert_refused(
+            &deployment(),
+            &cluster,
+            "`total` is stored in `replicated(auditor,till)[1]`",
+        )
+        .await;
+
+        assert_eq!(sell(&original, &cluster, 0).await?, 2);
+        let renamed = deployment().stored_as("total", "sum");
+        assert_eq!(sell(&renamed, &cluster, 1).await?, 1);
+        Ok(())
+    });
+}
+
+#[test]
+fn a_group_that_has_shrunk_can_be_reset() {
+    let alone = deployment().constants(Constants { till_count: 1 });
+    let warnings = warnings_of(async {
+        let three = deployment().loopback(7000)?;
+        start_at_twenty(&exposed(), &three)
+            .await?
+            .shut_down()
+            .await?;
+        sleep(SECOND).await;
+
+        let mut one = alone.loopback(7000)?;
+        one.nodes[0].name = "till-1".to_owned();
+        assert!(sell(&alone, &one, 0).await.is_err());
+        sleep(SECOND).await;
+
+        for expected in [1, 2] {
+            assert_eq!(sell(&reset(alone.clone()), &one, 1).await?, expected);
+        }
+        assert_refused(&alone, &one, "stored in `replicated(till)[1]#2`").await;
+        Ok(())
+    });
+    let call = r#"`.stored_as("replicated(till)[_]", "replicated(till)[_]#2")`"#;
+    assert!(warnings.contains(call), "{warnings}");
+}
+
+#[tokio::test]
+async fn hooks_run_before_the_log_is_opened() -> Result<()> {
+    let alone = deployment().constants(Constants { till_count: 1 });
+    let repairing = alone.clone().prepare(|node| {
+        let log = node.data().join(format!("{}.wal", node.name()));
+        Ok(fs::remove_file(log)?)
+    });
+    let inner = repairing.clone();
+    let embedding = alone
+        .stored_as("sold[_]", "outer[_]")
+        .stored_as("Till(_)", "Outer(_)")
+        .stored_as("net", "outer_net")
+        .embed(move |_| inner.clone());
+
+    for deployment in [repairing, embedding] {
+        let directory = tempfile::tempdir()?;
+        let cluster = deployment.loopback(0)?.data(directory.path());
+        let log = format!("{}.wal", cluster.nodes[0].name);
+        fs::write(directory.path().join(log), [7; 100])?;
+        deployment.start_all(&cluster).await?.shut_down().await?;
+    }
+    Ok(())
 }
 
 #[test]
@@ -229,7 +386,7 @@ fn the_loss_of_most_copies_is_reported() {
 
 #[test]
 fn the_variable_can_be_renamed_and_migrated() {
-    let renamed = deployment().stored_as("replicated(till)[_]", "replicated(desk)[_]");
+    let renamed = deployment().stored_as(GROUP, "replicated(desk)[_]");
     let original = renamed.clone().stored_as("total", "sum");
     let migrated = original
         .clone()

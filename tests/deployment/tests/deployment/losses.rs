@@ -2,10 +2,12 @@
 
 use std::fs;
 use std::future::pending;
+use std::time::Duration;
 
 use anyhow::Result;
 use mpcal_runtime::conformance::commit;
 use mpcal_runtime::deploy::{BindContext, Keyring};
+use mpcal_runtime::host::sleep;
 use mpcal_runtime::resource::{Durable, Shared, SigningKey};
 use mpcal_runtime::value::Str;
 use mpcal_runtime::wal::WalConfig;
@@ -35,17 +37,22 @@ fn orphaned_state_is_reported_with_its_remedy() {
 
 #[test]
 fn a_finished_node_names_the_inboxes_that_it_has_not_reached() {
-    for has_reader in [false, true] {
+    // A reader that has connected and then closed its port may have finished normally.
+    for (has_connected, has_reader) in [(false, false), (true, false), (true, true)] {
         let warnings = warnings_of(async {
             let deployment = post::deployment();
             let mut running = deployment.start_all(&deployment.loopback(7000)?).await?;
+            let requests = running
+                .process::<WriterHandle>(Str::from("ann"))?
+                .requests()?;
+            if has_connected {
+                requests.send(2).await;
+                sleep(Duration::from_secs(1)).await;
+            }
             if !has_reader {
                 running.kill(0)?;
             }
 
-            let requests = running
-                .process::<WriterHandle>(Str::from("ann"))?
-                .requests()?;
             requests.send(1).await;
             requests.send(0).await;
             running.take("writer-ann")?.run_until(pending()).await?;
@@ -53,7 +60,7 @@ fn a_finished_node_names_the_inboxes_that_it_has_not_reached() {
         });
         assert_eq!(
             warnings.contains("reliable messages to `bounded[0]` may be lost"),
-            !has_reader,
+            !has_connected,
             "{warnings}"
         );
     }
@@ -140,7 +147,7 @@ async fn a_configured_log_reports_lost_records() -> Result<()> {
     assert_eq!(count_start().await?, 2);
     assert_eq!(
         warnings.text().matches("without the lost records").count(),
-        2
+        3
     );
     Ok(())
 }

@@ -24,17 +24,24 @@ pub(super) fn open(path: &Path, config: &WalConfig) -> io::Result<Wal> {
         opened => return opened,
     };
 
-    disk.rename(&watermark, &rejected)?;
-    let Ok(wal) = Wal::open_with_watermark(path, config) else {
-        // The log has another fault, and its repair must still be checked against the watermark.
-        disk.rename(&rejected, &watermark)?;
-        return Err(refusal);
-    };
-
+    // After the rename, a crash would leave no evidence of the loss.
     host::log_warning(&format!(
-        "{refusal}; the node starts without the lost records: unless you have reset or restored the log, stop the node \
-         and restore a backup; `Wal::open_with_watermark` refuses such a log"
+        "{refusal}; the node tries to start without the lost records: unless you have reset or restored the log, stop \
+         the node and restore a backup; `Wal::open_with_watermark` refuses such a log"
     ));
-    disk.remove(&rejected)?;
-    Ok(wal)
+    disk.rename(&watermark, &rejected)?;
+
+    match Wal::open_with_watermark(path, config) {
+        Ok(wal) => disk.remove(&rejected).map(|()| wal),
+        Err(error) => {
+            // The log has another fault, and its repair must still be checked against the watermark.
+            if let Err(failure) = disk.rename(&rejected, &watermark) {
+                host::log_warning(&format!(
+                    "cannot rename {} back: {failure}",
+                    rejected.display()
+                ));
+            }
+            Err(error)
+        }
+    }
 }

@@ -16,7 +16,7 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
         }
     }
 
-    /// Returns the indices of the mailboxes at which reliable messages may not have arrived.
+    /// Returns the indices of the mailboxes whose reliable messages wait for a receiver that is not known to have exited.
     pub(crate) fn unconfirmed(&self) -> Vec<K> {
         let mut indices = Vec::new();
         for endpoint in self.endpoints() {

@@ -39,7 +39,10 @@ impl Outbox {
         }
     }
 
-    /// Returns `true` if the outbox has reliable messages that may not have arrived, and that an exit would lose.
+    /// Returns `true` if the outbox has reliable messages for a receiver that has never connected or does not answer.
+    ///
+    /// A receiver that has connected and then closed its port does not count: a crash looks like a normal exit, after
+    /// which unread messages are no fault.
     pub(in super::super) fn has_unconfirmed(&self) -> bool {
         self.delivery == Delivery::Reliable && !self.is_empty() && !self.is_handed_over()
     }
