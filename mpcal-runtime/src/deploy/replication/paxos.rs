@@ -11,6 +11,7 @@
 
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,7 +20,7 @@ use crate::deploy::error::{list, BoxError, Error, Result};
 use crate::deploy::node::{BindContext, NodeCore, Target};
 use crate::deploy::plan::Plan;
 use crate::deploy::stored::fill;
-use crate::host::{self, log_warning};
+use crate::host::{self, log_warning, Access};
 use crate::measure;
 use crate::resource::{Replicated, ReplicatedConfig, ReplicatedSet};
 use crate::value::{Data, Value};
@@ -178,7 +179,7 @@ impl NodeCore {
                 .filter(|target| core.is_local(target.process));
             candidates.extend(local.map(|target| (core.clone(), target.clone())));
         }
-        if candidates.is_empty() || !host::disk().exists(&self.log_path())? {
+        if candidates.is_empty() || !host::disk().exists(&self.marker_path())? {
             return Ok(());
         }
 
@@ -201,7 +202,7 @@ impl NodeCore {
             set.watch_history(format!(
                 "the peers have restarted `{name}` in memory, so this node's stored copy is outdated and would replace \
                  their values: restart no other node until the deployment calls {reset}"
-));
+            ));
             sets.push((name, set));
         }
 
@@ -247,11 +248,39 @@ impl NodeCore {
 
         // A node that is refused above leaves no new set in its log.
         for (core, member) in storable {
-            member
-                .set
-                .store(&core.wal()?, &core.stored_set_name(&member.target))?;
+            let wal = core.wal()?;
+            let name = core.stored_set_name(&member.target);
+
+            // Without the marker, recovery has skipped a set that must not be overwritten.
+            let was_unmarked = self.create_marker()?;
+            let is_set = |stored: &String| *stored == name || stored.contains("replicated(");
+            if was_unmarked && wal.unclaimed().iter().any(is_set) {
+                let marker = self.marker_path();
+                let problem = format!("{} was missing: start the node again", marker.display());
+                return Err(Error::new(problem));
+            }
+            member.set.store(&wal, &name)?;
         }
         Ok(())
+    }
+
+    /// Returns the path of the empty file that shows that the log has stored sets. Recovery opens no other log, because
+    /// a binding may open that file by itself.
+    fn marker_path(&self) -> PathBuf {
+        self.log_path().with_extension("wal.replicated")
+    }
+
+    /// Creates the marker durably. Returns `false` if it exists already.
+    fn create_marker(&self) -> Result<bool> {
+        let disk = host::disk();
+        let path = self.marker_path();
+        if disk.exists(&path)? {
+            return Ok(false);
+        }
+
+        disk.open(&path, Access::Create)?.sync()?;
+        disk.sync_directory(self.root().data())?;
+        Ok(true)
     }
 
     fn opened_wal(&self) -> Option<Wal> {
@@ -308,7 +337,7 @@ impl NodeCore {
                     "`{variable}` is stored in `{other}`, but now belongs to `{current}`: restore the processes that use \
                      it, call `.stored_as({pattern:?}, OLD)` if its whole group has moved, or reset it with \
                      `.stored_as({variable:?}, UNUSED_NAME)`"
-)));
+                )));
             }
         }
         Ok(())
@@ -329,8 +358,9 @@ impl SetMember {
         if self.set.is_durable() && !volatile.is_empty() {
             return Err(Error::new(format!(
                 "{obstacles} cannot join the stored variables of `{}`: {remedy}, or abandon the stored values with {}",
-plan.set_name(&self.target), plan.reset_call(&self.target)
-)));
+                plan.set_name(&self.target),
+                plan.reset_call(&self.target)
+            )));
         }
 
         for target in volatile.iter().filter(|target| target.is_durable) {
@@ -344,7 +374,7 @@ plan.set_name(&self.target), plan.reset_call(&self.target)
                 "`{}` is `@durable` but NOT STORED, and a restart of all nodes loses it, because the same processes \
                  replicate {obstacles} in memory: {remedy}",
                 target.channel()
-));
+            ));
         }
 
         let mut unused = self.set.written_variables();
@@ -354,7 +384,7 @@ plan.set_name(&self.target), plan.reset_call(&self.target)
                 "the log holds replicated variables that no process uses: {}; renamed state starts from its initial \
                  value, so call `.stored_as(NEW, OLD)` on the deployment",
                 list(unused)
-));
+            ));
         }
         Ok(volatile.is_empty())
     }

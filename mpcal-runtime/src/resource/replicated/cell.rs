@@ -372,7 +372,7 @@ impl<K: Data> Cell for SetCell<K> {
                 host::log_warning(&format!(
                     "a step that `{}` may have committed cannot finish, so the log is closed: restart the node",
                     log.name()
-));
+                ));
                 log.close();
             } else {
                 log.intent().abort();

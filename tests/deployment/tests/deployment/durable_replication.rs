@@ -361,6 +361,7 @@ async fn hooks_run_before_the_log_is_opened() -> Result<()> {
         let directory = tempfile::tempdir()?;
         let cluster = deployment.loopback(0)?.data(directory.path());
         let log = format!("{}.wal", cluster.nodes[0].name);
+        fs::write(directory.path().join(format!("{log}.replicated")), [])?;
         fs::write(directory.path().join(log), [7; 100])?;
         deployment.start_all(&cluster).await?.shut_down().await?;
     }
@@ -417,4 +418,21 @@ fn a_variable_with_an_index_is_reported() {
         warnings.contains("`sold` is `@durable`, but its replicas are only in memory"),
         "{warnings}"
     );
+}
+
+#[test]
+fn a_missing_marker_loses_no_value() {
+    warnings_of(async {
+        let alone = deployment().constants(Constants { till_count: 1 });
+        let unmarked = alone.clone().prepare(|node| {
+            let marker = node.data().join(format!("{}.wal.replicated", node.name()));
+            Ok(mpcal_runtime::host::disk().remove(&marker)?)
+        });
+
+        let cluster = alone.loopback(7000)?;
+        sell(&alone, &cluster, 2).await?;
+        assert_refused(&unmarked, &cluster, "start the node again").await;
+        assert_eq!(sell(&alone, &cluster, 3).await?, 5);
+        Ok(())
+    });
 }
