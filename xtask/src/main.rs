@@ -87,8 +87,7 @@ enum Task {
     /// fails
     ///
     /// The mutants are listed in xtask/mutants.toml and applied to a copy of the sources in target/mutants. A mutant
-    /// that survives is an error, unless its entry explains why no test can detect it. Running all mutants takes half
-    /// an hour, and longer the first time.
+    /// that survives is an error, unless its entry explains why no test can detect it.
     ///
     /// `cargo xtask mutants mailbox wal` runs the mutants whose name or file contains one of these strings. Needs
     /// `timeout`, which is part of GNU coreutils.

@@ -65,12 +65,21 @@ pub(super) fn switched(
 
 /// Tests a mutant in a separate build.
 pub(super) fn rebuilt(mutant: &Mutant, limit: Duration) -> Result<MutantOutcome> {
-    sources::with_applied(mutant, || {
-        let Some(executable) = &Executable::build(&mutant.found_by.target)? else {
-            return Ok(MutantOutcome::DoesNotCompile);
-        };
-        Ok(run_test(executable, mutant, &mutant.name, limit)?.outcome(mutant))
-    })
+    let build_and_run = |name: &str| {
+        Executable::build(&mutant.found_by.target)?
+            .map(|executable| run_test(&executable, mutant, name, limit))
+            .transpose()
+    };
+    let Some(run) = sources::with_applied(mutant, || build_and_run(&mutant.name))? else {
+        return Ok(MutantOutcome::DoesNotCompile);
+    };
+
+    // The baseline may have run hours ago, under another load.
+    let has_timed_out = run.duration >= limit;
+    if has_timed_out && !build_and_run("baseline")?.is_some_and(|run| run.is_success) {
+        return Ok(MutantOutcome::BrokenTest);
+    }
+    Ok(run.outcome(mutant))
 }
 
 fn run_without(executable: &Executable, mutant: &Mutant, limit: Duration) -> Result<Run> {
