@@ -24,6 +24,8 @@ mod scenario;
 pub(crate) mod spec;
 mod specialization;
 mod translation;
+#[cfg(feature = "interpret")]
+mod view;
 
 use std::collections::HashMap;
 use std::sync::OnceLock;
@@ -617,6 +619,7 @@ impl Compilation {
                 unoptimized: self.options.unoptimized,
                 deployment: self.deployment,
                 has_crashes: self.crash_count().is_some_and(|count| count > 0),
+                has_environment_steps: self.has_environment_steps(),
             };
             let rust = crate::back::rust::emit(&self.sources, typed, hash, flags, out)?;
             let is_reported = self

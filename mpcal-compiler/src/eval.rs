@@ -22,6 +22,7 @@ mod environment;
 mod explanation;
 mod fault;
 mod generated;
+mod idle;
 mod initial;
 mod inputs;
 mod isolation;
@@ -36,6 +37,7 @@ mod open_sets;
 mod paths;
 mod predicate;
 mod process_encoding;
+mod process_map;
 mod program;
 mod property_code;
 mod pruning;
@@ -62,6 +64,8 @@ pub use self::isolation::{Isolated, IsolatedStep};
 pub use self::obligations::{ConfiguredProperty, Obligation, Temporal};
 pub use self::paths::{Decision, Path, PathAccess, PathFinder};
 pub use self::predicate::{Evaluation, Part, Predicate, StateView};
+#[doc(hidden)]
+pub use self::process_map::ProcessMap;
 pub use self::program::{Process, Program, State};
 pub use self::section::{Successors, Transition};
 #[doc(hidden)]

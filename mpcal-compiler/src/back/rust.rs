@@ -114,6 +114,8 @@ pub(crate) struct Flags {
     pub(crate) deployment: bool,
     /// `true` if the model is checked with node crashes.
     pub(crate) has_crashes: bool,
+    /// `true` if the checker adds steps for the environment, which a search of generated code leaves out.
+    pub(crate) has_environment_steps: bool,
 }
 
 /// A generated module.
@@ -146,6 +148,7 @@ pub(crate) fn emit(
     let literal = Emitter {
         unoptimized: flags.unoptimized,
         has_crashes: flags.has_crashes,
+        has_environment_steps: flags.has_environment_steps,
         is_for_signatures: !flags.unoptimized,
         ..Emitter::new(source, model, normal, types)
     };
@@ -170,6 +173,7 @@ pub(crate) fn emit(
     let plan = plan::plan(source, written, &|e| literal.slots.may_be_unassigned(e));
     let planned = Emitter {
         has_crashes: flags.has_crashes,
+        has_environment_steps: flags.has_environment_steps,
         ..literal.for_plan(&plan)
     };
     Some(Module {
@@ -363,6 +367,8 @@ struct Emitter<'m> {
     unoptimized: bool,
     /// See [`Flags::has_crashes`].
     has_crashes: bool,
+    /// See [`Flags::has_environment_steps`].
+    has_environment_steps: bool,
     /// The result of definite-assignment analysis: the model's variables that may be read before their first
     /// assignment.
     slots: slots::Slots,
@@ -412,6 +418,7 @@ impl<'m> Emitter<'m> {
             conversions: RefCell::default(),
             unoptimized: false,
             has_crashes: false,
+            has_environment_steps: false,
             temporaries: temporaries::TemporaryNames::avoiding(model, &names),
             names,
             options: options::find(model, normal, types),

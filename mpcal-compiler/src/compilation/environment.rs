@@ -44,6 +44,14 @@ impl Compilation {
         self.memoize(&self.environment.normal, find).ok()
     }
 
+    /// Returns `true` if the checker adds steps for the environment, which generated code lacks.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_environment_steps(&self) -> bool {
+        self.normal_with_environment()
+            .is_some_and(|trees| trees.model.environment.variables().next().is_some())
+    }
+
     /// Returns the model for a proof and its remaining bounds, if the scenario asks for one.
     pub(super) fn unbounded(&self) -> Option<&(Trees, BTreeSet<String>)> {
         let pins = self.scenario.unbounded_except.as_ref()?;
@@ -68,11 +76,9 @@ impl Compilation {
     /// Returns the [checkable model](Self::checkable_model) with its environment steps, or `None` if it needs none.
     #[cfg(feature = "interpret")]
     pub(crate) fn checkable_with_environment(&self) -> Option<&CheckableModel> {
-        self.normal_with_environment()?
-            .model
-            .environment
-            .variables()
-            .next()?;
+        if !self.has_environment_steps() {
+            return None;
+        }
 
         let find = |out: &mut Diagnostics| {
             let operators = self.configuration()?.checked_operators(out);

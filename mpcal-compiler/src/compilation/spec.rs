@@ -184,6 +184,14 @@ impl SpecCompilation {
             || annotated_count(options.configuration.as_ref()?, &mut Diagnostics::default());
         scenario.crashes = scenario.crashes.or_else(annotated);
 
+        // Liveness assumes that the faults end, and the translator does not see the configuration.
+        let has_property = |file| {
+            crate::front::configuration::parse(file, &mut Diagnostics::default()).has_property()
+        };
+        if scenario.has_endless_faults && options.configuration.as_ref().is_some_and(has_property) {
+            scenario.has_endless_faults = false;
+        }
+
         let proof = options.proof.as_ref();
         scenario.unbounded_except = proof.map(|proof| proof.pins.clone());
         let mut bindings = proof::Bindings {

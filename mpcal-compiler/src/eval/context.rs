@@ -31,6 +31,8 @@ pub(super) struct MappingContext {
     pub(super) variable: VariableId,
     pub(super) indices: Vec<Value>,
     pub(super) value: Option<Value>,
+    /// The value of [`Input::AccessKey`], once it has been needed.
+    pub(super) key: OnceCell<Value>,
 }
 
 /// The interpreter's working state while it executes a critical section or an initializer.
@@ -263,6 +265,17 @@ impl<'r> EvalContext<'r> {
                     .as_ref()
                     .and_then(|mapped| mapped.value.as_ref());
                 value.ok_or_else(|| "`$value` is used outside a `write` body".into())
+            }
+            Input::AccessKey => {
+                let mapped = self
+                    .mapped
+                    .as_ref()
+                    .ok_or("there is no access outside a mapping macro")?;
+                Ok(mapped.key.get_or_init(|| {
+                    let name = self.program.model.variable(mapped.variable).name;
+                    let prefix = [name.value(), self.process.id.clone()];
+                    Value::Seq(prefix.into_iter().chain(mapped.indices.clone()).collect())
+                }))
             }
             Input::Variable(id) => {
                 self.check_known(id)?;

@@ -28,6 +28,14 @@ impl Program {
         InitialStates::build(self, None).map(|all| all.states)
     }
 
+    /// Returns the processes of the first initial state, without listing the other states.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn initial_processes(&self) -> Option<Vec<Process>> {
+        let (first, _) = self.sample_initial().ok()?;
+        Some(first?.processes)
+    }
+
     /// Returns the first initial state, and an estimate of their number that saturates.
     pub(super) fn sample_initial(&self) -> Eval<(Option<State>, u64)> {
         InitialStates::build(self, Some(1))

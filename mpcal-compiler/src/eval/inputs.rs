@@ -4,6 +4,7 @@ use std::collections::{BTreeSet, HashSet};
 
 use crate::ir::alpha_rename::free::{free_names, FreeName};
 use crate::ir::resolved::{Expr, ExprKind, Initial, Model, OperatorId, VariableId};
+use crate::ir::scenario::ACCESS_KEY;
 
 /// A value that an expression takes from the process that evaluates it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -11,6 +12,8 @@ pub(super) enum Input {
     SelfId,
     MappedVariable,
     MappedValue,
+    /// The [key](ACCESS_KEY) of the access for which a mapping macro runs.
+    AccessKey,
     Variable(VariableId),
 }
 
@@ -20,6 +23,7 @@ impl Input {
             ExprKind::SelfId => Some(Self::SelfId),
             ExprKind::MappedVariable => Some(Self::MappedVariable),
             ExprKind::MappedValue => Some(Self::MappedValue),
+            ExprKind::Opaque(_, ACCESS_KEY) => Some(Self::AccessKey),
             ExprKind::Variable(id) => Some(Self::Variable(id)),
             _ => None,
         }
@@ -31,7 +35,8 @@ impl Input {
             Self::SelfId => 0,
             Self::MappedVariable => 1,
             Self::MappedValue => 2,
-            Self::Variable(id) => 3 + id.0,
+            Self::AccessKey => 3,
+            Self::Variable(id) => 4 + id.0,
         }
     }
 }

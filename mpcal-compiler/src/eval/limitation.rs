@@ -6,6 +6,7 @@ use super::lower::is_property_operator;
 use super::program::{Program, VariableLocation};
 use crate::base::operators::{Op, Runtime};
 use crate::ir::resolved::{Expr, ExprKind, Formula, Observation, Role};
+use crate::ir::scenario::ACCESS_KEY;
 
 /// The number of initial states beyond which they should be streamed, and not listed by [`Program::initial`].
 const MAX_LISTED_STATES: u64 = 1 << 20;
@@ -13,7 +14,7 @@ const MAX_LISTED_STATES: u64 = 1 << 20;
 /// Returns the location of `e` with its name and the reason why it cannot be evaluated, if it cannot.
 fn unsupported(e: &Expr) -> Option<(mpcal_eval::spec::Location, &'static str, &'static str)> {
     let (name, why) = match &e.kind {
-        ExprKind::Opaque(_, why) => ("", *why),
+        ExprKind::Opaque(_, why) if *why != ACCESS_KEY => ("", *why),
         ExprKind::Builtin(op, _) | ExprKind::BuiltinRef(op) => match op.runtime {
             Runtime::None(why) if op.id != Op::User && !is_property_operator(op.id) => {
                 (op.name, why)
@@ -42,7 +43,10 @@ impl Program {
             })
     }
 
-    fn unsupported_expression(&self) -> Option<Fault> {
+    /// Returns an expression that only the translation can evaluate, if there is one.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn unsupported_expression(&self) -> Option<Fault> {
         let mut roots: Vec<_> = self
             .process_expressions()
             .into_iter()

@@ -21,6 +21,7 @@ use crate::base::operators::{Op, Operator, Runtime};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind, Model, OperatorId, VariableId};
+use crate::ir::scenario::ACCESS_KEY;
 use crate::ir::terms::{builtin_of, term, Lower};
 use crate::syntax::ast::Quantifier;
 
@@ -200,6 +201,7 @@ impl<'p> Lowering<'p> {
             ExprKind::SelfId => self.input(Input::SelfId),
             ExprKind::MappedVariable => self.input(Input::MappedVariable),
             ExprKind::MappedValue => self.input(Input::MappedValue),
+            ExprKind::Opaque(_, ACCESS_KEY) => self.input(Input::AccessKey),
             ExprKind::Variable(id) => self.input(Input::Variable(*id)),
             ExprKind::Bound(id) => self.local(*id, &[], span),
             ExprKind::CallBound(id, arguments) => self.local(*id, arguments, span),
@@ -297,7 +299,7 @@ impl<'p> Lowering<'p> {
             (Target::Property { variables, .. }, Input::Variable(id)) => variables[&id].clone(),
             (
                 Target::Property { .. },
-                Input::SelfId | Input::MappedVariable | Input::MappedValue,
+                Input::SelfId | Input::MappedVariable | Input::MappedValue | Input::AccessKey,
             ) => unsupported("a property belongs to no process"),
         }
     }

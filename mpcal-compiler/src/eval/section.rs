@@ -750,6 +750,7 @@ impl<'r> EvalContext<'r> {
             variable,
             indices,
             value,
+            key: Default::default(),
         });
         let outer_yield = self.yielded.take();
         let result = self.steps(body);

@@ -7,11 +7,16 @@ use mpcal_values::Value;
 use super::context::EvalContext;
 use super::fault::Eval;
 use super::program::Program;
+use crate::base::source::Span;
 use crate::base::stack::with_stack;
 use crate::compilation::Compilation;
+use crate::ir::normal::Step;
+use crate::ir::production::is_known_at_start;
+use crate::ir::resolved::Standard;
 use crate::ir::storage::claims::Part;
 use crate::ir::storage::ProcessStorage;
 use crate::ir::trees::Trees;
+use crate::middle::infer::TypedModel;
 
 /// The processes that a model's nodes run.
 #[derive(Debug, Default)]
@@ -77,6 +82,28 @@ impl Survey {
                 .map(|id| typed.model.constants[id.index()].name.to_string())
                 .collect(),
         )
+    }
+
+    /// Returns the `via` clause of each `BoundedLink` whose capacity a generated node knows, and so enforces.
+    #[must_use]
+    pub fn enforced_capacities(compilation: &Compilation) -> Vec<Span> {
+        let Some(TypedModel { model, normal, .. }) = compilation.typed() else {
+            return Vec::new();
+        };
+        let used = with_stack(|| crate::back::rust::used_constants(model, normal));
+        let is_available = |id| used.contains(&id) && model.opaque_type(id).is_none();
+
+        let mut enforced = Vec::new();
+        for (mapping, body) in model.mapping_macros.iter().zip(&normal.mapping_macros) {
+            // The expansion of a macro starts by binding its argument.
+            if let (Some(Standard::BoundedLink), Some(Step::Let { value, .. })) =
+                (mapping.standard, body.write.first())
+            {
+                enforced
+                    .extend(is_known_at_start(model, value, &is_available).then_some(mapping.span));
+            }
+        }
+        enforced
     }
 
     fn of_program(program: &Program) -> Eval<Self> {

@@ -26,6 +26,23 @@ pub(crate) fn constants_of<'m>(model: &'m Model, exprs: Vec<&'m Expr>) -> BTreeS
     found
 }
 
+/// Returns `true` if `e` mentions no variable, and only the constants that `is_available` accepts.
+pub(crate) fn is_known_at_start(
+    model: &Model,
+    e: &Expr,
+    is_available: &dyn Fn(ConstantId) -> bool,
+) -> bool {
+    let mut is_known = true;
+    walk(model, vec![e], &mut |e, pending| {
+        if let ExprKind::Constant(id) | ExprKind::CallConstant(id, _) = e.kind {
+            is_known &= is_available(id);
+        }
+        is_known &= !matches!(e.kind, ExprKind::Variable(_));
+        e.each_child(&mut |child| pending.push(child));
+    });
+    is_known
+}
+
 /// Calls `visit` on each of `exprs`, on the expressions that `visit` pushes, and once on the definition of each operator
 /// and the initial value of each global variable that a visited expression names.
 pub(crate) fn walk<'m>(

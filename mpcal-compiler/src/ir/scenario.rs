@@ -6,7 +6,7 @@ use super::resolved::VariableId;
 
 /// The conditions under which a model is checked: the crashes of its nodes, their layout, and the limits of its links.
 ///
-/// A scenario affects only the PlusCal and TLA+ translations, and hence a `SpecCompilation`.
+/// A scenario affects the PlusCal and TLA+ translations and every search, but not the generated nodes.
 ///
 /// # Examples
 ///

@@ -218,6 +218,10 @@ pub trait Spawn {
     /// Tells a model checker that the model has `@crashes`, for which generated code has no steps.
     #[doc(hidden)]
     fn expect_crashes(&mut self) {}
+
+    /// Declares that the model has environment steps, without which a checker can miss a hang.
+    #[doc(hidden)]
+    fn expect_environment_steps(&mut self) {}
 }
 
 /// A complete model that runs in the memory of one program. It consists of the global variables and all processes that

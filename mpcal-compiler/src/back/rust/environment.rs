@@ -101,6 +101,9 @@ impl Emitter<'_> {
             .end_is_deadlock
             .then(|| quote!(node.end_is_deadlock();));
         let crashes = self.has_crashes.then(|| quote!(node.expect_crashes();));
+        let environment_steps = self
+            .has_environment_steps
+            .then(|| quote!(node.expect_environment_steps();));
         let (spawns, spawn_methods) = self.spawns();
         let items = quote! {
             #(#mappings)*
@@ -123,6 +126,7 @@ impl Emitter<'_> {
                     #fair
                     #deadlock
                     #crashes
+                    #environment_steps
                     #(#spawns)*
                     Ok(())
                 }

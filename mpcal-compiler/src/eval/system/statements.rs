@@ -144,6 +144,9 @@ impl<'l, 'p> SectionLowering<'l, 'p> {
                     let access = self.access();
                     self.variable(access.variable, access.indices)
                 }
+                Input::AccessKey => {
+                    unreachable!("a model with crashes is searched as its translation")
+                }
                 Input::MappedValue => self
                     .access()
                     .value

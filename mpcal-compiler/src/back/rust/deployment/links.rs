@@ -76,14 +76,8 @@ impl Emitter<'_> {
     /// Returns `true` if `e` mentions neither a variable nor a checker-only constant.
     fn is_known_at_start(&self, e: &Expr) -> bool {
         let available = self.production_fields();
-        let mut is_known = true;
-        production::walk(self.model, vec![e], &mut |e, pending| {
-            if let ExprKind::Constant(id) | ExprKind::CallConstant(id, _) = e.kind {
-                is_known &= available.iter().any(|field| field.id == id);
-            }
-            is_known &= !matches!(e.kind, ExprKind::Variable(_));
-            e.each_child(&mut |child| pending.push(child));
-        });
-        is_known
+        production::is_known_at_start(self.model, e, &|id| {
+            available.iter().any(|field| field.id == id)
+        })
     }
 }
