@@ -13,7 +13,6 @@ pub(crate) mod explanation;
 #[cfg(feature = "interpret")]
 pub(crate) mod interpreted;
 pub(crate) mod memo;
-#[cfg(feature = "runtime")]
 pub(crate) mod replay;
 #[cfg(feature = "interpret")]
 pub(crate) mod specification;

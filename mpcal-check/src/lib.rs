@@ -141,7 +141,11 @@ pub use crate::engine::interpreted::observer::progress::ProgressCheck;
 #[cfg(feature = "interpret")]
 pub use crate::engine::interpreted::{sections::Sections as InterpretedWorker, Interpreted};
 #[cfg(feature = "runtime")]
-pub use crate::engine::replay::{replay, Replayed};
+pub use crate::engine::replay::replay;
+#[cfg(feature = "interpret")]
+pub use crate::engine::replay::replay_model;
+#[cfg(any(feature = "runtime", feature = "interpret"))]
+pub use crate::engine::replay::Replayed;
 #[cfg(feature = "interpret")]
 pub use crate::engine::specification::{
     worker::SpecificationWorker, SetupError, Specification, SpecificationOptions,

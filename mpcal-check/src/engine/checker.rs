@@ -247,11 +247,8 @@ impl<M: Model> Checker<M> {
             search,
             on_progress,
         } = self;
-        check(
-            &Compiled::<M>::new(constants, invariants, predicates)?,
-            &properties,
-            &search,
-            &*on_progress,
-        )
+        let system = Compiled::<M>::new(constants, invariants, predicates)?;
+        system.warn_of_omissions(search.limits.deadlock || !properties.is_empty());
+        check(&system, &properties, &search, &*on_progress)
     }
 }

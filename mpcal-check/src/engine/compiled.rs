@@ -14,7 +14,7 @@ use std::sync::Arc;
 use mpcal_runtime::value::EvalError;
 use mpcal_runtime::{self as model, initial_states, Model, Outcome};
 
-use self::component::{ComponentInterners, Components};
+use self::component::{ComponentInterners, Components, Omissions};
 use crate::engine::memo::{MemoClient, MemoTable, Outcomes, SectionRunner, StateDelta};
 use crate::model::expansion::{Expansion, ExpansionView};
 use crate::model::system::{
@@ -37,6 +37,7 @@ pub struct Compiled<M: Model> {
     tables: ComponentInterners,
     memo: Arc<MemoTable>,
     width: usize,
+    omissions: Omissions,
 }
 
 impl<M: Model> Compiled<M> {
@@ -53,13 +54,6 @@ impl<M: Model> Compiled<M> {
         let constants = Arc::new(constants);
         let tables = ComponentInterners::default();
         let components = Components::new(&M::new(&constants)?, &constants, &tables)?;
-        if components.expects_crashes {
-            // The test harness hides the output of `eprintln!` if the test passes, which is when this warning matters.
-            let warning = "warning[unchecked-crash]: `checker` leaves out the model's `@crashes`; \
-                           check them with `Interpreted` or `mpcal-build verify`\n";
-            let _ = std::io::Write::write_all(&mut std::io::stderr(), warning.as_bytes());
-        }
-
         let width = components.width();
         let fairness = components.fairness();
         let invariants = Arc::new(invariants);
@@ -72,7 +66,25 @@ impl<M: Model> Compiled<M> {
             tables,
             memo: Arc::default(),
             width,
+            omissions: components.omissions,
         })
+    }
+
+    /// Warns of the steps that a search leaves out. `checks_progress` is `true` if it checks deadlock or liveness.
+    pub(crate) fn warn_of_omissions(&self, checks_progress: bool) {
+        let mut text = String::new();
+        if self.omissions.crashes {
+            text += "warning[unchecked-crash]: `checker` leaves out the model's `@crashes`; \
+                     check them with `Interpreted` or `mpcal-build verify`\n";
+        }
+        if self.omissions.environment_steps && checks_progress {
+            text +=
+                "warning: `checker` leaves out the environment's steps, so it can miss a hang; \
+                     check deadlock and liveness with `Interpreted` or `mpcal-build verify`\n";
+        }
+
+        // The test harness hides the output of `eprintln!` if the test passes, which is when these warnings matter.
+        let _ = std::io::Write::write_all(&mut std::io::stderr(), text.as_bytes());
     }
 }
 

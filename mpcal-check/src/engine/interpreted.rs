@@ -9,19 +9,19 @@
 
 mod batches;
 pub(crate) mod checkpoint;
-mod crashes;
 mod diagnosis;
-mod display;
+pub(crate) mod display;
 pub(crate) mod engine;
 mod generated;
 #[cfg(feature = "runtime")]
 pub(crate) mod observer;
+pub(crate) mod scenario;
 pub(crate) mod sections;
 mod setup;
 pub(crate) mod trace_state;
+pub(crate) mod view;
 mod warnings;
 
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
 
 use mpcal_compiler::diagnostic::Diagnostic;
@@ -45,9 +45,7 @@ use crate::search::{Error, SearchOptions};
 /// # Crashes
 ///
 /// If the model has a positive `@crashes`, searches explore its TLA+ translation with those crashes, as `verify` does.
-/// Reports and excerpts then refer to that translation. A search fails if the crashes cannot be added, as after
-/// [`with_code`](Self::with_code) or [`count_branches`](Self::count_branches). Simulations and trace validation are
-/// not affected.
+/// A search fails if the crashes cannot be added, as after [`with_code`](Self::with_code).
 ///
 /// # Examples
 ///
@@ -81,7 +79,7 @@ pub struct Interpreted {
     /// The system of the archetypes' steps. The private variants for recordings and simulations have none.
     specification: Option<Specification>,
     /// The system that replaces `specification` if nodes crash, or the reason why it cannot be built.
-    crashes: Option<Result<Box<crashes::Translation>, String>>,
+    translation: Option<Result<Box<Specification>, String>>,
     /// `true` if the caller has asked for [`warnings`](Self::warnings).
     warns: bool,
     property_names: Vec<String>,
@@ -93,9 +91,11 @@ pub struct Interpreted {
 }
 
 /// A model with its source text, as searches, simulations and trace validation share it.
-struct ModelContext {
-    program: Program,
-    sources: Sources,
+pub(crate) struct ModelContext {
+    pub(crate) program: Program,
+    pub(crate) sources: Sources,
+    /// `true` if the model uses `Requests`, so that a state without steps may be idle.
+    pub(crate) takes_requests: bool,
     /// The local state of each process in the first initial state.
     first: Vec<Process>,
     /// The invariants and action properties, for the states of a running system.
@@ -189,11 +189,16 @@ impl Interpreted {
     #[must_use]
     pub fn warnings(&self) -> Vec<Diagnostic> {
         if let Some(translation) = self.translation().filter(|_| self.warns) {
-            return translation.warnings(&self.shared.sources);
+            let mut warnings = translation.warnings();
+            for warning in &mut warnings {
+                let span = warning.primary.span;
+                warning.primary.span =
+                    view::written_span(span, translation.sources(), &self.shared.sources);
+            }
+            return warnings;
         }
 
-        warnings::collect(&self.shared, self.without_crashes().program());
-        self.shared.program.warnings()
+        self.without_crashes().warnings()
     }
 
     /// Checks that the properties in the TLC configuration can be verified with generated code, without the
@@ -228,9 +233,13 @@ impl Interpreted {
     /// interpreter must then run every critical section in every state.
     #[must_use]
     pub fn count_branches(self, on: bool) -> Self {
-        self.archetypes()
-            .counts_branches
-            .store(on, Ordering::Relaxed);
+        if !self.specification().count_branches(on) {
+            let reason = "the interpreter cannot repeat its steps to count their branches";
+            return Self {
+                translation: Some(Err(reason.to_owned())),
+                ..self
+            };
+        }
         self
     }
 
@@ -256,8 +265,6 @@ impl Interpreted {
         search: &SearchOptions,
         on_progress: &(dyn Fn(Progress) + Sync),
     ) -> Result<Report, Error> {
-        *self.archetypes().warnings_file.lock() =
-            search.keep.as_ref().map(|keep| warnings::path(&keep.file));
         self.searchable()?.check(search, on_progress)
     }
 
@@ -304,11 +311,23 @@ impl Interpreted {
     }
 
     /// Returns the system that searches explore.
-    fn specification(&self) -> &Specification {
-        match self.translation() {
-            Some(translation) => &translation.specification,
-            None => self.without_crashes(),
+    ///
+    /// # Errors
+    ///
+    /// Fails if the [crashes](Self#crashes) cannot be checked.
+    #[doc(hidden)]
+    pub fn into_specification(self) -> Result<Specification, String> {
+        match self.translation {
+            Some(translation) => translation.map(|system| *system),
+            None => Ok(self
+                .specification
+                .expect("every public constructor prepares a search")),
         }
+    }
+
+    /// Returns the system that searches explore.
+    fn specification(&self) -> &Specification {
+        self.translation().unwrap_or(self.without_crashes())
     }
 
     fn without_crashes(&self) -> &Specification {
@@ -325,6 +344,24 @@ impl Interpreted {
 }
 
 impl ModelContext {
+    /// Creates a context without predicates.
+    fn new(program: Program, sources: Sources, first: Vec<Process>) -> Self {
+        Self {
+            takes_requests: program.takes_requests(),
+            program,
+            sources,
+            first,
+            predicates: Vec::new(),
+            invariants: Vec::new(),
+            steps: Vec::new(),
+        }
+    }
+
+    /// Returns the failure of the next step of `process`.
+    fn step_failure(&self, process: &Process, message: &str) -> Failure {
+        Failure::Step(format!("{} at {}: {message}", self.name(process), process.label()).into())
+    }
+
     /// Returns the display name of `process`, such as `Client(1)`, made of the archetype and the process id.
     fn name(&self, process: &Process) -> String {
         let archetype = self.program.archetype(process);

@@ -1,17 +1,23 @@
-//! Replays a counterexample on generated code, so that it can serve as a regression test.
+//! Replays a counterexample on generated code or on a model, so that it can serve as a regression test.
 //!
 //! The input is the text of a counterexample as `mpcal-build verify` prints it. The result says whether the code can
 //! take the same steps to the same states, and what it can do after the last one.
 
 use std::collections::BTreeSet;
 
+#[cfg(feature = "interpret")]
+use mpcal_compiler::{with_stack, Compilation};
+#[cfg(feature = "runtime")]
 use mpcal_runtime::Model;
 
+#[cfg(feature = "runtime")]
 use crate::engine::compiled::Compiled;
+#[cfg(feature = "interpret")]
+use crate::engine::interpreted::scenario::translation_of;
 use crate::model::report::State;
 use crate::model::system::{StateStatus, System, Worker};
 
-/// The result of replaying a behaviour on generated code.
+/// The result of replaying a behaviour on generated code, or on the model that it comes from.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Replayed {
     /// The generated code cannot take one of the counterexample's steps. The message names that step and lists the
@@ -46,12 +52,60 @@ pub enum Replayed {
 ///
 /// Returns a message if the text is not a behaviour of this model, because it starts in a different state or names an
 /// unknown label.
+#[cfg(feature = "runtime")]
 pub fn replay<M: Model>(constants: M::Constants, behaviour: &str) -> Result<Replayed, String> {
     let system =
         Compiled::<M>::new(constants, Vec::new(), Vec::new()).map_err(|error| error.to_string())?;
+    let labels = system.worker().map_err(|error| error.to_string())?.taken();
+
+    replay_on(&system, behaviour, &|step| {
+        labels
+            .iter()
+            .any(|(archetype, label, _)| is_step_at(step, archetype, label))
+    })
+}
+
+/// Replays the text of a behaviour on a model, with the crashes and the environment steps that generated code lacks.
+///
+/// A crash loses what the model now says that it loses, so adding `@durable` can make the behaviour impossible.
+/// `mpcal-build verify --test` writes a test that calls this function.
+///
+/// # Errors
+///
+/// Returns a message if the model is invalid, or if the text starts in a different state or names an unknown label.
+#[cfg(feature = "interpret")]
+pub fn replay_model(compilation: &Compilation, behaviour: &str) -> Result<Replayed, String> {
+    with_stack(|| {
+        let system = translation_of(compilation)?;
+        let (program, _) = system
+            .processes()
+            .ok_or("the specification has no processes")?;
+        let processes = program.initial_processes().unwrap_or_default();
+
+        replay_on(&system, behaviour, &|step| {
+            let is_label = processes.iter().any(|process| {
+                let archetype = program.archetype(process);
+                program
+                    .labels(process)
+                    .any(|label| is_step_at(step, archetype, label))
+            });
+            is_label || system.action_span(step).is_some()
+        })
+    })
+}
+
+fn is_step_at(step: &str, archetype: &str, label: &str) -> bool {
+    step.starts_with(archetype) && step.ends_with(&format!(" takes {label}"))
+}
+
+/// Replays `behaviour`. A step that `is_known` rejects is an error, so that renaming a label does not pass a test.
+fn replay_on(
+    system: &impl System,
+    behaviour: &str,
+    is_known: &dyn Fn(&str) -> bool,
+) -> Result<Replayed, String> {
     let mut worker = system.worker().map_err(|error| error.to_string())?;
     let initial = system.initial().map_err(|error| error.to_string())?;
-    let labels = worker.taken();
     let mut states = states(behaviour).into_iter();
     let Some((_, first)) = states.next() else {
         return Err("the behaviour has no state: expected the line `1: initial state`".to_owned());
@@ -70,10 +124,7 @@ pub fn replay<M: Model>(constants: M::Constants, behaviour: &str) -> Result<Repl
         return Err(missed(1, "initial state", &first, &alternatives));
     }
     for (number, (step, expected)) in (2..).zip(states) {
-        let is_label = |(archetype, label, _): &(String, String, u64)| {
-            step.starts_with(archetype) && step.ends_with(&format!(" takes {label}"))
-        };
-        if !labels.iter().any(is_label) {
+        if !is_known(&step) {
             return Err(format!(
                 "state {number}: `{step}` does not name a label of the model"
             ));
@@ -91,7 +142,10 @@ pub fn replay<M: Model>(constants: M::Constants, behaviour: &str) -> Result<Repl
                 let taken = state
                     .step
                     .as_ref()
-                    .map(|(process, label)| format!("{process} takes {label}"));
+                    .map(|(process, label)| match &**process {
+                        "" => label.clone(),
+                        _ => format!("{process} takes {label}"),
+                    });
                 if taken.as_ref() == Some(&step) && matches_text(&state, Some(earlier), &expected) {
                     next.push((to, state));
                 } else {
@@ -111,6 +165,10 @@ pub fn replay<M: Model>(constants: M::Constants, behaviour: &str) -> Result<Repl
                 &alternatives,
             )));
         }
+
+        // Several paths of a step can lead to one state.
+        next.sort_by(|(one, _), (other, _)| one.cmp(other));
+        next.dedup_by(|(one, _), (other, _)| one == other);
         candidates = next;
     }
     let mut last = Replayed::Goes;

@@ -17,6 +17,7 @@ mod exclusion;
 mod growth;
 mod history;
 mod inputs;
+mod processes;
 mod queue;
 mod records;
 mod repetition;
@@ -47,6 +48,7 @@ use self::inputs::RecordingHost;
 use self::queue::QueueTracker;
 use self::worker::SpecificationWorker;
 use crate::engine::interpreted::engine::Archetypes;
+use crate::engine::interpreted::view::ProcessView;
 use crate::model::fingerprint::Fingerprint;
 use crate::model::formula::Formula;
 use crate::model::report::{Report, State, Verdict};
@@ -179,6 +181,14 @@ pub(crate) struct SpecificationContext {
     program: Arc<Program>,
     /// The source of the initial states and the successors, if the program has no next-state relation.
     archetypes: Option<Arc<Archetypes>>,
+    /// The processes behind the states, if the next-state relation is the translation of a model.
+    view: OnceLock<ProcessView>,
+    /// `true` to count how often each branch of a model is taken.
+    counts_branches: AtomicBool,
+    /// `false` during a search that allows deadlocks, and so need not tell them from idle states.
+    checks_deadlock: AtomicBool,
+    /// `true` once a state has been found idle.
+    has_idled: AtomicBool,
     /// `true` if the engine's memo table can pass successors to the search without building them. Constraints are then
     /// checked when a state is expanded.
     is_batched: bool,
@@ -443,6 +453,10 @@ impl Specification {
 
         let context = SpecificationContext {
             archetypes: archetypes.map(Arc::new),
+            view: OnceLock::new(),
+            counts_branches: AtomicBool::new(false),
+            checks_deadlock: AtomicBool::new(true),
+            has_idled: AtomicBool::new(false),
             is_batched,
             sources: sources.clone(),
             max_level: if program.is_stateful() {
@@ -500,14 +514,16 @@ impl Specification {
         self.context.archetypes.as_deref()
     }
 
-    pub(crate) fn show_alias(&self, is_shown: bool) {
+    /// Sets whether counterexamples show the `ALIAS` in place of the variables.
+    #[doc(hidden)]
+    pub fn show_alias(&self, is_shown: bool) {
         self.context.shows_alias.store(is_shown, Ordering::Relaxed);
     }
 
     /// Returns `false` if the configuration names no behaviours, so that only the assumptions are checked.
     #[must_use]
     pub fn has_behaviour(&self) -> bool {
-        self.context.program.has_behaviour()
+        self.context.program.has_behaviour() || self.archetypes().is_some()
     }
 
     /// Model-checks this system with [`check`](crate::check), using the liveness properties from its configuration.
@@ -559,6 +575,13 @@ impl Specification {
         self.context
             .is_continuing
             .store(continuation.is_some(), Ordering::Relaxed);
+        self.context
+            .checks_deadlock
+            .store(search.limits.deadlock, Ordering::Relaxed);
+        if let Some(archetypes) = self.archetypes() {
+            archetypes.save_warnings_beside(search.keep.as_ref().map(|keep| &*keep.file));
+        }
+
         let threads = if self.context.program.is_stateful() {
             1
         } else {
@@ -578,7 +601,7 @@ impl Specification {
         *self.context.growth.lock() = Growth::default();
 
         if let (Strategy::Walks(walks), true) = (search.way, self.samples_steps()) {
-            return self.simulate(search, walks, on_progress);
+            return Ok(self.with_written_labels(self.simulate(search, walks, on_progress)?));
         }
 
         let search = SearchOptions {
@@ -590,7 +613,7 @@ impl Specification {
             false => check_continuing(self, &self.properties, &search, continuation, on_progress)?,
         };
         *self.details.lock() = details;
-        Ok(report)
+        Ok(self.with_written_labels(report))
     }
 
     /// Checks the configuration's `POSTCONDITION` and `_POSSIBLE` after the search that `report` describes.
@@ -690,6 +713,10 @@ impl Specification {
     /// Returns a warning for each term for which TLC may have another result.
     #[must_use]
     pub fn warnings(&self) -> Vec<Diagnostic> {
+        if let Some(archetypes) = self.archetypes() {
+            return archetypes.warnings(self.program());
+        }
+
         self.context
             .program
             .differences()

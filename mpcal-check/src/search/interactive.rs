@@ -97,6 +97,19 @@ impl<W: Worker> InteractiveStepper<W> {
         })
     }
 
+    /// Keeps only the choices that have a variable which `is_preferred` accepts, unless none has.
+    #[cfg(feature = "interpret")]
+    pub(crate) fn prefer_choices(
+        &mut self,
+        is_preferred: impl Fn(&crate::model::system::Component) -> bool,
+    ) {
+        let is_kept =
+            |(_, state): &PathEntry| self.worker.variables(state).iter().any(&is_preferred);
+        if self.choices.iter().any(is_kept) {
+            self.choices.retain(is_kept);
+        }
+    }
+
     /// Returns the current state, or `None` before an initial state is chosen.
     #[must_use]
     pub fn state(&self) -> Option<State> {

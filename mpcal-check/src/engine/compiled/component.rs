@@ -54,8 +54,14 @@ pub(super) struct Components {
     pub(super) is_fair: bool,
     /// `true` if a state in which all processes have terminated counts as a deadlock.
     end_is_deadlock: bool,
-    /// `true` if the model has `@crashes`.
-    pub(super) expects_crashes: bool,
+    pub(super) omissions: Omissions,
+}
+
+/// The steps of a model that its generated code lacks.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Omissions {
+    pub(super) crashes: bool,
+    pub(super) environment_steps: bool,
 }
 
 impl Components {
@@ -74,7 +80,7 @@ impl Components {
             found: Vec::new(),
             is_fair: false,
             end_is_deadlock: false,
-            expects_crashes: false,
+            omissions: Omissions::default(),
         };
         model.spawn(&mut processes, constants)?;
         let by_cell = variables
@@ -87,7 +93,7 @@ impl Components {
             found: processes,
             is_fair,
             end_is_deadlock,
-            expects_crashes,
+            omissions,
             ..
         } = processes;
         Ok(Self {
@@ -96,7 +102,7 @@ impl Components {
             by_cell,
             is_fair,
             end_is_deadlock,
-            expects_crashes,
+            omissions,
         })
     }
 
@@ -119,7 +125,7 @@ impl Components {
             found: std::mem::take(&mut self.processes),
             is_fair: self.is_fair,
             end_is_deadlock: self.end_is_deadlock,
-            expects_crashes: self.expects_crashes,
+            omissions: self.omissions,
         };
         processes.spawn(process);
         self.processes = processes.found;
@@ -336,8 +342,7 @@ struct ProcessCollector<'t> {
     found: Vec<Box<dyn ErasedProcess>>,
     is_fair: bool,
     end_is_deadlock: bool,
-    /// `true` if the model has `@crashes`.
-    expects_crashes: bool,
+    omissions: Omissions,
 }
 
 impl Spawn for ProcessCollector<'_> {
@@ -363,7 +368,11 @@ impl Spawn for ProcessCollector<'_> {
     }
 
     fn expect_crashes(&mut self) {
-        self.expects_crashes = true;
+        self.omissions.crashes = true;
+    }
+
+    fn expect_environment_steps(&mut self) {
+        self.omissions.environment_steps = true;
     }
 }
 

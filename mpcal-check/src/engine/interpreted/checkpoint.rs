@@ -1,6 +1,7 @@
 //! The data that archetypes add to the checkpoint of their specification: branches, warnings, and the values of
 //! generated code.
 
+use std::path::Path;
 use std::sync::atomic::Ordering;
 
 use serde::{Deserialize, Serialize};
@@ -19,6 +20,11 @@ pub(crate) struct ArchetypeCheckpoint {
 }
 
 impl Archetypes {
+    /// Makes the next search keep its warnings beside the `checkpoint` file.
+    pub(crate) fn save_warnings_beside(&self, checkpoint: Option<&Path>) {
+        *self.warnings_file.lock() = checkpoint.map(warnings::path);
+    }
+
     /// Returns the data for a checkpoint of a search of `program`, or `None` if serialization fails.
     pub(crate) fn save(&self, program: &mpcal_eval::Program) -> Option<ArchetypeCheckpoint> {
         if let Some(path) = &*self.warnings_file.lock() {
@@ -89,8 +95,8 @@ impl Archetypes {
 
     /// Returns the settings on which the processes of a distributed search must agree.
     #[cfg(feature = "distributed")]
-    pub(crate) fn settings(&self) -> [bool; 2] {
-        [&self.counts_branches, &self.finds_vacuity].map(|flag| flag.load(Ordering::Relaxed))
+    pub(crate) fn settings(&self, counts_branches: bool) -> [bool; 2] {
+        [counts_branches, self.finds_vacuity.load(Ordering::Relaxed)]
     }
 }
 

@@ -3,12 +3,14 @@
 use std::sync::atomic::Ordering;
 
 use foldhash::HashSet;
-use mpcal_compiler::diagnostic::count_of;
+use mpcal_compiler::diagnostic::{count_of, Diagnostic};
 use mpcal_compiler::eval::{Arm, Process, Program, UntakenBranch};
 use mpcal_compiler::Span;
+use mpcal_eval::Probes;
 use mpcal_values::Value;
 
-use super::{Interpreted, ModelContext};
+use super::engine::Archetypes;
+use super::{warnings, Interpreted, ModelContext};
 use crate::engine::excerpt::Excerpt;
 use crate::engine::explanation::Explanation;
 use crate::engine::vacuity::{Vacuity, VacuityKind};
@@ -96,21 +98,38 @@ impl Interpreted {
     #[doc(hidden)]
     #[must_use]
     pub fn unreached(&self, report: &Report) -> Option<Vacuity> {
+        let is_requested = self.archetypes().finds_vacuity.load(Ordering::Relaxed);
+        is_requested.then(|| self.specification().unreached(report))?
+    }
+
+    /// Returns the source locations of the mapping macros that have blocked a write in this system's own searches, or
+    /// `None` if generated code or the translation computes the steps.
+    #[must_use]
+    pub fn blocked_writes(&self) -> Option<Vec<Span>> {
+        self.specification().blocked_writes()
+    }
+}
+
+impl Archetypes {
+    /// Returns the warnings of the searches of `searched` so far.
+    pub(crate) fn warnings(&self, searched: &mpcal_eval::Program) -> Vec<Diagnostic> {
+        warnings::collect(&self.model, searched);
+        self.model.program.warnings()
+    }
+
+    /// Returns the labels, branches and `probes` that the search of `report` has not reached, if it has recorded them.
+    pub(crate) fn unreached(&self, report: &Report, probes: &Probes) -> Option<Vacuity> {
         let absence = Vacuity::absence(report);
         let ModelContext {
             program,
             sources,
             first,
             ..
-        } = &*self.shared;
+        } = &*self.model;
         let mut vacuity = self
-            .archetypes()
             .finds_vacuity
             .load(Ordering::Relaxed)
             .then(Vacuity::default)?;
-        if let Some(translation) = self.translation() {
-            return translation.specification.unreached(report);
-        }
 
         for (archetype, label) in report.never_taken() {
             let mut processes = first
@@ -129,11 +148,11 @@ impl Interpreted {
                 message,
             );
         }
-        if self.archetypes().has_lost_flags.load(Ordering::Relaxed) {
+        if self.has_lost_flags.load(Ordering::Relaxed) {
             vacuity.add_missing_flags();
             return Some(vacuity);
         }
-        vacuity.add_probes(self.specification().program().probes(), sources);
+        vacuity.add_probes(probes, sources);
 
         let (certain, open): (Vec<_>, Vec<_>) = program
             .untaken_branches()
@@ -179,13 +198,5 @@ impl Interpreted {
             ));
         }
         Some(vacuity)
-    }
-
-    /// Returns the source locations of the mapping macros that have blocked a write in this system's own searches, or
-    /// `None` if generated code or the translation computes the steps.
-    #[must_use]
-    pub fn blocked_writes(&self) -> Option<Vec<Span>> {
-        let is_interpreted = self.archetypes().generated.is_none() && self.crashes.is_none();
-        is_interpreted.then(|| self.shared.program.blocked_writes())
     }
 }

@@ -46,48 +46,6 @@ impl Engine {
         model.program.explain(name, &view)
     }
 
-    /// Returns the reason why each process may stay where it is in `state`.
-    pub(crate) fn standstill(&self, state: &State) -> Vec<String> {
-        let model @ ModelContext {
-            program, sources, ..
-        } = &*self.shared.model;
-        let mut reasons = Vec::new();
-        for process in &state.processes {
-            let name = model.name(process);
-            if program.run(&state.globals, process).ways.is_empty() {
-                let spans = program.blocking_spans(&state.globals, process);
-                reasons.extend(
-                    spans
-                        .into_iter()
-                        .map(|at| format!("{name} waits at {}", line(sources, at))),
-                );
-            } else if !program.is_fair() && program.fairness(process) == Fairness::Unfair {
-                reasons.push(format!(
-                    "{name} could take {}, but does not have to: it is not `fair`",
-                    process.label()
-                ));
-            }
-        }
-        reasons.dedup();
-        reasons
-    }
-
-    pub(super) fn count_branches(&mut self, state: &State) {
-        for (index, process) in state.processes.iter().enumerate() {
-            for branch in self
-                .shared
-                .model
-                .program
-                .branches_taken(&state.globals, process)
-            {
-                *self
-                    .branches
-                    .entry((index, process.label().to_owned(), branch))
-                    .or_default() += 1;
-            }
-        }
-    }
-
     /// Returns the number of steps that a process has taken at each label.
     fn label_counts(&self, process: usize) -> HashMap<&str, u64> {
         let mut counts = HashMap::default();
@@ -112,38 +70,96 @@ impl Engine {
         counts
     }
 
-    /// Returns the archetype, the name and the count of each label, and of each branch if branches are counted.
-    pub(crate) fn coverage(&self) -> Vec<(String, String, u64)> {
-        let ModelContext {
-            program,
-            sources,
-            first,
-            ..
-        } = &*self.shared.model;
+    /// Returns the archetype, the name and the count of each label, and of each branch if `branches` are given.
+    pub(crate) fn coverage(&self, branches: Option<&BranchCounts>) -> Vec<(String, String, u64)> {
+        let model = &*self.shared.model;
         let mut coverage = Vec::new();
-        for (index, process) in first.iter().enumerate() {
-            let mut add = |name: String, count| {
-                coverage.push((program.archetype(process).to_owned(), name, count))
-            };
+        for (index, process) in model.first.iter().enumerate() {
+            let archetype = model.program.archetype(process);
             let mut counts = self.label_counts(index);
-            for label in program.labels(process) {
-                add(label.to_owned(), counts.remove(label).unwrap_or(0));
+            for label in model.program.labels(process) {
+                let count = counts.remove(label).unwrap_or(0);
+                coverage.push((archetype.to_owned(), label.to_owned(), count));
             }
 
-            if self.counts_branches() {
-                for (label, at) in &program.branches(process) {
-                    add(branch(sources, label, *at), 0);
-                }
-                for ((_, label, at), count) in self
-                    .branches
-                    .iter()
-                    .filter(|((owner, ..), _)| *owner == index)
-                {
-                    add(branch(sources, label, *at), *count);
-                }
+            if let Some(branches) = branches {
+                coverage.extend(branches.of_process(model, index));
             }
         }
         coverage
+    }
+}
+
+impl ModelContext {
+    /// Returns the reason why each process may stay where it is in `state`.
+    pub(crate) fn standstill(&self, state: &State, knows_fairness: bool) -> Vec<String> {
+        let Self {
+            program, sources, ..
+        } = self;
+        let mut reasons = Vec::new();
+        for process in &state.processes {
+            let name = self.name(process);
+            if program.run(&state.globals, process).ways.is_empty() {
+                let spans = program.blocking_spans(&state.globals, process);
+                reasons.extend(
+                    spans
+                        .into_iter()
+                        .map(|at| format!("{name} waits at {}", line(sources, at))),
+                );
+            } else if knows_fairness
+                && !program.is_fair()
+                && program.fairness(process) == Fairness::Unfair
+            {
+                reasons.push(format!(
+                    "{name} could take {}, but does not have to: it is not `fair`",
+                    process.label()
+                ));
+            }
+        }
+        reasons.dedup();
+        reasons
+    }
+}
+
+/// The number of times that one thread has seen each branch taken, by process, label and branch.
+#[derive(Default)]
+pub(crate) struct BranchCounts(HashMap<(usize, String, Branch), u64>);
+
+impl BranchCounts {
+    /// Counts the branches of all steps from `state`.
+    pub(crate) fn add(&mut self, model: &ModelContext, state: &State) {
+        for (index, process) in state.processes.iter().enumerate() {
+            for branch in model.program.branches_taken(&state.globals, process) {
+                let key = (index, process.label().to_owned(), branch);
+                *self.0.entry(key).or_default() += 1;
+            }
+        }
+    }
+
+    /// Returns the archetype, the name and a count of each branch. A branch can have several counts, which add up.
+    pub(crate) fn coverage(&self, model: &ModelContext) -> Vec<(String, String, u64)> {
+        (0..model.first.len())
+            .flat_map(|index| self.of_process(model, index))
+            .collect()
+    }
+
+    fn of_process(&self, model: &ModelContext, index: usize) -> Vec<(String, String, u64)> {
+        let process = &model.first[index];
+        let archetype = model.program.archetype(process);
+        let entry = |label: &str, at, count| {
+            (
+                archetype.to_owned(),
+                branch(&model.sources, label, at),
+                count,
+            )
+        };
+
+        let declared = model.program.branches(process).into_iter();
+        let taken = self.0.iter().filter(|((owner, ..), _)| *owner == index);
+        declared
+            .map(|(label, at)| entry(label, at, 0))
+            .chain(taken.map(|((_, label, at), count)| entry(label, *at, *count)))
+            .collect()
     }
 }
 

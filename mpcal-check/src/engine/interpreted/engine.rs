@@ -6,8 +6,7 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
 
-use foldhash::HashMap;
-use mpcal_compiler::eval::{Branch, Fairness, State, StateLayout};
+use mpcal_compiler::eval::{Fairness, State, StateLayout};
 use mpcal_eval::{ErrorKind, Evaluator};
 use mpcal_values::{EvalError, Value};
 use parking_lot::Mutex;
@@ -23,15 +22,13 @@ use crate::model::system::{self, fairness_of, Action, Failure, StateStatus, Stat
 
 /// The part of the engine that all threads share.
 pub(crate) struct Archetypes {
-    pub(super) model: Arc<ModelContext>,
+    pub(crate) model: Arc<ModelContext>,
     pub(super) layout: Arc<StateLayout>,
     /// The code that computes the successors, unless the evaluator does. State vectors then hold that code's ids.
     pub(super) generated: Option<Arc<GeneratedCode>>,
     /// The concatenated vectors of the initial states.
     pub(crate) initial: Vec<u32>,
     pub(super) memo: Arc<MemoTable>,
-    /// `true` to count how often each branch is taken.
-    pub(super) counts_branches: AtomicBool,
     /// `true` to find the branches that are never taken.
     pub(super) finds_vacuity: AtomicBool,
     /// `true` if the search has resumed from a checkpoint that does not record branches.
@@ -50,18 +47,11 @@ pub(crate) struct Engine {
     pub(crate) actions: Vec<Action>,
     /// The number of steps that the evaluator has computed, by process and section.
     pub(super) taken: Vec<Vec<u64>>,
-    /// The number of times that each branch was taken, by process, label and branch.
-    pub(super) branches: HashMap<(usize, String, Branch), u64>,
 }
 
 impl Archetypes {
     pub(crate) fn runs_generated_code(&self) -> bool {
         self.generated.is_some()
-    }
-
-    /// Returns `true` if a random walk can compute a single step, without the others.
-    pub(crate) fn can_sample(&self) -> bool {
-        !self.runs_generated_code() && !self.counts_branches.load(Ordering::Relaxed)
     }
 
     pub(crate) fn fairness(&self) -> Vec<system::Fairness> {
@@ -105,7 +95,31 @@ impl Archetypes {
             || context.message(error),
             |fault| describe_fault(&model.sources, &fault),
         );
-        Failure::Step(format!("{} at {}: {message}", model.name(process), process.label()).into())
+        model.step_failure(process, &message)
+    }
+
+    /// Returns the status of the current state, in which some process has not ended and none has a step.
+    fn blocked_status(
+        &self,
+        context: &SpecificationContext,
+        evaluator: &mut Evaluator,
+        generated: Option<&GeneratedRunner>,
+        state: &StateVector,
+    ) -> Result<StateStatus, Failure> {
+        if self.status(context, evaluator, StateStatus::Goes)? == StateStatus::Idles {
+            return Ok(StateStatus::Idles);
+        }
+
+        Ok(context.idle_status(&self.model, || {
+            let state = match generated {
+                Some(runner) => runner.states.decode(state).clone(),
+                None => self.decode(evaluator),
+            };
+            self.model
+                .shortened_components(&state)
+                .is_empty()
+                .then_some(state)
+        }))
     }
 
     /// Adjusts the status that the processes give the current state to the rest of the specification.
@@ -153,7 +167,6 @@ impl Engine {
             generated,
             actions: Vec::new(),
             taken: shared.model.first.iter().map(counters).collect(),
-            branches: HashMap::default(),
         })
     }
 
@@ -166,9 +179,6 @@ impl Engine {
     ) -> Result<StateStatus, Failure> {
         evaluator.clear_successors();
         self.actions.clear();
-        if self.counts_branches() {
-            self.count_branches(&self.decode(evaluator, state));
-        }
 
         let status = match &mut self.generated {
             Some((memo, runner)) => memo.steps(state, None, runner, |_, action, next| {
@@ -178,6 +188,12 @@ impl Engine {
             })?,
             None => self.run_processes(context, evaluator)?,
         };
+        if status == StateStatus::Goes && self.actions.is_empty() {
+            let runner = self.generated.as_ref().map(|(_, runner)| runner);
+            return self
+                .shared
+                .blocked_status(context, evaluator, runner, state);
+        }
         self.shared.status(context, evaluator, status)
     }
 
@@ -186,10 +202,6 @@ impl Engine {
         if let Some(section) = evaluator.section(process) {
             self.taken[process][section] += 1;
         }
-    }
-
-    pub(super) fn counts_branches(&self) -> bool {
-        self.shared.counts_branches.load(Ordering::Relaxed)
     }
 
     fn run_processes(
@@ -222,12 +234,11 @@ impl Engine {
 
     /// Returns `true` if the next `state_count` states should go to [`expand_batch`](Self::expand_batch).
     pub(crate) fn accepts_batch(&mut self, state_count: usize) -> bool {
-        let is_worthwhile = self.generated.is_some()
+        self.generated.is_some()
             || self
                 .cache
                 .as_mut()
-                .is_some_and(|cache| cache.accepts(state_count));
-        is_worthwhile && !self.counts_branches()
+                .is_some_and(|cache| cache.accepts(state_count))
     }
 
     /// Expands a batch of states with the memo table of whole steps. No check may need a successor.
@@ -250,6 +261,7 @@ impl Engine {
                 if !context.enter(evaluator, state)? {
                     return Ok(StateStatus::Excluded);
                 }
+                let earlier_count = steps.as_slice().len();
                 let status = match generated.as_deref_mut() {
                     Some(runner) => memo.list(from, state, runner, steps)?,
                     None => {
@@ -262,6 +274,14 @@ impl Engine {
                         memo.list(from, state, &mut runner, steps)?
                     }
                 };
+                if status == StateStatus::Goes && steps.as_slice().len() == earlier_count {
+                    return self.shared.blocked_status(
+                        context,
+                        evaluator,
+                        generated.as_deref(),
+                        state,
+                    );
+                }
                 self.shared.status(context, evaluator, status)
             });
             memo.list_actions(state, scratch);

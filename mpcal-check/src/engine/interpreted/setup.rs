@@ -141,21 +141,14 @@ impl Interpreted {
             .collect();
         property_names.dedup();
 
-        let mut shared = ModelContext {
-            program,
-            sources,
-            first,
-            predicates: Vec::new(),
-            invariants: Vec::new(),
-            steps: Vec::new(),
-        };
+        let mut shared = ModelContext::new(program, sources, first);
         properties
             .into_iter()
             .for_each(|property| shared.register(property));
         let system = Self {
             shared: Arc::new(shared),
             specification: None,
-            crashes: None,
+            translation: None,
             warns: false,
             property_names,
             skipped,
@@ -188,7 +181,7 @@ impl Interpreted {
 
     /// Completes a public constructor.
     pub(super) fn finish(self, compilation: &Compilation) -> Result<Self, String> {
-        Ok(self.without_unsound_liveness()?.with_crashes(compilation))
+        Ok(self.without_unsound_liveness()?.with_scenario(compilation))
     }
 
     /// Fails if the system has a liveness property, and a constraint, a view or a symmetry.
@@ -272,7 +265,6 @@ impl ModelContext {
             generated,
             initial,
             memo: Arc::default(),
-            counts_branches: false.into(),
             finds_vacuity: false.into(),
             has_lost_flags: false.into(),
             warnings_file: Mutex::default(),

@@ -174,7 +174,7 @@ impl SpecificationContext {
             .checks()
             .liveness
             .iter()
-            .filter(|_| self.archetypes.is_some());
+            .filter(|_| self.shown_model().is_some());
         let owner = properties.find(|(_, formula)| mentions(formula, predicate));
         self.failure(owner.map_or(TEMPORAL, |(name, _)| name), error)
     }
@@ -216,7 +216,10 @@ impl SpecificationContext {
             None => evaluator.compute_successors(),
             Some(history) => history.compute_successors(evaluator),
         };
-        computed.map_err(|error| Failure::Step(self.message(&error).into()))?;
+        computed.map_err(|error| self.step_failure(evaluator, &error))?;
+        if evaluator.successors().is_empty() {
+            return Ok(self.blocked_status(evaluator));
+        }
         Ok(StateStatus::Goes)
     }
 

@@ -9,7 +9,8 @@ use mpcal_values::Value;
 
 use super::Specification;
 use crate::engine::excerpt::Excerpt;
-use crate::engine::explanation::Explanation;
+use crate::engine::explanation::{Explanation, ExplanationStep};
+use crate::engine::interpreted::view::written_span;
 use crate::engine::vacuity::{Vacuity, VacuityFinding, VacuityKind};
 use crate::model::report::{is_shortened, Report, State};
 use crate::model::system::{StateVector, System};
@@ -98,7 +99,15 @@ impl Specification {
                 &values,
             )
         });
-        found.map(|found| Explanation::new(found, &self.context.sources))
+        let mut explanation = Explanation::new(found?, &self.context.sources);
+
+        // A page that shows processes lists the written files.
+        if let Some(view) = self.context.shown_view() {
+            for ExplanationStep { excerpt, .. } in &mut explanation.steps {
+                excerpt.span = written_span(excerpt.span, self.sources(), &view.model.sources);
+            }
+        }
+        Some(explanation)
     }
 
     /// Returns what the latest [`check`](Self::check), whose result is `report`, has not put to the test.
@@ -114,24 +123,31 @@ impl Specification {
     #[doc(hidden)]
     #[must_use]
     pub fn unreached(&self, report: &Report) -> Option<Vacuity> {
+        if let Some(archetypes) = self.archetypes() {
+            return archetypes.unreached(report, self.program().probes());
+        }
+
         let absence = Vacuity::absence(report);
         let program = &self.context.program;
         let sources = &self.context.sources;
         let mut vacuity = self.finds_vacuity.then(Vacuity::default)?;
-        for (_, name) in report.never_taken() {
-            let Some(span) = self
-                .context
-                .program
-                .labels()
-                .find(|(known, _)| *known == name)
-            else {
+        for (owner, name) in report.never_taken() {
+            let is_origin = |action: &str| match self.context.shown_view() {
+                Some(view) if !owner.is_empty() => view.map.origin(action) == Some((owner, name)),
+                Some(_) | None => action == name,
+            };
+            let Some((_, location)) = program.labels().find(|(action, _)| is_origin(action)) else {
                 continue;
             };
-            let message = format!("the action {name} is {absence}");
+
+            let message = match owner {
+                "" => format!("the action {name} is {absence}"),
+                _ => format!("the label {name} of {owner} is {absence}"),
+            };
             vacuity.add(
                 VacuityKind::Action,
                 name,
-                Excerpt::at(sources, span.1),
+                Excerpt::at(sources, location),
                 message,
             );
         }

@@ -44,6 +44,9 @@ impl Specification {
     ) -> Result<Option<(Report, Usage)>, Error> {
         self.context.is_continuing.store(false, Ordering::Relaxed);
         self.context.is_breadth_first.store(true, Ordering::Relaxed);
+        self.context
+            .checks_deadlock
+            .store(search.limits.deadlock, Ordering::Relaxed);
         self.has_started.fetch_or(
             search.keep.as_ref().is_some_and(|keep| keep.resume),
             Ordering::Relaxed,
@@ -51,7 +54,7 @@ impl Specification {
         let found = distributed::check(self, &self.properties, cluster, search, on_progress)?;
         Ok(found.map(|(report, details, usage)| {
             *self.details.lock() = details;
-            (report, usage)
+            (self.with_written_labels(report), usage)
         }))
     }
 }
@@ -77,7 +80,8 @@ impl Distributable for Specification {
             self.identity(),
             program.effective_seed(),
             self.finds_vacuity,
-            self.archetypes().map(Archetypes::settings),
+            self.archetypes()
+                .map(|archetypes| archetypes.settings(self.context.counts_branches())),
         ))
         .bits())
     }

@@ -72,8 +72,10 @@ impl Specification {
     }
 
     pub(super) fn samples_steps(&self) -> bool {
-        self.archetypes()
-            .is_none_or(|archetypes| archetypes.can_sample())
+        let is_evaluated = self
+            .archetypes()
+            .is_none_or(|archetypes| !archetypes.runs_generated_code());
+        is_evaluated && !self.context.counts_branches()
     }
 
     /// Takes `walks` with the distribution of TLC's `-simulate`, or of its `-generate` if `is_generating` is `true`.

@@ -13,7 +13,9 @@ use super::coverage::BatchRecord;
 use super::exclusion::excluded_key;
 use super::growth::SAMPLING_RATE;
 use super::SpecificationContext;
+use crate::engine::interpreted::display::BranchCounts;
 use crate::engine::interpreted::engine::Engine;
+use crate::engine::interpreted::view::ProcessView;
 use crate::model::expansion::{Expansion, ExpansionView};
 use crate::model::fingerprint::Fingerprint;
 use crate::model::system::{
@@ -33,6 +35,7 @@ pub struct SpecificationWorker {
     fingerprint: Fingerprint,
     /// The number of steps of each action.
     pub(super) taken: Vec<u64>,
+    branches: BranchCounts,
     /// The number of generated states that have not been reported as steps.
     uncounted: u64,
     /// The transitions of the latest batch, if coverage or the search needs them.
@@ -62,6 +65,7 @@ impl SpecificationWorker {
             fingerprint: Fingerprint::of(&vec![0; parts.len()]),
             parts,
             taken,
+            branches: BranchCounts::default(),
             uncounted: 0,
             expanded_count: 0,
             next_measured: 0,
@@ -137,6 +141,7 @@ impl SpecificationWorker {
             engine,
             parts,
             taken,
+            branches,
             uncounted,
             batch,
             ..
@@ -158,6 +163,16 @@ impl SpecificationWorker {
                     .is_none_or(|is_total| evaluator.holds(is_total) != Ok(true))
                     .then_some(*action),
             );
+        }
+
+        if context.counts_branches() {
+            let decoded = match engine {
+                Some(engine) => Some(engine.decode(evaluator, state)),
+                None => context.shown_view().and_then(|view| view.decode(evaluator)),
+            };
+            if let Some((model, decoded)) = context.shown_model().zip(decoded) {
+                branches.add(model, &decoded);
+            }
         }
 
         let status = match engine {
@@ -292,8 +307,27 @@ impl SpecificationWorker {
     pub(super) fn without_alias(&self, state: &StateVector) -> Vec<Component> {
         match self.decoded(state) {
             Some((engine, state)) => engine.components(&state),
-            None => self.variables(state),
+            None => self
+                .viewing(state, ProcessView::components)
+                .unwrap_or_else(|| self.variables(state)),
         }
+    }
+
+    /// Returns the process and the label of a step of the next-state relation, such as `serve(1)`, from `state`. A step
+    /// that belongs to no process keeps the name of its action.
+    pub(super) fn describe_action(&self, state: &StateVector, action: String) -> (String, String) {
+        self.viewing(state, |view, evaluator| view.describe(evaluator, &action))
+            .unwrap_or((String::new(), action))
+    }
+
+    /// Runs `work` like [`displaying`](Self::displaying), if reports show the processes behind a translation.
+    fn viewing<T>(
+        &self,
+        state: &StateVector,
+        work: impl FnOnce(&ProcessView, &mut Evaluator) -> Option<T>,
+    ) -> Option<T> {
+        let view = self.context.shown_view()?;
+        self.displaying(state, |evaluator| work(view, evaluator))
     }
 
     /// Runs `work` on the display evaluator, with `state` as its current state.
@@ -414,6 +448,7 @@ impl Worker for SpecificationWorker {
         let accepts_batch = |engine: &mut Engine| engine.accepts_batch(states.len());
         if self.context.is_batched
             && !needs_digests
+            && !self.context.counts_branches()
             && self.engine.as_mut().is_some_and(accepts_batch)
         {
             let engine = self
@@ -583,18 +618,23 @@ impl Worker for SpecificationWorker {
     }
 
     fn standstill(&self, state: &StateVector) -> Vec<String> {
-        self.decoded(state)
-            .map_or_else(Vec::new, |(engine, state)| engine.standstill(&state))
+        if let Some(((_, state), model)) = self.decoded(state).zip(self.context.shown_model()) {
+            return model.standstill(&state, true);
+        }
+
+        let reasons = self.viewing(state, |view, evaluator| {
+            let state = view.repeatable_state(evaluator)?;
+            Some(view.model.standstill(&state, view.map.has_specification))
+        });
+        reasons.unwrap_or_default()
     }
 
     fn describe(&self, state: &StateVector, action: Action) -> (String, String) {
         if let Some((engine, state)) = self.decoded(state) {
             return engine.describe(&state, action);
         }
-        (
-            String::new(),
-            self.displaying(state, |evaluator| evaluator.describe(action.way as usize)),
-        )
+        let action = self.displaying(state, |evaluator| evaluator.describe(action.way as usize));
+        self.describe_action(state, action)
     }
 
     fn components(&self, state: &StateVector) -> Vec<Component> {
@@ -615,15 +655,18 @@ impl Worker for SpecificationWorker {
     }
 
     fn taken(&self) -> Vec<(String, String, u64)> {
+        let branches = self.context.counts_branches().then_some(&self.branches);
         if let Some(engine) = &self.engine {
-            return engine.coverage();
+            return engine.coverage(branches);
         }
+        let branches = branches.zip(self.context.shown_model()).into_iter();
 
         let all = self.context.program.labels().zip(&self.taken).enumerate();
         let shown = all
             .filter(|(at, (_, count))| **count > 0 || self.context.program.is_innermost_label(*at));
         shown
             .map(|(_, ((name, _), count))| (String::new(), name.to_owned(), *count))
+            .chain(branches.flat_map(|(branches, model)| branches.coverage(model)))
             .collect()
     }
 }

@@ -311,7 +311,7 @@ impl<'s> Walker<'s> {
         } = &mut self.worker;
         let status = match engine {
             Some(engine) => engine.compute_successors(&self.system.context, evaluator, walk.last()),
-            None => Ok(StateStatus::Goes),
+            None => Ok(self.system.context.blocked_status(evaluator)),
         };
 
         match status.map_err(Fault::Check)? {
@@ -378,7 +378,7 @@ impl<'s> Walker<'s> {
         let path = evaluator.sampled().paths[evaluator.successors().len()].clone();
         let failure = match self.system.archetypes() {
             Some(archetypes) => archetypes.step_failure(context, evaluator, path.process(), error),
-            None => Failure::Step(context.message(error).into()),
+            None => context.step_failure(evaluator, error),
         };
         Fault::Step(failure, path)
     }
@@ -544,7 +544,10 @@ impl<'s> Walker<'s> {
             };
             let name = match self.worker.engine {
                 Some(_) => self.worker.describe(from, action),
-                None => (String::new(), self.action_name(from, step)),
+                None => {
+                    let action = self.action_name(from, step);
+                    self.worker.describe_action(from, action)
+                }
             };
             states.push(State {
                 step: Some(name),
