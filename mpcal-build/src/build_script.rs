@@ -183,6 +183,13 @@ impl Config {
         self
     }
 
+    /// Accepts a module that extends or instantiates the model, as `verify` does. Tests from `verify --test` call this.
+    #[doc(hidden)]
+    pub fn may_extend(&mut self, on: bool) -> &mut Self {
+        self.may_extend = on;
+        self
+    }
+
     /// Types each use of an operator separately, so that the operator does not merge the record types of its callers.
     /// The comment `\* @specialize` in a model has the same effect, also for commands such as `mpcal-build diff`.
     pub fn specialize_operators(&mut self, on: bool) -> &mut Self {

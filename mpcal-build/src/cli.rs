@@ -31,6 +31,8 @@ mod lsp;
 mod manual;
 mod origin;
 mod page;
+#[cfg(feature = "cluster")]
+mod placement;
 mod pluscal;
 #[cfg(feature = "prove")]
 mod prove;
@@ -39,6 +41,7 @@ mod report;
 mod route;
 mod run;
 mod rust;
+mod scenario;
 mod tla;
 mod tlc;
 mod trace;

@@ -31,6 +31,7 @@ pub use build_script::{build, compile, format, parse, Compiled, Config, Error};
 #[cfg(feature = "interpret")]
 pub use mpcal_compiler::eval::{Coverage, ExplorationSummary};
 pub use mpcal_compiler::explain::explain;
+pub use mpcal_compiler::Scenario;
 
 #[cfg(feature = "interpret")]
 #[allow(deprecated, reason = "earlier releases had this name here")]

@@ -15,7 +15,8 @@ use self::model::Loader;
 use self::server::Server;
 use self::session::Session;
 use super::files::print;
-use super::route::Engine;
+use super::route::Presentation;
+use super::scenario::ScenarioFlags;
 use super::{report, Exit, MessageFormat};
 use crate::Config;
 
@@ -43,6 +44,8 @@ pub(super) struct Explore {
     /// Step through the TLA+ translation of an MPCal model, as a plain specification.
     #[arg(long)]
     as_tla: bool,
+    #[command(flatten)]
+    scenario: ScenarioFlags,
     /// The random seed for operators such as `RandomElement`.
     #[arg(long, value_name = "N", default_value_t = 0)]
     seed: u64,
@@ -54,15 +57,11 @@ impl Explore {
     }
 
     fn serve(&self, config: &Config, format: MessageFormat) -> Result<Exit, Exit> {
-        let engine = if self.as_tla {
-            Engine::Plain
-        } else {
-            Engine::Automatic
-        };
         let mut session = Session::new(Loader {
             file: &self.file,
             config,
-            engine,
+            scenario: &self.scenario,
+            presentation: Presentation::new(self.as_tla),
             seed: self.seed,
             format,
         })?;

@@ -35,6 +35,16 @@ pub(super) enum Model<'m> {
     Printed(Option<&'m Spec>),
 }
 
+impl<'m> Model<'m> {
+    /// Returns the model that the reports of `system` describe, with its source files.
+    pub(super) fn of(system: &'m Specification) -> (&'m Sources, Self) {
+        match system.processes() {
+            Some((program, sources)) => (sources, Self::Archetypes(program)),
+            None => (system.sources(), Self::Plain(system)),
+        }
+    }
+}
+
 enum Narrator<'m> {
     Processes(Box<Processes<'m>>),
     Actions(Box<Actions<'m>>),
@@ -92,16 +102,23 @@ impl<'m> Page<'m> {
 
     /// Takes `step`, which [`describe`](Self::describe) has just returned for `next`. Returns its index.
     pub(super) fn take(&mut self, step: Step, next: &State) -> usize {
-        let crashed = step.lane.filter(|_| step.is_crash);
+        let is_crash = step.is_crash;
         let index = self.run.push(step);
-        let mut has_ended = false;
         if let Narrator::Processes(processes) = &mut self.narrator {
-            has_ended = processes.advance(&self.state, next);
-        }
-        if let (Some(lane), Some((process, _))) = (crashed, &next.step) {
-            let mut fault = Fault::new(FaultKind::Crash, format!("{process} crashes"), index);
-            (fault.lanes, fault.end) = (vec![lane], Some(index).filter(|_| !has_ended));
-            self.run.fault(fault);
+            let has_ended = processes.advance(&self.state, next);
+            let (names, lanes) = processes.affected(next);
+
+            if is_crash && !lanes.is_empty() {
+                let verb = if lanes.len() == 1 { "crashes" } else { "crash" };
+                let mut fault = Fault::new(
+                    FaultKind::Crash,
+                    format!("{} {verb}", names.join(", ")),
+                    index,
+                );
+                fault.lanes = lanes;
+                fault.end = (!has_ended).then_some(index);
+                self.run.fault(fault);
+            }
         }
         self.state.clone_from(&next.components);
         index
@@ -143,6 +160,7 @@ impl<'m> Page<'m> {
                 translated
                     .into_iter()
                     .map(|(name, value)| (name.to_owned(), value))
+                    .chain(self.state.iter().rev().map_while(value))
                     .collect()
             }
             Narrator::Actions(_) => self.state.iter().filter_map(value).collect(),

@@ -1,61 +1,249 @@
-//! The choice of the source of successors, for `verify` and `walk`.
+//! The one way from a file to a transition system, for `verify`, `walk` and `explore`.
 //!
-//! The *archetype engine* runs the critical sections of an MPCal model, and reports steps by process and label. The
-//! *plain engine* evaluates a next-state relation. It gets every module without an MPCal block, and the translation of
-//! a model that does not compile as archetypes or that needs more than their steps. The same code checks both.
+//! A model means its TLA+ translation, whose states a view shows as processes. If a model needs nothing but the steps
+//! of its archetypes, a *fast path* runs them directly. Both give a [`Specification`] with the same states.
 
 use std::path::Path;
 
-use mpcal_check::{Code, Interpreted, SetupError, Specification};
+use mpcal_check::{Code, Interpreted, SetupError, Specification, SpecificationOptions};
 use mpcal_compiler::diagnostic::{Diagnostic, Severity};
 use mpcal_compiler::{
-    has_plain_algorithm, mentions_mpcal_block, with_stack, Compilation, Source, SpecCompilation,
+    has_plain_algorithm, mentions_mpcal_block, Compilation, Source, SpecCompilation,
 };
 
 use super::{report, Exit, MessageFormat};
 use crate::Config;
 
-/// The engine that the flags of a command ask for.
+/// The terms in which reports describe a behaviour.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Engine {
-    /// The archetype engine if it accepts the model, and otherwise the plain engine.
-    Automatic,
-    /// The archetype engine, which the named flag needs.
-    Archetypes(&'static str),
-    Plain,
+pub(super) enum Presentation {
+    /// Processes for an MPCal model, and actions for any other module.
+    Default,
+    /// Processes, even for a PlusCal algorithm, because the named flag needs them.
+    Processes(&'static str),
+    /// The actions and variables of the translation.
+    Translation,
 }
 
-/// The reason why the archetype engine cannot check a model. Unlike an error, it says nothing about the model.
-pub(super) struct Refusal(String);
+impl Presentation {
+    pub(super) fn new(as_tla: bool) -> Self {
+        if as_tla {
+            Self::Translation
+        } else {
+            Self::Default
+        }
+    }
+}
 
-impl Refusal {
-    /// Returns the refusal for an error that the model has only as archetypes.
-    fn of(limit: &Diagnostic, compilation: &Compilation) -> Self {
-        let span = limit.primary.span;
-        let file = compilation.sources().file(span);
-        let reason = match limit.code {
-            "unknown-name" => format!("it uses `{}`", compilation.sources().slice(span)),
-            _ => limit.message.clone(),
+/// The arguments that determine a system.
+#[derive(Clone, Copy)]
+pub(super) struct Route<'r> {
+    pub(super) file: &'r Path,
+    pub(super) config: &'r Config,
+    pub(super) presentation: Presentation,
+    pub(super) format: MessageFormat,
+}
+
+/// The compilations behind a system.
+#[derive(Default)]
+pub(super) struct Subject {
+    /// The model, unless the module is a plain specification.
+    pub(super) model: Option<Compilation>,
+    /// The specification or translation, unless the fast path takes its place.
+    pub(super) spec: Option<SpecCompilation>,
+    /// The invariants and properties that are checked.
+    pub(super) property_names: Vec<String>,
+    /// The positions of the assumptions that cannot be evaluated.
+    pub(super) skipped_assumptions: Vec<String>,
+}
+
+impl Subject {
+    /// Returns the configuration's `CHECK_DEADLOCK`.
+    pub(super) fn check_deadlock(&self) -> Option<bool> {
+        match &self.spec {
+            Some(spec) => spec.check_deadlock(),
+            None => self.model.as_ref()?.configuration()?.check_deadlock,
+        }
+    }
+
+    pub(super) fn crash_count(&self) -> u8 {
+        self.spec.as_ref().map_or(0, SpecCompilation::crash_count)
+    }
+}
+
+/// A subject with its system, or with the error that its evaluation has met.
+type Loaded = (Subject, Result<Specification, SetupError>);
+
+impl Route<'_> {
+    /// Compiles the file, prints its diagnostics, and creates its system. `options` returns the options for a
+    /// specification or translation. This needs a large stack.
+    pub(super) fn load(
+        &self,
+        options: &dyn Fn(&SpecCompilation) -> SpecificationOptions,
+    ) -> Result<Loaded, Exit> {
+        let Self {
+            file,
+            config,
+            presentation,
+            format,
+        } = *self;
+        let unreadable = |error| report::file_error(format, &error);
+        let source = config.source(file).map_err(unreadable)?;
+        let configuration = config.configuration_of(file).map_err(unreadable)?;
+        let configuration = configuration.or_else(|| bundled_configuration(&source));
+
+        // The fast path needs no translation, which takes a while to compile.
+        let compile = || compile_checkable(&source, configuration.as_ref(), config);
+        let mut spec = None;
+        let is_model = mentions_mpcal_block(&source) || spec.insert(compile()).has_mpcal_block();
+        let needs_model = is_model || matches!(presentation, Presentation::Processes(_));
+        let model = needs_model
+            .then(|| config.compilation(file))
+            .transpose()
+            .map_err(unreadable)?;
+        if let (Some(model), Presentation::Processes(flag)) = (&model, presentation) {
+            require_algorithm(model, flag, format)?;
+        }
+
+        let mut limitation = None;
+        let shown = match &model {
+            Some(compilation) if is_model && presentation != Presentation::Translation => {
+                let is_denied = compilation.verdict_warnings().iter().any(is_error);
+                let is_checkable =
+                    compilation.checkable_model().is_some() && !compilation.has_errors();
+                let mut shown = compilation.diagnostics();
+                if !is_checkable && !is_denied {
+                    let limits = take_limits(
+                        compilation,
+                        spec.get_or_insert_with(compile),
+                        config,
+                        &mut shown,
+                    );
+                    limitation = limits
+                        .first()
+                        .map(|limit| describe_limit(limit, compilation));
+                }
+
+                report::show(compilation.sources(), &shown, format);
+                if shown.iter().any(is_error) {
+                    return Err(Exit::Failure);
+                }
+
+                if is_checkable && !compilation.needs_translation() {
+                    match Interpreted::if_supported(compilation) {
+                        Err(SetupError::Unsupported(reason)) => limitation = Some(reason),
+                        system => return Ok(of_archetypes(model, system)),
+                    }
+                }
+                shown
+            }
+            Some(_) | None => {
+                show_verdict_warnings(file, spec.get_or_insert_with(compile), config, format)?
+            }
         };
-        Self(format!("{}:{}: {reason}", file.path, file.line(span.start)))
+
+        let spec = spec.unwrap_or_else(compile);
+        show_new(&spec, &shown, format)?;
+        if let Some(reason) = limitation {
+            let note = format!(
+                "checking the model's TLA+ translation instead of its archetypes ({reason})"
+            );
+            report::note(format, &note);
+        }
+
+        let options = options(&spec);
+        self.of_translation(model, spec, options)
+    }
+
+    /// Creates the system whose steps come from `code`, the model's generated Rust. The caller prints the diagnostics.
+    pub(super) fn load_compiled(&self, code: Code) -> Result<Loaded, Exit> {
+        let model = self
+            .config
+            .compilation(self.file)
+            .map_err(|error| report::file_error(self.format, &error))?;
+        let system =
+            Interpreted::with_warnings(&model, Some(code)).map_err(SetupError::Configuration);
+        Ok(of_archetypes(Some(model), system))
+    }
+
+    fn of_translation(
+        &self,
+        model: Option<Compilation>,
+        spec: SpecCompilation,
+        options: SpecificationOptions,
+    ) -> Result<Loaded, Exit> {
+        let refuse = |message: &str, flag: &str| {
+            report::error(
+                self.format,
+                Some(self.file),
+                message,
+                Some(&format!("remove `{flag}`")),
+            )
+        };
+        if self
+            .config
+            .scenario
+            .crashes
+            .is_some_and(|count| count != spec.crash_count())
+        {
+            return Err(refuse(
+                "`--crashes` needs an MPCal block with instances of archetypes",
+                "--crashes",
+            ));
+        }
+
+        let system = Specification::new(&spec, options).map(|system| match &model {
+            Some(model) => system.with_model(model, self.presentation != Presentation::Translation),
+            None => system,
+        });
+        let lacks_processes = system
+            .as_ref()
+            .is_ok_and(|system| system.processes().is_none());
+        if let (true, Presentation::Processes(flag)) = (lacks_processes, self.presentation) {
+            let message = format!("`{flag}` needs a specification with the algorithm's variables and no `POSTCONDITION`");
+            return Err(refuse(&message, flag));
+        }
+
+        let names = system.iter().flat_map(Specification::property_names);
+        let subject = Subject {
+            model,
+            spec: Some(spec),
+            property_names: names.map(str::to_owned).collect(),
+            skipped_assumptions: Vec::new(),
+        };
+        Ok((subject, system))
     }
 }
 
-impl Engine {
-    /// Sets up the archetype engine for a model, or returns `Err` if the plain engine must take over.
-    pub(super) fn interpreted(
-        self,
-        compilation: &Compilation,
-        code: Option<Code>,
-    ) -> Result<Result<Interpreted, String>, Refusal> {
-        if self != Self::Automatic || code.is_some() {
-            return Ok(Interpreted::with_warnings(compilation, code));
-        }
-        match Interpreted::if_supported(compilation) {
-            Err(SetupError::Unsupported(reason)) => Err(Refusal(reason)),
-            system => Ok(system.map_err(|error| error.to_string())),
-        }
-    }
+fn of_archetypes(model: Option<Compilation>, system: Result<Interpreted, SetupError>) -> Loaded {
+    let mut subject = Subject {
+        model,
+        ..Subject::default()
+    };
+    let system = system.and_then(|system| {
+        subject.property_names = system
+            .property_names()
+            .into_iter()
+            .map(str::to_owned)
+            .collect();
+        subject.skipped_assumptions = system.skipped_assumptions().to_vec();
+        system
+            .find_vacuity()
+            .into_specification()
+            .map_err(SetupError::Configuration)
+    });
+    (subject, system)
+}
+
+/// Describes an error that the model has only on the fast path.
+fn describe_limit(limit: &Diagnostic, compilation: &Compilation) -> String {
+    let span = limit.primary.span;
+    let file = compilation.sources().file(span);
+    let reason = match limit.code {
+        "unknown-name" => format!("it uses `{}`", compilation.sources().slice(span)),
+        _ => limit.message.clone(),
+    };
+    format!("{}:{}: {reason}", file.path, file.line(span.start))
 }
 
 /// Returns a warning if `system` has a liveness property whose verdict `SYMMETRY` or `VIEW` can falsify.
@@ -74,92 +262,6 @@ pub(super) fn liveness_risk(
         "checking the liveness property {} under {reduction} can give a wrong verdict",
         property.name
     ))
-}
-
-/// Compiles `file`, prints its diagnostics, and calls the engine that can check it, on a large stack.
-///
-/// If `archetypes` returns a refusal, it must not have printed a result. `plain` then receives that refusal.
-pub(super) fn route(
-    file: &Path,
-    config: &Config,
-    engine: Engine,
-    format: MessageFormat,
-    archetypes: impl FnOnce(&Compilation) -> Result<Exit, Refusal> + Send,
-    plain: impl FnOnce(&SpecCompilation, Option<&Refusal>) -> Exit + Send,
-) -> Exit {
-    let run = || {
-        let unreadable = |error| report::file_error(format, &error);
-        let source = config.source(file).map_err(unreadable)?;
-        let configuration = config.configuration_of(file).map_err(unreadable)?;
-        let configuration = configuration.or_else(|| bundled_configuration(&source));
-        let spec =
-            std::cell::LazyCell::new(|| compile_checkable(&source, configuration.as_ref(), config));
-        let mut refusal = None;
-        let mut shown;
-        let is_automatic = engine == Engine::Automatic;
-        if engine != Engine::Plain
-            && (!is_automatic || mentions_mpcal_block(&source) || spec.has_mpcal_block())
-        {
-            let compilation = config.compilation(file).map_err(unreadable)?;
-            if let Engine::Archetypes(flag) = engine {
-                require_archetypes(&compilation, flag, format)?;
-            }
-            let is_denied = compilation.verdict_warnings().iter().any(is_error);
-            let is_checkable = compilation.checkable_model().is_some() && !compilation.has_errors();
-            shown = compilation.diagnostics();
-            if !is_checkable && is_automatic && !is_denied {
-                let limits = take_limits(&compilation, &spec, config, &mut shown);
-                refusal = limits.first().map(|limit| Refusal::of(limit, &compilation));
-            }
-            report::show(compilation.sources(), &shown, format);
-            let has_errors = shown.iter().any(is_error);
-
-            let has_crashes = compilation.crash_count().is_some_and(|count| count > 0);
-            if is_checkable && is_automatic && has_crashes {
-                refusal = Some(Refusal("its nodes crash".to_owned()));
-            } else if is_checkable && !config.scenario.capacities.is_empty() {
-                refusal = Some(Refusal("the cluster file limits its links".to_owned()));
-            } else if is_checkable {
-                match archetypes(&compilation) {
-                    Ok(exit) => return Ok(exit),
-                    Err(limit) => refusal = Some(limit),
-                }
-            }
-
-            // The translation takes over only if it compiles. Otherwise its errors are the model's.
-            let Refusal(reason) = refusal
-                .as_ref()
-                .filter(|_| !has_errors)
-                .ok_or(Exit::Failure)?;
-            if spec.has_errors() {
-                show_new(&spec, &shown, format)?;
-            }
-            report::note(
-                format,
-                &format!(
-                    "checking the model's TLA+ translation instead of its archetypes ({reason})"
-                ),
-            );
-        } else {
-            shown = show_verdict_warnings(file, &spec, config, format)?;
-        }
-        show_new(&spec, &shown, format)?;
-        if config
-            .scenario
-            .crashes
-            .is_some_and(|count| count != spec.crash_count())
-        {
-            let message = "`--crashes` needs an MPCal block with instances of archetypes";
-            return Err(report::error(
-                format,
-                Some(file),
-                message,
-                Some("remove `--crashes`"),
-            ));
-        }
-        Ok(plain(&spec, refusal.as_ref()))
-    };
-    with_stack(run).unwrap_or_else(|exit| exit)
 }
 
 /// Prints and returns the warnings about the model behind `spec` that its translation does not reveal. Fails if one of
@@ -221,27 +323,6 @@ fn is_misleading(error: &Diagnostic, compilation: &Compilation, spec: &SpecCompi
         |other: &Diagnostic| is_error(other) && spec.sources().slice(other.primary.span) == name;
     matches!(error.code, "unknown-name" | "configuration")
         && !spec.diagnostics().iter().any(rejects_name)
-}
-
-/// Fails unless `compilation` has what `flag` needs: an MPCal block or a PlusCal algorithm, without crashes.
-pub(super) fn require_archetypes(
-    compilation: &Compilation,
-    flag: &str,
-    format: MessageFormat,
-) -> Result<(), Exit> {
-    let model = compilation.sources().model();
-    if compilation.crash_count().is_some_and(|count| count > 0) {
-        let message = format!("`{flag}` cannot check the crashes that `@crashes` asks for");
-        let help = format!("remove `{flag}`, or add `--crashes 0` to check without crashes");
-        return Err(report::error(
-            format,
-            Some(Path::new(&model.path)),
-            &message,
-            Some(&help),
-        ));
-    }
-
-    require_algorithm(compilation, flag, format)
 }
 
 /// Fails unless `compilation` has an MPCal block or a PlusCal algorithm, which `flag` needs.

@@ -1,6 +1,6 @@
 //! `mpcal-build verify`: the command-line front end of the explicit-state model checker in `mpcal-check`.
 //!
-//! This file has the flags, and turns them into search options. `search` runs either engine, and `output` prints the
+//! This file has the flags, and turns them into search options. `search` runs the search, and `output` prints the
 //! verdict and writes the requested files.
 
 mod assumptions;
@@ -9,8 +9,6 @@ mod cluster;
 mod diagnosis;
 mod findings;
 mod output;
-#[cfg(feature = "cluster")]
-mod placement;
 mod progress;
 mod search;
 #[cfg(not(feature = "distributed"))]
@@ -32,8 +30,8 @@ pub(super) use self::{
     findings::states_json,
 };
 use super::compiled::{self, Linked};
-use super::crashes::CrashFlag;
-use super::route::{self, Engine};
+use super::route::{self, Presentation};
+use super::scenario::ScenarioFlags;
 use super::{limits, page, report, Exit, MessageFormat};
 use crate::Config;
 
@@ -107,21 +105,12 @@ Examples:
 pub(super) struct Verify {
     /// The TLA+ module to check: a specification, a model, or a module that extends or instantiates one.
     file: PathBuf,
-    /// Check an MPCal model through its TLA+ translation, as a plain specification.
-    ///
-    /// Without this flag, `verify` uses the translation only if the model or its configuration needs it.
+    /// Report the actions and variables of an MPCal model's TLA+ translation instead of its processes.
     #[arg(long, conflicts_with_all = ["compiled", "branches", "test"])]
     #[arg(help_heading = MODEL)]
     as_tla: bool,
     #[command(flatten, next_help_heading = MODEL)]
-    crashes: CrashFlag,
-    /// Check the model as this cluster file deploys it: with its constants, its nodes and its link capacities.
-    ///
-    /// With `--crashes`, the processes of each of its nodes crash together.
-    #[cfg(feature = "cluster")]
-    #[arg(long = "cluster", value_name = "FILE", conflicts_with_all = ["compiled", "branches", "test"])]
-    #[arg(help_heading = MODEL)]
-    cluster_file: Option<PathBuf>,
+    scenario: ScenarioFlags,
     /// Let operators such as `IOExec` run commands. Use this only for specifications that you trust.
     #[arg(long, help_heading = MODEL)]
     allow_commands: bool,
@@ -130,6 +119,7 @@ pub(super) struct Verify {
     /// Cargo builds the code first. The first build takes minutes; after that, cargo rebuilds only when the model has
     /// changed.
     #[arg(long, help_heading = MODEL)]
+    #[cfg_attr(feature = "cluster", arg(conflicts_with = "cluster_file"))]
     compiled: bool,
     /// The source of the mpcal crates that `--compiled` builds with, as for `init`.
     #[arg(long, value_name = "SOURCE", requires = "compiled")]
@@ -140,8 +130,8 @@ pub(super) struct Verify {
     threads: Option<usize>,
     /// Do not report deadlocks.
     ///
-    /// A deadlock is a state in which no process can take a step, although some process has not terminated.
-    /// `CHECK_DEADLOCK FALSE` in the configuration has the same effect as this flag.
+    /// A deadlock is a state in which no process can take a step, although some process has not terminated and none
+    /// waits for a further request. `CHECK_DEADLOCK FALSE` in the configuration has the same effect as this flag.
     #[arg(long, help_heading = MODEL)]
     allow_deadlock: bool,
     /// Stop the search after this many distinct states.
@@ -195,8 +185,8 @@ pub(super) struct Verify {
     html: Option<PathBuf>,
     /// Write the counterexample, if any, to this file as a Rust regression test.
     ///
-    /// The test replays the counterexample, and fails for as long as the generated code can reproduce it. Liveness
-    /// violations are not supported.
+    /// The test replays the counterexample, and fails for as long as it can be reproduced. Liveness violations
+    /// are not supported.
     #[arg(long, value_name = "FILE", help_heading = OUTPUT)]
     test: Option<PathBuf>,
     /// Write the state graph to this file, for a model with at most 2,000 states.
@@ -249,22 +239,12 @@ impl Verify {
             });
         }
 
-        let config = &mut self.crashes.apply(config);
-        config.scenario.has_endless_faults = self.simulate;
-        if let (Some(flag), Some(1..)) = (self.archetype_flag(), config.scenario.crashes) {
-            let message = format!("`{flag}` cannot be combined with `--crashes`, which checks the model's translation");
-            return report::error(format, None, &message, Some("remove one of them"));
-        }
-
-        #[cfg(feature = "cluster")]
-        let _configuration = match self
-            .cluster_file
-            .as_ref()
-            .map(|path| placement::apply(path, &self.file, config, format))
-        {
-            Some(Err(exit)) => return exit,
-            applied => applied,
+        let (mut config, _configuration) = match self.scenario.apply(&self.file, config, format) {
+            Ok(applied) => applied,
+            Err(exit) => return exit,
         };
+        config.scenario.has_endless_faults = self.simulate;
+        let config = &config;
 
         if !self.compiled {
             return self.verify(config, None, format);
@@ -302,10 +282,11 @@ impl Verify {
     fn generate_rust(&self, config: &Config, format: MessageFormat) -> Result<String, Exit> {
         let mut config = config.clone();
         config.closed = true;
+        config.crashes(0);
         let compilation = config
             .compilation(&self.file)
             .map_err(|error| report::file_error(format, &error))?;
-        route::require_archetypes(&compilation, "--compiled", format)?;
+        route::require_algorithm(&compilation, "--compiled", format)?;
         let Some(rust) = compilation
             .checkable_model()
             .and(compilation.rust())
@@ -337,35 +318,20 @@ impl Verify {
         if let Err(error) = limits::handle_interrupts() {
             return report::error(format, None, &error, None);
         }
-        let engine = match self.archetype_flag() {
-            Some(flag) => Engine::Archetypes(flag),
-            None if self.as_tla => Engine::Plain,
-            None => Engine::Automatic,
-        };
+
         let run = search::Run::start(self, config, format);
-        route::route(
-            &self.file,
-            config,
-            engine,
-            format,
-            |compilation| {
-                run.watch
-                    .observe(|| run.archetypes(compilation, engine, linked))
-            },
-            |compilation, refusal| run.watch.observe(|| run.plain(compilation, refusal)),
-        )
+        mpcal_compiler::with_stack(|| run.watch.observe(|| run.check(linked)))
+            .unwrap_or_else(|exit| exit)
     }
 
-    /// Returns a given flag that only the archetype engine supports.
-    fn archetype_flag(&self) -> Option<&'static str> {
-        let flags = [
-            (self.compiled, "--compiled"),
-            (self.branches, "--branches"),
-            (self.test.is_some(), "--test"),
-        ];
-        flags
-            .into_iter()
-            .find_map(|(is_given, flag)| is_given.then_some(flag))
+    fn presentation(&self) -> Presentation {
+        if self.branches {
+            Presentation::Processes("--branches")
+        } else if self.test.is_some() {
+            Presentation::Processes("--test")
+        } else {
+            Presentation::new(self.as_tla)
+        }
     }
 
     /// Fails if a new search would overwrite the checkpoint, and tells the user if the checkpoint is too old to resume.

@@ -5,18 +5,17 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use mpcal_check::{
-    End, Explanation, InteractiveStepper, Specification, SpecificationOptions, State, System,
-    Worker,
+    End, InteractiveStepper, Specification, SpecificationOptions, State, System, Worker,
 };
 use mpcal_compiler::diagnostic::{Diagnostic, Severity};
-use mpcal_compiler::eval::Program;
-use mpcal_compiler::{Compilation, Sources, SpecCompilation};
+use mpcal_compiler::Sources;
 use mpcal_view::Origin;
 
 use super::files::print;
 use super::host::ProcessHost;
 use super::page::{self, Model, Page};
-use super::route::{self, Engine, Refusal};
+use super::route::{Presentation, Route};
+use super::scenario::ScenarioFlags;
 use super::{limits, report, Exit, MessageFormat};
 use crate::Config;
 
@@ -40,6 +39,8 @@ pub(super) struct Walk {
     /// Step through the TLA+ translation of an MPCal model, as a plain specification.
     #[arg(long)]
     as_tla: bool,
+    #[command(flatten)]
+    scenario: ScenarioFlags,
     /// Let operators such as `IOExec` run commands. Use this only for specifications that you trust.
     #[arg(long)]
     allow_commands: bool,
@@ -56,120 +57,60 @@ const HELP: &str =
 
 impl Walk {
     pub(super) fn run(&self, config: &Config, format: MessageFormat) -> Exit {
-        if let Err(exit) = page::check_destination(self.html.as_deref(), format) {
-            return exit;
-        }
-        let engine = if self.as_tla {
-            Engine::Plain
-        } else {
-            Engine::Automatic
-        };
-        route::route(
-            &self.file,
-            config,
-            engine,
-            format,
-            |compilation| self.archetypes(compilation, config, format),
-            |compilation, _| {
-                self.plain(compilation, config, format)
-                    .unwrap_or_else(|exit| exit)
-            },
-        )
+        mpcal_compiler::with_stack(|| self.walk(config, format)).unwrap_or_else(|exit| exit)
     }
 
-    fn archetypes(
-        &self,
-        compilation: &Compilation,
-        config: &Config,
-        format: MessageFormat,
-    ) -> Result<Exit, Refusal> {
-        let fail = |message: String| Ok(report::model_error(format, &self.file, &message));
-        let system = match Engine::Automatic.interpreted(compilation, None)? {
-            Ok(system) => system,
-            Err(message) => return fail(message),
-        };
-        let (mut walk, program) = match start(&system).and_then(|walk| {
-            Ok((
-                walk,
-                Program::of(compilation)?.with_environment(compilation)?,
-            ))
-        }) {
-            Ok(started) => started,
-            Err(message) => return fail(message),
-        };
-        let warnings = || report::apply_deny(config, system.warnings());
-        let exit =
-            interact(&mut walk, true, compilation.sources(), warnings, format).and_then(|exit| {
-                let explain = |name: &str, state: &[u32]| system.explain(name, state);
-                self.write_page(
-                    &walk,
-                    compilation.sources(),
-                    Model::Archetypes(&program),
-                    &explain,
-                    format,
-                )
-                .map(|()| exit)
-            });
-        Ok(exit.unwrap_or_else(|exit| exit))
-    }
+    fn walk(&self, config: &Config, format: MessageFormat) -> Result<Exit, Exit> {
+        page::check_destination(self.html.as_deref(), format)?;
+        let (config, _configuration) = &self.scenario.apply(&self.file, config, format)?;
 
-    fn plain(
-        &self,
-        compilation: &SpecCompilation,
-        config: &Config,
-        format: MessageFormat,
-    ) -> Result<Exit, Exit> {
-        let fail = |message: String| report::model_error(format, &self.file, &message);
         let mut options = SpecificationOptions::default();
         options.seed = self.seed;
         options.memory = limits::value_budget();
         options.host = Some(Arc::new(ProcessHost::new(format, self.allow_commands)));
-        let system =
-            Specification::new(compilation, options).map_err(|error| fail(error.to_string()))?;
-        if !system.has_behaviour() {
-            return Err(fail(
-                "there are no steps to take: the configuration has no `SPECIFICATION`".to_owned(),
-            ));
-        }
-        let warnings = || report::apply_deny(config, system.warnings());
-        let mut walk = start(&system).map_err(fail)?;
-        let exit = interact(&mut walk, false, compilation.sources(), warnings, format)?;
-        let explain = |name: &str, state: &[u32]| system.explain(name, state);
-        self.write_page(
-            &walk,
-            compilation.sources(),
-            Model::Plain(&system),
-            &explain,
-            format,
-        )
-        .map(|()| exit)
-    }
 
-    fn write_page<W: Worker>(
-        &self,
-        walk: &InteractiveStepper<W>,
-        sources: &Sources,
-        model: Model<'_>,
-        explain: &dyn Fn(&str, &[u32]) -> Option<Explanation>,
-        format: MessageFormat,
-    ) -> Result<(), Exit> {
-        let Some(path) = &self.html else {
-            return Ok(());
+        let route = Route {
+            file: &self.file,
+            config,
+            presentation: Presentation::new(self.as_tla),
+            format,
         };
-        let mut page = Page::new(&self.file, Origin::Walk, sources, model);
-        page.extend(&walk.behaviour());
-        let outcome = page.walk_outcome(walk, explain);
-        page::write(path, &page.run.finish(outcome), format)
+        let fail = |message: String| report::model_error(format, &self.file, &message);
+        let (subject, system) = route.load(&|_| options.clone())?;
+        let system = system.map_err(|error| fail(error.to_string()))?;
+        let mut walk = start(&system, subject.crash_count()).map_err(fail)?;
+        if walk.choices().len() == 1 {
+            walk.take(0);
+        }
+
+        let warnings = || report::apply_deny(config, system.warnings());
+        let has_processes = system.processes().is_some();
+        let exit = interact(&mut walk, has_processes, system.sources(), warnings, format)?;
+
+        if let Some(path) = &self.html {
+            let (sources, model) = Model::of(&system);
+            let mut page = Page::new(&self.file, Origin::Walk, sources, model);
+            page.extend(&walk.behaviour());
+            let outcome = page.walk_outcome(&walk, &|name, state| system.explain(name, state));
+            page::write(path, &page.run.finish(outcome), format)?;
+        }
+        Ok(exit)
     }
 }
 
-/// Starts a walk, in the initial state if there is only one.
-fn start<S: System>(system: &S) -> Result<InteractiveStepper<S::Worker>, String> {
-    let mut walk = InteractiveStepper::new(system).map_err(|error| error.to_string())?;
-    if walk.choices().len() == 1 {
-        walk.take(0);
+/// A walk through a specification.
+pub(super) type Stepper = InteractiveStepper<<Specification as System>::Worker>;
+
+/// Starts a walk, whose first choices are the initial states.
+pub(super) fn start(system: &Specification, crash_count: u8) -> Result<Stepper, String> {
+    if !system.has_behaviour() {
+        return Err(
+            "there are no steps to take: the configuration has no `SPECIFICATION`".to_owned(),
+        );
     }
-    Ok(walk)
+    system
+        .stepper(crash_count)
+        .map_err(|error| error.to_string())
 }
 
 /// Reads commands from standard input until the user quits. `has_processes` is `false` for a plain specification.

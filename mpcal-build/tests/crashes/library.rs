@@ -82,18 +82,14 @@ fn the_warnings_of_a_search_with_crashes_point_into_the_model() {
 }
 
 #[test]
-fn a_search_that_cannot_have_crashes_fails() {
-    let mixed_ids = MEMORY.replace("reader = 3", "reader = \"boss\"");
-    for (model, counts_branches) in [(&*mixed_ids, false), (MEMORY, true)] {
-        let compilation = compile(model, "", &Config::new());
+fn a_search_has_the_crashes_or_fails() {
+    let compilation = compile(MEMORY, "INVARIANT RunsOnce", &Config::new());
 
-        // Simulations share the constructor, so it succeeds.
-        let system = Interpreted::new(&compilation).unwrap();
-        for result in searches(&system.count_branches(counts_branches)) {
-            assert!(result.is_err_and(|error| error.to_string().contains("`@crashes`")));
-        }
-
-        let summary = eval::explore(&compilation, &HashMap::new(), 1_000);
-        assert!(summary.is_err_and(|error| error.contains("`@crashes`")));
+    let system = Interpreted::new(&compilation).unwrap();
+    for report in searches(&system.count_branches(true)).map(Result::unwrap) {
+        assert!(report.to_string().contains("NodeCrash"), "{report}");
     }
+
+    let summary = eval::explore(&compilation, &HashMap::new(), 1_000);
+    assert!(summary.is_err_and(|error| error.contains("`@crashes`")));
 }

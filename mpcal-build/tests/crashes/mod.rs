@@ -4,6 +4,7 @@ mod additions;
 mod library;
 #[cfg(feature = "cluster")]
 mod placement;
+mod view;
 mod warnings;
 
 use crate::project::Project;
@@ -44,16 +45,6 @@ fn a_crash_resets_exactly_the_volatile_state_of_one_node() {
 #[test]
 fn a_terminated_process_runs_again() {
     broken_by("{2}", MEMORY, "PROPERTY StaysDone");
-}
-
-#[test]
-fn a_flag_does_not_drop_the_annotated_crashes() {
-    let project = project(MEMORY, "\\* @crashes: 1;\nPROPERTY StaysDone");
-    for flag in ["--branches", "--test found.rs"] {
-        project.expect(&format!("verify {flag} m.tla"), 2, "add `--crashes 0`");
-        project.expect(&format!("verify {flag} --crashes 0 m.tla"), 0, PASSED);
-    }
-    project.expect("verify --compiled m.tla", 2, "add `--crashes 0`");
 }
 
 #[test]

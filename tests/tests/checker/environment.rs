@@ -167,14 +167,12 @@ fn random_walks_spend_the_whole_budget() {
 }
 
 #[test]
-fn a_regression_test_has_no_environment_steps() {
+fn a_regression_test_runs_the_model_only_for_environment_steps() {
     let directory = model(EARLY_TIMEOUTS, "Few == count < 2", "INVARIANT Few");
 
-    let hang = text(&mpcal(directory.path(), "verify --test found.rs m.tla"));
-    assert!(
-        hang.contains("cannot replay") && !directory.path().join("found.rs").exists(),
-        "{hang}"
-    );
+    mpcal(directory.path(), "verify --test hang.rs m.tla");
+    let hang = fs::read_to_string(directory.path().join("hang.rs")).unwrap();
+    assert!(hang.contains("replay_model("), "{hang}");
 
     mpcal(
         directory.path(),
@@ -207,9 +205,9 @@ fn a_passing_result_lists_its_assumptions() {
         archetype A(ref full[_], ref roomy[_], ref lossy[_], ref requests) {
           send: while (TRUE) { roomy[1] := 0; lossy[1] := 0; full[1] := requests; };
         }
-        variables full = <<<<>>>>; roomy = <<<<>>>>; lossy = <<<<>>>>; requests = 2; losses = 1;
+        variables full = <<<<>>>>; roomy = <<<<>>>>; lossy = <<<<>>>>; requests = 2; losses = 1; room = 1;
         process (a = 1) == instance A(ref full[_], ref roomy[_], ref lossy[_], ref requests)
-          mapping full[_] via BoundedLink(1) mapping roomy[_] via BoundedLink(5)
+          mapping full[_] via BoundedLink(room) mapping roomy[_] via BoundedLink(5)
           mapping lossy[_] via LossyLink(ref losses) mapping requests via Requests({7});
         process (weather = 2) { idle: skip; }";
     let directory = model(&block.replace("<<<<>>>>", r"[n \in {1} |-> <<>>]"), "", "");
@@ -217,7 +215,7 @@ fn a_passing_result_lists_its_assumptions() {
         "no node crashes (see `--crashes`)",
         "the faults of LossyLink stay within `losses = 1`",
         "clients send requests as `Requests({7})` does, with the count `requests = 2`",
-        "queues stay within `BoundedLink(1)`, which blocked a send",
+        "queues stay within `BoundedLink(room)`, which blocked a send",
         "the environment plays the processes that no node runs: weather",
     ];
 

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use mpcal_compiler::diagnostic::Severity;
-use mpcal_compiler::{Source, Sources, SpecCompilation, SpecOptions};
+use mpcal_compiler::{Scenario, Source, Sources, SpecCompilation, SpecOptions};
 use mpcal_eval::spec::{Behaviour, Builtin, NamedTerm, Spec, Term, TermKind};
 use mpcal_eval::{Evaluator, Program, SetupError};
 use mpcal_values::Value;
@@ -26,6 +26,7 @@ pub(super) struct Scope {
     root: Source,
     configuration: Source,
     modules: Vec<Source>,
+    scenario: Scenario,
 }
 
 impl Scope {
@@ -51,6 +52,7 @@ impl Scope {
             root,
             configuration: configuration.unwrap_or_else(|| Source::new("the configuration", "")),
             modules,
+            scenario: config.scenario.clone(),
         }
     }
 
@@ -64,6 +66,7 @@ impl Scope {
             return Err("the expression is empty".to_owned());
         }
         let mut options = SpecOptions::default();
+        options.scenario.clone_from(&self.scenario);
         (options.configuration, options.invariants) = (
             Some(self.configuration.clone()),
             vec![expression.to_owned()],

@@ -1,19 +1,16 @@
-//! One version of the model that `explore` runs, with either engine, and the walk through it.
+//! One version of the model that `explore` runs, and the walk through it.
 
 use std::path::Path;
-use std::sync::Mutex;
 
-use mpcal_check::{
-    Explanation, InteractiveStepper, Interpreted, Specification, SpecificationOptions, State,
-    System,
-};
-use mpcal_compiler::eval::Program;
-use mpcal_compiler::{mentions_mpcal_block, Compilation, Sources, SpecCompilation};
+use mpcal_check::{Specification, SpecificationOptions, State};
+use mpcal_compiler::mentions_mpcal_block;
 use mpcal_view::{Document, Live, Origin};
 
 use super::evaluate::Scope;
 use crate::cli::page::{self, Page};
-use crate::cli::route::{self, Engine, Refusal};
+use crate::cli::route::{self, Presentation, Route};
+use crate::cli::scenario::ScenarioFlags;
+use crate::cli::walk::{self, Stepper};
 use crate::cli::{limits, report, Exit, MessageFormat};
 use crate::Config;
 
@@ -25,116 +22,53 @@ const MAX_CHOICES: usize = 1_000;
 pub(super) struct Loader<'l> {
     pub(super) file: &'l Path,
     pub(super) config: &'l Config,
-    pub(super) engine: Engine,
+    pub(super) scenario: &'l ScenarioFlags,
+    pub(super) presentation: Presentation,
     pub(super) seed: u64,
     pub(super) format: MessageFormat,
 }
 
-enum Checker {
-    Archetypes(Box<(Interpreted, Program)>),
-    Plain(Specification),
-}
-
 pub(super) struct Model {
-    checker: Checker,
-    sources: Sources,
+    system: Specification,
+    crash_count: u8,
     scope: Scope,
-}
-
-/// An [`InteractiveStepper`] of either engine.
-pub(super) enum Walk {
-    Archetypes(Box<InteractiveStepper<<Interpreted as System>::Worker>>),
-    Plain(Box<InteractiveStepper<<Specification as System>::Worker>>),
-}
-
-macro_rules! either {
-    ($walk:expr, $stepper:ident => $body:expr) => {
-        match $walk {
-            Walk::Archetypes($stepper) => $body,
-            Walk::Plain($stepper) => $body,
-        }
-    };
-}
-
-impl Walk {
-    pub(super) fn behaviour(&self) -> Vec<State> {
-        either!(self, stepper => stepper.behaviour())
-    }
-
-    pub(super) fn choices(&self) -> Vec<State> {
-        either!(self, stepper => stepper.choices())
-    }
-
-    pub(super) fn take(&mut self, choice: usize) -> bool {
-        either!(self, stepper => stepper.take(choice))
-    }
-
-    pub(super) fn back(&mut self) -> bool {
-        either!(self, stepper => stepper.back())
-    }
 }
 
 impl Loader<'_> {
     /// Loads the model, and prints its diagnostics. On failure, also returns them as text.
     pub(super) fn load(&self) -> Result<Model, (Exit, String)> {
-        let slot = Mutex::new(None);
-        let keep = |loaded: Result<(Checker, &Sources), String>| {
-            let exit = loaded.as_ref().map_or_else(
-                |why| report::model_error(self.format, self.file, why),
-                |_| Exit::Success,
-            );
-            let model = loaded.map(|(checker, sources)| Model {
-                checker,
-                sources: sources.clone(),
-                scope: Scope::read(self.file, self.config, sources),
-            });
-            *slot
-                .lock()
-                .expect("no thread panics while it holds the lock") = Some(model);
-            exit
-        };
-        let archetypes = |compilation: &Compilation| -> Result<Exit, Refusal> {
-            let system = Engine::Automatic.interpreted(compilation, None)?;
-            let checker = system.and_then(|system| {
-                Ok(Checker::Archetypes(Box::new((
-                    system,
-                    Program::of(compilation)?.with_environment(compilation)?,
-                ))))
-            });
-            Ok(keep(
-                checker.map(|checker| (checker, compilation.sources())),
-            ))
-        };
-        let plain = |compilation: &SpecCompilation, _: Option<&Refusal>| {
-            keep(
-                self.specification(compilation)
-                    .map(|system| (Checker::Plain(system), compilation.sources())),
-            )
-        };
-        let exit = route::route(
-            self.file,
-            self.config,
-            self.engine,
-            self.format,
-            archetypes,
-            plain,
-        );
-        let loaded = slot.into_inner().ok().flatten();
-        loaded
-            .unwrap_or_else(|| Err(self.diagnostics()))
-            .map_err(|text| (exit, text))
-    }
+        let Self {
+            file,
+            presentation,
+            format,
+            ..
+        } = *self;
+        let rejected = |exit| (exit, self.diagnostics());
+        let (config, _configuration) = &self
+            .scenario
+            .apply(file, self.config, format)
+            .map_err(rejected)?;
 
-    fn specification(&self, compilation: &SpecCompilation) -> Result<Specification, String> {
         let mut options = SpecificationOptions::default();
-        (options.seed, options.memory) = (self.seed, limits::value_budget());
-        let system = Specification::new(compilation, options).map_err(|error| error.to_string())?;
-        match system.has_behaviour() {
-            true => Ok(system),
-            false => Err(
-                "there are no steps to take: the configuration has no `SPECIFICATION`".to_owned(),
-            ),
-        }
+        options.seed = self.seed;
+        options.memory = limits::value_budget();
+
+        let route = Route {
+            file,
+            config,
+            presentation,
+            format,
+        };
+        let (subject, system) = route.load(&|_| options.clone()).map_err(rejected)?;
+        let system = system.map_err(|error| {
+            let message = error.to_string();
+            (report::model_error(format, file, &message), message)
+        })?;
+        Ok(Model {
+            scope: Scope::read(file, config, system.sources()),
+            crash_count: subject.crash_count(),
+            system,
+        })
     }
 
     /// Compiles a model that has errors once more, and returns them as text.
@@ -163,16 +97,8 @@ impl Loader<'_> {
 
 impl Model {
     /// Starts a walk, whose first choices are the initial states.
-    pub(super) fn walk(&self) -> Result<Walk, String> {
-        let walk = match &self.checker {
-            Checker::Archetypes(archetypes) => InteractiveStepper::new(&archetypes.0)
-                .map(Box::new)
-                .map(Walk::Archetypes),
-            Checker::Plain(system) => InteractiveStepper::new(system)
-                .map(Box::new)
-                .map(Walk::Plain),
-        };
-        walk.map_err(|error| error.to_string())
+    pub(super) fn walk(&self) -> Result<Stepper, String> {
+        walk::start(&self.system, self.crash_count)
     }
 
     /// Calls `look` with a page that has the states `behaviour`.
@@ -182,23 +108,14 @@ impl Model {
         behaviour: &[State],
         look: impl FnOnce(Page<'_>) -> T,
     ) -> T {
-        let model = match &self.checker {
-            Checker::Archetypes(archetypes) => page::Model::Archetypes(&archetypes.1),
-            Checker::Plain(system) => page::Model::Plain(system),
-        };
-        let mut page = Page::new(file, Origin::Explore, &self.sources, model);
+        let (sources, model) = page::Model::of(&self.system);
+        let mut page = Page::new(file, Origin::Explore, sources, model);
         page.extend(behaviour);
         look(page)
     }
 
     /// Returns the document of `walk`, with its enabled steps added to `live`.
-    pub(super) fn document(&self, file: &Path, walk: &Walk, mut live: Live) -> Document {
-        let explain = |name: &str, state: &[u32]| -> Option<Explanation> {
-            match &self.checker {
-                Checker::Archetypes(archetypes) => archetypes.0.explain(name, state),
-                Checker::Plain(system) => system.explain(name, state),
-            }
-        };
+    pub(super) fn document(&self, file: &Path, walk: &Stepper, mut live: Live) -> Document {
         self.with_page(file, &walk.behaviour(), |mut page| {
             let choices = walk.choices();
             for choice in choices.iter().take(MAX_CHOICES) {
@@ -207,7 +124,7 @@ impl Model {
             }
             live.more_choices = choices.len().saturating_sub(MAX_CHOICES);
             page.run.live(live);
-            let outcome = either!(walk, stepper => page.walk_outcome(stepper, &explain));
+            let outcome = page.walk_outcome(walk, &|name, state| self.system.explain(name, state));
             page.run.finish(outcome)
         })
     }

@@ -17,8 +17,9 @@ use mpcal_check::State;
 use mpcal_view::{Document, Json, Live};
 use serde_json::{json, Value};
 
-use super::model::{Loader, Model, Walk};
+use super::model::{Loader, Model};
 use super::server::{Reply, Request};
+use crate::cli::walk::Stepper;
 use crate::cli::watch::{self, Stamps};
 use crate::cli::{report, Exit};
 
@@ -33,7 +34,7 @@ pub(super) struct Session<'s> {
     loader: Loader<'s>,
     stamps: Stamps,
     model: Model,
-    walk: Walk,
+    walk: Stepper,
     /// The steps that the user has taken. The walk lacks the last ones if a reload has made them impossible; they are
     /// kept for the next reload, until the user takes another step.
     path: Vec<Taken>,
@@ -221,7 +222,7 @@ impl<'s> Session<'s> {
 }
 
 /// Takes the choice with the same process and label as `taken` that is most like it. Returns `false` if there is none.
-fn repeat(walk: &mut Walk, taken: &Taken) -> bool {
+fn repeat(walk: &mut Stepper, taken: &Taken) -> bool {
     let choices = walk.choices();
     let candidates = choices
         .iter()

@@ -10,6 +10,7 @@ use mpcal_values::Value;
 use mpcal_view::{Access, LaneId, Run, Step, StepKind};
 
 use super::listing::Listing;
+use super::tlc_value;
 
 /// The names of the labels and boolean parameters that stand for a crash by convention, in lower case.
 const CRASH_NAMES: [&str; 4] = ["crash", "crashed", "fail", "faillabel"];
@@ -19,6 +20,8 @@ pub(super) struct Processes<'m> {
     finder: PathFinder<'m>,
     /// The name, lane and interpreter state of each process, in the order of a state's components.
     processes: Vec<(String, LaneId, Process)>,
+    /// The processes of an initial state.
+    initial: Vec<Process>,
     /// The paths of the processes from the last state, as far as they have been needed.
     paths: HashMap<usize, Vec<Path>>,
     /// The process of the step that was described last, and its state after that step if its path was found.
@@ -32,6 +35,7 @@ impl<'m> Processes<'m> {
             program,
             finder,
             processes: Vec::new(),
+            initial: program.initial_processes().unwrap_or_default(),
             paths: HashMap::new(),
             described: None,
         }
@@ -46,8 +50,7 @@ impl<'m> Processes<'m> {
         logged: Option<&[mpcal_values::steps::Access]>,
     ) -> Step {
         if self.processes.is_empty() {
-            let first = self.program.initial().into_iter().flatten().next();
-            for process in first.into_iter().flat_map(|state| state.processes) {
+            for process in self.initial.clone() {
                 let name = name(self.program, &process);
                 self.processes.push((
                     name.clone(),
@@ -63,7 +66,11 @@ impl<'m> Processes<'m> {
         };
         step.values = self.values(run, before, &next.components);
         self.described = actor.map(|actor| (actor, None));
-        let Some(actor) = actor else { return step };
+        let Some(actor) = actor else {
+            step.lane = self.affected(next).1.first().copied();
+            step.is_crash = is_node_crash(next);
+            return step;
+        };
         let program = self.program;
         let process = &self.processes[actor].2;
         let script: Option<Vec<_>> = logged.map(|accesses| {
@@ -148,10 +155,33 @@ impl<'m> Processes<'m> {
                     .iter()
                     .map(|(name, value)| (&**name, value.clone()))
                     .collect();
+                // A state does not show the call stack, which a process loses if it starts over.
+                if is_node_crash(next) && label == self.initial[n].label() {
+                    process.clone_from(&self.initial[n]);
+                }
                 self.program.restore(process, label, &variables);
             }
         }
         actor.is_some_and(|actor| self.processes[actor].2.has_ended())
+    }
+
+    /// Returns the names and the lanes of the processes whose step leads to `next`. A step of a node, such as
+    /// `NodeCrash({1, 3})`, belongs to all its processes.
+    pub(super) fn affected(&self, next: &State) -> (Vec<&str>, Vec<LaneId>) {
+        let Some((actor, action)) = &next.step else {
+            return (Vec::new(), Vec::new());
+        };
+        let call = action
+            .strip_suffix(')')
+            .and_then(|call| call.split_once('('));
+        let node = call.map(|(_, argument)| tlc_value::parse(argument));
+
+        let is_on_node = |process: &Process| matches!((&node, process.id()), (Some(Value::Set(ids)), Some(id)) if ids.contains(id));
+        self.processes
+            .iter()
+            .filter(|(name, _, process)| name == actor || is_on_node(process))
+            .map(|(name, lane, _)| (name.as_str(), *lane))
+            .unzip()
     }
 
     /// Returns the last state, whose components are `state`, as the interpreter represents it.
@@ -305,6 +335,12 @@ fn narrate(run: &mut Run, listing: &Listing<'_>, program: &Program, path: &Path,
     }
 }
 
+/// Returns `true` if the crash of a node leads to `state`.
+fn is_node_crash(state: &State) -> bool {
+    let step = state.step.as_ref();
+    step.is_some_and(|(process, action)| process.is_empty() && action.starts_with("NodeCrash"))
+}
+
 fn is_crash_name(name: &str) -> bool {
     CRASH_NAMES
         .iter()
@@ -316,7 +352,7 @@ fn globals(state: &[Component]) -> Vec<Value> {
         ComponentValue::Value(value) => Some(value.clone()),
         ComponentValue::Process(..) => None,
     };
-    state.iter().filter_map(value).collect()
+    state.iter().map_while(value).collect()
 }
 
 /// Returns `true` if `transition` changes the global variables from `old` to `new`.

@@ -4,10 +4,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use mpcal_compiler::eval::Survey;
 use mpcal_compiler::trees::{
     Argument, ExprKind, Initial, MappingMacro, Model, Standard, VariableId,
 };
 use mpcal_compiler::{Compilation, Span};
+use mpcal_eval::spec::Spec;
 use serde_json::{json, Value as Json};
 
 /// The number of characters after which a quoted expression is cut short.
@@ -22,6 +24,7 @@ pub(super) struct Assumption {
 
 /// The parts of a search that its model does not determine.
 pub(super) struct Scope<'s> {
+    pub(super) spec: &'s Spec,
     pub(super) crash_count: u8,
     /// `true` if the layout and the link capacities come from a cluster file.
     pub(super) has_cluster: bool,
@@ -33,7 +36,7 @@ pub(super) struct Scope<'s> {
     pub(super) blocked_writes: Option<Vec<Span>>,
 }
 
-/// Returns the assumptions of a search. There are none for a model without generated nodes.
+/// Returns the assumptions of a search. A model without generated nodes has only its constraints.
 pub(super) fn find(compilation: &Compilation, scope: &Scope<'_>) -> Vec<Assumption> {
     let is_deployed = |model: &&Model| {
         model
@@ -53,7 +56,7 @@ pub(super) fn find(compilation: &Compilation, scope: &Scope<'_>) -> Vec<Assumpti
             || scope.crash_count > 0
     };
     let Some(model) = compilation.model().filter(is_deployed) else {
-        return Vec::new();
+        return constraints(scope.spec);
     };
 
     let mut mappings = Vec::new();
@@ -68,7 +71,7 @@ pub(super) fn find(compilation: &Compilation, scope: &Scope<'_>) -> Vec<Assumpti
         model,
         scope,
         mappings,
-        found: Vec::new(),
+        found: constraints(scope.spec),
     };
     finder.crashes();
     finder.budgets();
@@ -79,6 +82,27 @@ pub(super) fn find(compilation: &Compilation, scope: &Scope<'_>) -> Vec<Assumpti
     finder.user_code();
     finder.absent_processes();
     finder.found
+}
+
+/// Returns an assumption for each `CONSTRAINT` and `ACTION_CONSTRAINT`, beyond which nothing was explored.
+fn constraints(spec: &Spec) -> Vec<Assumption> {
+    let mut found = Vec::new();
+    for (noun, constraints) in [
+        ("state", &spec.constraints),
+        ("step", &spec.action_constraints),
+    ] {
+        found.extend(constraints.iter().map(|constraint| Assumption {
+            kind: "constraint",
+            message: format!(
+                "every {noun} satisfies the constraint `{}`",
+                constraint.name
+            ),
+        }));
+    }
+
+    // The fast path has an entry for each conjunct.
+    found.dedup();
+    found
 }
 
 /// Returns the lines that end the report, which are none if there is no assumption.
@@ -162,7 +186,13 @@ impl<'m> Finder<'m> {
     }
 
     fn capacities(&mut self) {
-        for (mapping, _) in self.uses(Standard::BoundedLink) {
+        let mut bounded = self.uses(Standard::BoundedLink);
+        if !bounded.is_empty() {
+            let enforced = Survey::enforced_capacities(self.compilation);
+            bounded.retain(|(mapping, _)| !enforced.contains(&mapping.span));
+        }
+
+        for (mapping, _) in bounded {
             let verb = match &self.scope.blocked_writes {
                 Some(blocked) if blocked.contains(&mapping.span) => "blocked",
                 Some(_) => continue,

@@ -1,4 +1,4 @@
-//! [`Findings`], the result of `verify` with either engine, as text and as JSON.
+//! [`Findings`], the result of `verify`, as text and as JSON.
 
 use std::time::Duration;
 
@@ -26,7 +26,7 @@ pub(super) struct Findings {
     pub(super) warnings: Vec<Diagnostic>,
     /// The compiler's warnings that cast doubt on the verdict. They were printed before the search.
     pub(super) shown_warnings: Vec<Diagnostic>,
-    /// `true` if the plain engine ran, whose steps belong to no process.
+    /// `true` if the reported steps belong to no process.
     pub(super) is_plain: bool,
     /// The reason why the violated invariant is false in the last state of the counterexample.
     pub(super) explanation: Option<Explanation>,
@@ -38,8 +38,8 @@ pub(super) struct Findings {
     pub(super) growing: Vec<(String, [u64; 2])>,
     /// The conditions of a passing result that production does not enforce.
     pub(super) assumptions: Vec<Assumption>,
-    /// The variables of environment steps, if `--test` needs them.
-    pub(super) environment_variables: Vec<String>,
+    /// The regression test for `--test`, or the reason why the counterexample has none.
+    pub(super) test: Option<Result<String, String>>,
     /// The state graph for `--graph`, or the reason why there is none.
     pub(super) dot: Option<Result<String, String>>,
     /// The counterexample with its variables, if `--html` needs them and the report has the `ALIAS` instead.
@@ -50,14 +50,11 @@ pub(super) struct Findings {
 
 impl Findings {
     /// Creates the findings of a search. `names` has all invariants and properties, including those in `liveness`.
-    pub(super) fn new(report: Report, names: &[&str], liveness: &[Property]) -> Self {
+    pub(super) fn new(report: Report, names: &[String], liveness: &[Property]) -> Self {
         // Liveness can only be decided on the complete state graph.
         let is_undecided =
             |name: &String| report.incomplete && liveness.iter().any(|p| *p.name == **name);
-        let (not_checked, checked) = names
-            .iter()
-            .map(|name| (*name).to_owned())
-            .partition(is_undecided);
+        let (not_checked, checked) = names.iter().cloned().partition(is_undecided);
         let remark = names
             .is_empty()
             .then_some("the configuration lists no invariant and no property");
@@ -75,7 +72,7 @@ impl Findings {
             unreached: None,
             growing: Vec::new(),
             assumptions: Vec::new(),
-            environment_variables: Vec::new(),
+            test: None,
             dot: None,
             without_alias: None,
             page: None,
@@ -198,7 +195,7 @@ impl Findings {
                     .to_owned();
             }
             Verdict::Violated(None, _) => {
-                return "help: if processes may block forever, as idle servers do, add `CHECK_DEADLOCK FALSE` to the configuration\n"
+                return "help: if processes may block forever, add `CHECK_DEADLOCK FALSE` to the configuration\n"
                     .to_owned();
             }
             Verdict::Violated(..) | Verdict::Unmet(..) => return String::new(),

@@ -11,7 +11,7 @@ use super::findings::Findings;
 use super::Verify;
 use crate::cli::files::print;
 use crate::cli::page::{self, Model, Page};
-use crate::cli::{graph, itf, limits, replay, report, Exit, MessageFormat};
+use crate::cli::{graph, itf, limits, report, Exit, MessageFormat};
 
 /// Prints the report, writes the files that `flags` ask for, and returns the exit status.
 pub(super) fn deliver(
@@ -139,14 +139,8 @@ fn write_files(
             )?,
         }
     }
-    if let Some(file) = &flags.test {
-        let test = replay::test(
-            Path::new(&sources.model().path),
-            &findings.report,
-            &findings.environment_variables,
-        );
-        test.map_err(|cause| fail(file, cause))?
-            .map_or(Ok(()), |test| write(file, test))?;
+    if let (Some(file), Some(test)) = (&flags.test, findings.test.clone()) {
+        write(file, test.map_err(|cause| fail(file, cause))?)?;
     }
     if let (Some(file), Some(dot)) = (&flags.graph, findings.dot.clone()) {
         dot.and_then(|dot| graph::write(file, &dot))

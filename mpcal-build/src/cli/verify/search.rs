@@ -1,25 +1,24 @@
-//! One run of `verify`: sets up an engine, searches, and hands the [`Findings`] to the output.
+//! One run of `verify`: loads a system, searches, and hands the [`Findings`] to the output.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use mpcal_check::{
-    Error, Failure, Interpreted, Progress, Report, SearchOptions, SetupError, Specification,
+    Error, Failure, Progress, Report, SearchOptions, SetupError, Specification,
     SpecificationOptions, Verdict, ViolationWatch,
 };
 use mpcal_compiler::diagnostic::Diagnostic;
-use mpcal_compiler::eval::Program;
-use mpcal_compiler::{Compilation, Source, Sources, Span, SpecCompilation};
+use mpcal_compiler::{Source, Sources, SpecCompilation};
 use mpcal_eval::spec::NamedTerm;
 
-use super::assumptions::{self, Assumption, Scope};
+use super::assumptions::{self, Scope};
 use super::findings::Findings;
 use super::{output, progress, Verify};
 use crate::cli::compiled::Linked;
 use crate::cli::host::ProcessHost;
 use crate::cli::page::{self, Model};
-use crate::cli::route::{self, Engine, Refusal};
-use crate::cli::{files, graph, limits, report, Exit, MessageFormat};
+use crate::cli::route::{self, Route, Subject};
+use crate::cli::{files, graph, limits, replay, report, Exit, MessageFormat};
 use crate::Config;
 
 /// The time after `--max-time` at which the process exits even if the search has not returned.
@@ -28,25 +27,28 @@ const OVERTIME: Duration = Duration::from_millis(900);
 /// The end of the message with which both engines report a false assumption.
 const FALSE_ASSUMPTION: &str = "this assumption is false";
 
-/// The system of either engine.
-#[derive(Clone, Copy)]
-enum Checked<'s> {
-    Archetypes(&'s Interpreted),
-    Plain(&'s Specification),
-}
+const IDLE: &str = "a state that waits for a further request is no deadlock; TLC reports it as one";
 
 const UNGUIDED: &str = "the walks are not guided and use one thread, because the specification uses registers, \
     statistics, the trace, files, commands or the clock; without them, deep bugs are found much sooner";
 
-/// A run of `verify`, which may try both engines.
+/// A run of `verify`.
 pub(super) struct Run<'r> {
     flags: &'r Verify,
     config: &'r Config,
     format: MessageFormat,
     /// The latest numbers of generated and distinct states and the depth, or `None` once the result is known.
     counts: Arc<Mutex<Option<[u64; 3]>>>,
-    /// The flag that keeps `--max-time` from ending the process. Both engines must run under its observation.
+    /// The flag that keeps `--max-time` from ending the process. Every search must run under its observation.
     pub(super) watch: ViolationWatch,
+}
+
+/// A finished search.
+struct Searched {
+    subject: Subject,
+    system: Specification,
+    options: SearchOptions,
+    findings: Findings,
 }
 
 impl<'r> Run<'r> {
@@ -92,320 +94,329 @@ impl<'r> Run<'r> {
         }
     }
 
-    /// Checks an MPCal model with the archetype engine. The steps are executed by `linked` if it is given.
-    pub(super) fn archetypes(
-        &self,
-        compilation: &Compilation,
-        engine: Engine,
-        linked: Option<&Linked>,
-    ) -> Result<Exit, Refusal> {
-        let flags = self.flags;
-        let code = linked
-            .map(|linked| (linked.code)().map(|code| code.with_text(linked.rust)))
-            .transpose();
-        let system = match code.map_or_else(
-            |error| Ok(Err(error.to_string())),
-            |code| engine.interpreted(compilation, code),
-        )? {
-            Ok(system) => system
-                .alias(flags.shows_alias())
-                .count_branches(flags.branches),
-            Err(message) => return Ok(self.model_error(&message)),
-        };
-        let mut system = system.find_vacuity();
-        let mut search =
-            flags.search_options(compilation.configuration().and_then(|c| c.check_deadlock));
-        if system.guides_walks() {
-            flags.deepen_walks(&mut search);
-        }
-        let (mut found, cluster) = match self.search(Checked::Archetypes(&system), &search) {
-            Ok(found) => found,
-            Err(exit) => return Ok(exit),
+    /// Checks the model and delivers the result. The steps are executed by `linked` if it is given.
+    pub(super) fn check(&self, linked: Option<&Linked>) -> Result<Exit, Exit> {
+        let Searched {
+            subject,
+            system,
+            options,
+            mut findings,
+        } = match linked {
+            Some(linked) => self.search_compiled(linked)?,
+            None => self.search_model(false)?,
         };
 
-        let mut is_compiled = linked.is_some();
-        let has_passed = found.is_exhaustive() && matches!(found.verdict, Verdict::Holds);
-        if is_compiled && has_passed && (search.limits.deadlock || !system.properties().is_empty())
-        {
-            match self.search_environment(compilation, &search) {
-                Ok(None) => {}
-                Ok(Some(interpreted)) => {
-                    (system, found) = interpreted;
-                    is_compiled = false;
-                }
-                Err(exit) => return Ok(exit),
-            }
+        if let Some(spec) = &subject.spec {
+            self.export_counterexample(&system, &findings.report);
+            check_postconditions(&system, spec, &mut findings);
         }
-
         self.finish();
-        let is_sampled = flags.simulate && system.guides_walks();
-        let on_graph = if is_sampled { &[] } else { system.properties() };
-        let mut findings = Findings {
-            cluster,
-            ..Findings::new(found, &system.property_names(), on_graph)
-        };
-        if is_sampled {
-            findings.add_walks(system.unreached(&findings.report));
-        }
-        (findings.explanation, findings.vacuity) =
-            (system.explanation(), system.vacuity(&findings.report));
-        let skipped = system.skipped_assumptions().iter();
-        findings
-            .not_checked
-            .extend(skipped.map(|location| format!("the ASSUME at {location}")));
-        findings.add_growth(system.growing_variables());
-        findings.warnings = report::apply_deny(self.config, system.warnings());
-        findings.dot = flags
-            .graph
-            .as_ref()
-            .map(|_| graph::dot(&system, search.limits.deadlock));
+        self.diagnose(&subject, &system, &mut findings);
+        self.prepare_files(&subject, &system, &options, &mut findings);
 
-        // A checkpoint and the other processes of a cluster do not report the writes that they have blocked.
-        let blocked_writes = system
-            .blocked_writes()
-            .filter(|_| !flags.resume && findings.cluster.is_none());
-        findings.assumptions = self.assumptions(compilation, &findings.report, 0, blocked_writes);
-
-        let program = || match is_compiled {
-            true => Program::of(compilation),
-            false => Program::of(compilation)?.with_environment(compilation),
-        };
-        if let Some(Ok(program)) = flags.test.as_ref().map(|_| program()) {
-            findings.environment_variables =
-                program.environment_variables().map(str::to_owned).collect();
-        }
-        if let Some(Ok(program)) = flags.html.as_ref().map(|_| program()) {
-            findings.without_alias = system.without_alias(&findings.report);
-            findings.page = Some(output::page(
-                flags,
-                &findings,
-                compilation.sources(),
-                Model::Archetypes(&program),
-            ));
-        }
+        let exit = output::deliver(
+            self.flags,
+            &findings,
+            system.sources(),
+            &options,
+            self.format,
+        );
         // The process is about to exit, and freeing millions of values would delay that.
         std::mem::forget(system);
-        Ok(output::deliver(
-            flags,
-            &findings,
-            compilation.sources(),
-            &search,
-            self.format,
-        ))
+        Ok(exit)
     }
 
-    /// Repeats a search of generated code in the interpreter, which also takes environment steps. Returns `None` if the
-    /// model has no such steps.
-    fn search_environment(
-        &self,
-        compilation: &Compilation,
-        search: &SearchOptions,
-    ) -> Result<Option<(Interpreted, Report)>, Exit> {
-        let program =
-            Program::of(compilation).and_then(|program| program.with_environment(compilation));
-        if program
-            .map_err(|message| self.model_error(&message))?
-            .environment_variables()
-            .next()
-            .is_none()
-        {
-            return Ok(None);
+    fn route(&self) -> Route<'r> {
+        Route {
+            file: &self.flags.file,
+            config: self.config,
+            presentation: self.flags.presentation(),
+            format: self.format,
         }
-        report::note(
-            self.format,
-            "the generated code passes; checking the environment's steps with the interpreter",
-        );
+    }
 
-        let system = Interpreted::with_warnings(compilation, None)
-            .map_err(|message| self.model_error(&message))?;
-        let system = system.alias(self.flags.shows_alias()).find_vacuity();
-        let mut search = SearchOptions {
-            keep: None,
-            dump: None,
-            ..search.clone()
+    /// Searches the model. `is_repetition` is `true` after a search of its generated code, which owns the checkpoint.
+    fn search_model(&self, is_repetition: bool) -> Result<Searched, Exit> {
+        let (subject, system) = self.route().load(&|spec| self.system_options(spec))?;
+        let mut options = self.flags.search_options(subject.check_deadlock());
+        if is_repetition {
+            options.keep = None;
+            options.dump = None;
+        }
+        self.search_system(subject, system, options)
+    }
+
+    /// Searches the generated code. If it passes but lacks steps that could change the verdict, searches the model too.
+    fn search_compiled(&self, linked: &Linked) -> Result<Searched, Exit> {
+        let model = self
+            .config
+            .compilation(&self.flags.file)
+            .map_err(|error| report::file_error(self.format, &error))?;
+        let code = (linked.code)().map_err(|error| self.model_error(&error.to_string()))?;
+
+        let mut crashless = self.config.clone();
+        let route = Route {
+            config: crashless.crashes(0),
+            ..self.route()
         };
-        search.limits.time = self.flags.max_time.map(limits::time_left);
+        let (subject, system) = route.load_compiled(code.with_text(linked.rust))?;
+        let options = self.flags.search_options(subject.check_deadlock());
+        let mut searched = self.search_system(subject, system, options)?;
 
-        let found = system.check(&search, &|progress| self.on_progress(progress));
-        progress::end();
-        Ok(Some((
-            system,
-            found.map_err(|error| self.search_error(&error))?,
-        )))
-    }
+        let found = &searched.findings.report;
+        let has_passed =
+            matches!(found.verdict, Verdict::Holds) && (!found.incomplete || found.is_by_walks);
+        let checks_progress =
+            searched.options.limits.deadlock || !searched.system.properties().is_empty();
+        let omitted = if model.needs_translation() {
+            Some("the crashes")
+        } else {
+            let may_miss_hang =
+                found.is_exhaustive() && checks_progress && model.has_environment_steps();
+            may_miss_hang.then_some("the environment's steps")
+        };
 
-    /// Returns the assumptions of a search, or none if it has found a violation.
-    fn assumptions(
-        &self,
-        compilation: &Compilation,
-        report: &Report,
-        crash_count: u8,
-        blocked_writes: Option<Vec<Span>>,
-    ) -> Vec<Assumption> {
-        if !matches!(report.verdict, Verdict::Holds) {
-            return Vec::new();
+        if let Some(omitted) = omitted.filter(|_| has_passed) {
+            let note =
+                format!("the generated code passes; checking {omitted} with the interpreter");
+            report::note(self.format, &note);
+            return self.search_model(true);
         }
 
-        let has_cluster = self.config.scenario.nodes.is_some();
-        assumptions::find(
-            compilation,
-            &Scope {
-                crash_count,
-                has_cluster,
-                capacities: &self.config.scenario.capacities,
-                unplaced: &self.config.unplaced,
-                blocked_writes,
-            },
-        )
+        searched
+            .findings
+            .not_checked
+            .extend(omitted.map(str::to_owned));
+
+        // This query runs the passes whose warnings a search of the model would have shown.
+        let _ = model.verdict_warnings();
+        report::show(model.sources(), &model.diagnostics(), self.format);
+        if model.has_errors() {
+            return Err(Exit::Failure);
+        }
+        Ok(searched)
     }
 
-    /// Checks a specification with the plain engine. `refusal` is the archetype engine's limit that caused the
-    /// fallback, or `None` if the plain engine is the first choice.
-    pub(super) fn plain(&self, compilation: &SpecCompilation, refusal: Option<&Refusal>) -> Exit {
+    fn system_options(&self, spec: &SpecCompilation) -> SpecificationOptions {
         let flags = self.flags;
-        let mut search = flags.search_options(compilation.check_deadlock());
-        let deliver = |findings: &Findings, search: &_| {
-            self.finish();
-            output::deliver(flags, findings, compilation.sources(), search, self.format)
-        };
+        let search = flags.search_options(spec.check_deadlock());
+        let host = ProcessHost::new(self.format, flags.allow_commands).describing(&search, false);
+
         let mut options = SpecificationOptions::default();
         options.seed = flags.seed;
         options.limits = search.limits;
         options.memory =
             limits::value_budget().map(|bytes| bytes / u64::from(flags.cluster.local_count()));
-        options.host = Some(Arc::new(
-            ProcessHost::new(self.format, flags.allow_commands).describing(&search, false),
-        ));
-        options.alias = flags.shows_alias();
+        options.host = Some(Arc::new(host));
         options.is_simulation = flags.simulate;
         options.finds_vacuity = true;
-        options.mutes_setup =
-            flags.cluster.is_secondary() || search.keep.as_ref().is_some_and(|keep| keep.resume);
-        let system = match Specification::new(compilation, options) {
-            Ok(system) => system,
-            Err(SetupError::Stopped(reason)) => {
-                search.keep = None;
-                return deliver(
-                    &Findings::stopped(reason, [0; 3], limits::elapsed()),
-                    &search,
+        options.mutes_setup = flags.cluster.is_secondary() || flags.resume;
+        options
+    }
+
+    fn search_system(
+        &self,
+        subject: Subject,
+        system: Result<Specification, SetupError>,
+        mut options: SearchOptions,
+    ) -> Result<Searched, Exit> {
+        let flags = self.flags;
+        let system = system.map_err(|error| self.setup_error(&subject, error, &options))?;
+        system.show_alias(flags.shows_alias());
+        if !system.count_branches(flags.branches) {
+            let message = "`--branches` cannot repeat steps that use an operator of TLC or an unbounded quantifier";
+            return Err(report::error(
+                self.format,
+                Some(&flags.file),
+                message,
+                Some("use `--coverage`"),
+            ));
+        }
+
+        let risk = subject
+            .spec
+            .as_ref()
+            .and_then(|spec| route::liveness_risk(&system, spec));
+        if let Some(risk) = risk.filter(|_| !flags.simulate) {
+            if !flags.as_tla
+                && subject
+                    .spec
+                    .as_ref()
+                    .is_some_and(SpecCompilation::has_mpcal_block)
+            {
+                return Err(
+                    self.model_error(&format!("{risk}; pass `--as-tla` to check it anyway"))
                 );
-            }
-            Err(SetupError::FalseAssumption(span, message)) => {
-                self.finish();
-                let error = Diagnostic::error("false-assumption", span, FALSE_ASSUMPTION);
-                report::show(compilation.sources(), &[error], self.format);
-                return self.false_assumption(&message);
-            }
-            Err(error) => return self.model_error(&error.to_string()),
-        };
-        if let Some(risk) = route::liveness_risk(&system, compilation).filter(|_| !flags.simulate) {
-            if refusal.is_some() {
-                return self.model_error(&format!("{risk}; pass `--as-tla` to check it anyway"));
             }
             report::note(self.format, &risk);
         }
-        search.limits.time = flags.max_time.map(limits::time_left);
+
         if system.guides_walks() {
-            flags.deepen_walks(&mut search);
-        } else if flags.simulate {
+            flags.deepen_walks(&mut options);
+        } else if flags.simulate && subject.spec.is_some() && !flags.branches {
             report::note(self.format, UNGUIDED);
         }
-        let on_graph = || match flags.simulate && system.has_deterministic_walks() {
+
+        let (found, cluster) = self.search(&system, &options)?;
+        let on_graph = match flags.simulate && system.has_deterministic_walks() {
             true => &[],
             false => system.properties(),
         };
-        let mut findings = match self.search(Checked::Plain(&system), &search) {
-            Ok((found, cluster)) => Findings {
-                cluster,
-                ..Findings::new(found, &system.property_names(), on_graph())
-            },
-            Err(exit) => return exit,
+        let findings = Findings {
+            cluster,
+            ..Findings::new(found, &subject.property_names, on_graph)
         };
-        if !matches!(findings.report.verdict, Verdict::Holds) {
-            // A postcondition can export the counterexample. The violation remains the verdict.
-            match system.check_postconditions(&findings.report) {
-                Ok(()) => {}
-                Err(Failure::Invariant(name)) => report::note(
-                    self.format,
-                    &format!("postcondition {name} is violated too"),
-                ),
-                Err(failure) => report::note(self.format, &format!("postcondition {failure}")),
-            }
-        }
-        check_postconditions(&system, compilation, &mut findings);
+        Ok(Searched {
+            subject,
+            system,
+            options,
+            findings,
+        })
+    }
+
+    fn setup_error(&self, subject: &Subject, error: SetupError, options: &SearchOptions) -> Exit {
         self.finish();
-        (findings.explanation, findings.vacuity) =
-            (system.explanation(), system.vacuity(&findings.report));
-        if flags.simulate {
-            findings.add_walks(system.unreached(&findings.report));
-        }
-        for vacuity in findings.vacuity.iter_mut().chain(&mut findings.unreached) {
-            let generated = compilation.generated_branches();
-            vacuity
-                .findings
-                .retain(|finding| !generated.contains(&finding.excerpt.span));
-        }
-        if system.has_behaviour() {
-            if findings.report.generated == 0 && findings.report.is_exhaustive() {
-                findings.remark = Some(
-                    "there is no initial state, because the initial predicate cannot be satisfied",
-                );
+        match (error, &subject.spec) {
+            (SetupError::Stopped(reason), Some(spec)) => {
+                let findings = Findings::stopped(reason, [0; 3], limits::elapsed());
+                let options = SearchOptions {
+                    keep: None,
+                    ..options.clone()
+                };
+                output::deliver(self.flags, &findings, spec.sources(), &options, self.format)
             }
-            findings.dot = flags
-                .graph
-                .as_ref()
-                .map(|_| graph::dot(&system, search.limits.deadlock));
-        } else {
-            findings.remark =
-                Some("there is no behaviour to explore, so only the assumptions were checked");
-            findings.dot = Some(Err(
-                "there is no behaviour, so there is no state graph".to_owned()
-            ));
+            (SetupError::FalseAssumption(span, message), Some(spec)) => {
+                let error = Diagnostic::error("false-assumption", span, FALSE_ASSUMPTION);
+                report::show(spec.sources(), &[error], self.format);
+                self.false_assumption(&message)
+            }
+            (error, _) => self.model_error(&error.to_string()),
+        }
+    }
+
+    /// Evaluates the postconditions after a violation, because they can export it. The violation remains the verdict.
+    fn export_counterexample(&self, system: &Specification, found: &Report) {
+        if matches!(found.verdict, Verdict::Holds) {
+            return;
+        }
+
+        match system.check_postconditions(found) {
+            Ok(()) => {}
+            Err(Failure::Invariant(name)) => report::note(
+                self.format,
+                &format!("postcondition {name} is violated too"),
+            ),
+            Err(failure) => report::note(self.format, &format!("postcondition {failure}")),
+        }
+    }
+
+    /// Adds the reasons, the gaps, the warnings and the assumptions of a verdict.
+    fn diagnose(&self, subject: &Subject, system: &Specification, findings: &mut Findings) {
+        let flags = self.flags;
+        findings.is_plain = system.processes().is_none();
+        findings.explanation = system.explanation();
+        findings.vacuity = system.vacuity(&findings.report);
+        if flags.simulate && (system.guides_walks() || subject.spec.is_some()) {
+            findings.add_walks(system.unreached(&findings.report));
         }
         findings.add_growth(system.growing_variables());
         findings.warnings = report::apply_deny(self.config, system.warnings());
-        findings.shown_warnings = compilation.diagnostics();
+
+        let skipped = subject.skipped_assumptions.iter();
         findings
-            .shown_warnings
-            .retain(|d| d.code == "stale-translation");
-        findings.is_plain = true;
-        if let Some(Ok(model)) = compilation
-            .has_mpcal_block()
-            .then(|| self.config.compilation(&flags.file))
+            .not_checked
+            .extend(skipped.map(|location| format!("the ASSUME at {location}")));
+        if system.has_idled() {
+            report::note(self.format, IDLE);
+        }
+
+        if let Some(spec) = &subject.spec {
+            for vacuity in findings.vacuity.iter_mut().chain(&mut findings.unreached) {
+                let generated = spec.generated_branches();
+                vacuity
+                    .findings
+                    .retain(|finding| !generated.contains(&finding.excerpt.span));
+            }
+            findings.shown_warnings = spec.diagnostics();
+            findings
+                .shown_warnings
+                .retain(|warning| warning.code == "stale-translation");
+        }
+
+        if !system.has_behaviour() {
+            findings.remark =
+                Some("there is no behaviour to explore, so only the assumptions were checked");
+        } else if findings.report.generated == 0 && findings.report.is_exhaustive() {
+            findings.remark = Some(
+                "there is no initial state, because the initial predicate cannot be satisfied",
+            );
+        }
+
+        let is_mpcal = subject
+            .spec
+            .as_ref()
+            .is_none_or(SpecCompilation::has_mpcal_block);
+        if let (Some(model), true, Verdict::Holds) =
+            (&subject.model, is_mpcal, &findings.report.verdict)
         {
-            findings.assumptions =
-                self.assumptions(&model, &findings.report, compilation.crash_count(), None);
+            // A checkpoint and the other processes of a cluster do not report the writes that they have blocked.
+            let has_all_steps = !flags.resume && findings.cluster.is_none();
+            let scope = Scope {
+                spec: system.spec(),
+                crash_count: subject.crash_count(),
+                has_cluster: self.config.scenario.nodes.is_some(),
+                capacities: &self.config.scenario.capacities,
+                unplaced: &self.config.unplaced,
+                blocked_writes: system.blocked_writes().filter(|_| has_all_steps),
+            };
+            findings.assumptions = assumptions::find(model, &scope);
         }
+    }
+
+    /// Computes the contents of the requested files that need the system.
+    fn prepare_files(
+        &self,
+        subject: &Subject,
+        system: &Specification,
+        options: &SearchOptions,
+        findings: &mut Findings,
+    ) {
+        let flags = self.flags;
+        findings.dot = flags.graph.as_ref().map(|_| match system.has_behaviour() {
+            true => graph::dot(system, options.limits.deadlock),
+            false => Err("there is no behaviour, so there is no state graph".to_owned()),
+        });
+
+        if let (Some(_), Some(model), Some((program, _))) =
+            (&flags.test, &subject.model, system.processes())
+        {
+            let run = replay::CheckedModel {
+                file: &flags.file,
+                config: self.config,
+                model,
+                program,
+            };
+            findings.test = replay::test(&run, &findings.report).transpose();
+        }
+
         if flags.html.is_some() {
+            let (sources, model) = Model::of(system);
             findings.without_alias = system.without_alias(&findings.report);
-            findings.page = Some(output::page(
-                flags,
-                &findings,
-                compilation.sources(),
-                Model::Plain(&system),
-            ));
+            findings.page = Some(output::page(flags, findings, sources, model));
         }
-        // The process is about to exit, and freeing millions of values would delay that.
-        std::mem::forget(system);
-        deliver(&findings, &search)
     }
 
     /// Runs the search, on several processes if the flags ask for that. Returns its report and the JSON statistics of its
     /// cluster, or else the exit status of a process that has no report.
     fn search(
         &self,
-        system: Checked<'_>,
+        system: &Specification,
         options: &SearchOptions,
     ) -> Result<(Report, Option<serde_json::Value>), Exit> {
         let on_progress = |progress| self.on_progress(progress);
         #[cfg(feature = "distributed")]
         if self.flags.cluster.is_distributed() {
-            let check = |cluster: &_| match system {
-                Checked::Archetypes(system) => {
-                    system.check_distributed(cluster, options, &on_progress)
-                }
-                Checked::Plain(system) => system.check_distributed(cluster, options, &on_progress),
-            };
+            let check = |cluster: &_| system.check_distributed(cluster, options, &on_progress);
             let found =
                 self.flags
                     .cluster
@@ -414,10 +425,7 @@ impl<'r> Run<'r> {
                 .map(|(report, statistics)| (report, Some(statistics)))
                 .inspect_err(|_| self.finish());
         }
-        let found = match system {
-            Checked::Archetypes(system) => system.check(options, &on_progress),
-            Checked::Plain(system) => system.check(options, &on_progress),
-        };
+        let found = system.check(options, &on_progress);
         progress::end();
         found
             .map(|report| (report, None))

@@ -1,4 +1,4 @@
-//! `verify --cluster FILE`: takes the constants, the nodes and the link capacities from a generated node's cluster file.
+//! `--cluster FILE`: takes the constants, the nodes and the link capacities from a generated node's cluster file.
 
 use std::collections::BTreeMap;
 use std::io::Write;

@@ -1,0 +1,127 @@
+//! Tests that reports, pages and regression tests show processes, whichever engine takes the steps.
+
+use std::fs;
+
+use mpcal_build::Config;
+use mpcal_check::{replay_model, Replayed};
+
+use super::{project, MEMORY, PASSED};
+use crate::project::Project;
+
+/// A server that counts its requests. `GUARD` decides whether it takes another.
+const SERVER: &str = r"---- MODULE m ----
+EXTENDS Naturals, Sequences, TLC
+(* --mpcal M {
+  import Requests;
+  archetype Server(ref requests)
+  variables
+    total = 0;
+  {
+    serve: while (TRUE) { await GUARD; total := total + requests; };
+  }
+  variables requests = 2;
+  process (server = 1) == instance Server(ref requests) mapping requests via Requests({1});
+} *)
+Counts == total + requests = 2
+Small == total < 9
+Gradual == total' <= total + 1
+====";
+
+const ENGINES: [&str; 5] = [
+    "",
+    "--as-tla",
+    "--branches",
+    "--crashes 1",
+    "--simulate --walks 50",
+];
+
+fn server(guard: &str, configuration: &str) -> Project {
+    let model = SERVER.replace("GUARD", guard);
+    Project::new(&[("m.tla", &model), ("m.cfg", configuration)])
+}
+
+#[test]
+fn the_translation_gives_the_counterexample_of_the_fast_path() {
+    let definitions = "Calls == pc[1] # \"Done\"\nOnlyTranslated == TRUE \\/ ENABLED Next\n====";
+    let model = MEMORY.replace("====", definitions);
+    let counterexample = |entries, part| {
+        let output = project(&model, entries).expect("verify --threads 1 m.tla", 1, part);
+        let lines = output.lines().skip_while(|line| !line.starts_with("1: "));
+        let lines = lines.take_while(|line| !line.contains("states generated"));
+        lines.map(str::to_owned).collect::<Vec<_>>()
+    };
+
+    let fast = counterexample("INVARIANT Calls", "3: Counter(1) takes add");
+    let viewed = counterexample(
+        "INVARIANT Calls OnlyTranslated",
+        "instead of its archetypes",
+    );
+    assert!(!fast.is_empty());
+    assert_eq!(fast, viewed);
+}
+
+#[test]
+fn every_report_has_the_annotated_crashes() {
+    let project = project(MEMORY, "\\* @crashes: 1;\nPROPERTY StaysDone");
+    for flag in ["", "--branches", "--test found.rs", "--html run.html"] {
+        let output = project.expect(&format!("verify {flag} m.tla"), 1, "NodeCrash({2})");
+        assert!(output.contains("Counter(2) takes add"), "{output}");
+    }
+
+    let page = fs::read_to_string(project.path("run.html")).unwrap();
+    assert!(page.contains("Counter(2)"));
+}
+
+#[test]
+fn a_walk_offers_crashes() {
+    let project = server("TRUE", "");
+    fs::write(project.path("stdin"), "1\n").unwrap();
+
+    let output = project.expect("walk --crashes 1 m.tla", 0, "NodeCrash({1})");
+    assert!(output.contains("Server(1) takes serve"), "{output}");
+}
+
+#[test]
+fn a_regression_test_with_a_crash_fails_until_the_variable_is_durable() {
+    let project = server("TRUE", "\\* @crashes: 1;\nINVARIANT Counts");
+    project.expect("verify --test found.rs m.tla", 1, "NodeCrash({1})");
+
+    let test = fs::read_to_string(project.path("found.rs")).unwrap();
+    let behaviour = test.split("r#\"").nth(1).unwrap();
+    let behaviour = behaviour.split("\"#").next().unwrap();
+    let replay = |old, new| {
+        let model = SERVER.replace("GUARD", "TRUE").replace(old, new);
+        fs::write(project.path("m.tla"), model).unwrap();
+        let model = Config::new().compilation(&project.path("m.tla")).unwrap();
+        replay_model(&model, behaviour)
+    };
+
+    assert_eq!(replay("serve:", "serve:"), Ok(Replayed::Goes));
+    let repaired = replay("total = 0", "\\* @durable\ntotal = 0");
+    assert!(matches!(repaired, Ok(Replayed::Missed(_))), "{repaired:?}");
+    assert!(replay("serve:", "renamed:").is_err());
+}
+
+#[test]
+fn a_server_is_idle_only_if_it_would_take_another_request() {
+    for flags in ENGINES {
+        let verify = format!("verify {flags} m.tla");
+        let output = server("TRUE", "").expect(&verify, 0, PASSED);
+        assert!(output.contains("TLC reports it"), "{output}");
+
+        server("total < 2", "").expect(&verify, 1, "deadlock");
+    }
+}
+
+#[test]
+fn a_result_lists_its_constraints() {
+    let project = server("TRUE", "CONSTRAINT Small ACTION_CONSTRAINT Gradual");
+    for flags in ENGINES {
+        let output = project.expect(
+            &format!("verify {flags} m.tla"),
+            0,
+            "every state satisfies the constraint `Small`",
+        );
+        assert!(output.contains("every step satisfies the constraint `Gradual`"));
+    }
+}
