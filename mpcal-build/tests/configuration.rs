@@ -453,8 +453,8 @@ fn the_translation_is_checked_only_if_the_model_needs_it() {
     let output = project("x = 0").expect("verify M.tla", 1, "2: p(1) takes a\n");
     assert!(!output.contains("note:"), "{output}");
     project("x = 0").expect("verify --as-tla M.tla", 1, "2: a\n");
-    project("ENABLED a").expect("verify M.tla", 1, "2: a\n");
-    project("ENABLED a").expect("verify --branches M.tla", 1, "there is no `a`");
+    project("ENABLED a").expect("verify M.tla", 1, "2: p(1) takes a\n");
+    project("ENABLED a").expect("verify --branches M.tla", 1, "2: p(1) takes a\n");
     let output = project("x < Cardinality([1..9 -> 1..7])").expect("verify M.tla", 0, "no error");
     assert!(!output.contains("note:"), "{output}");
     project("\\E n \\in 0..1 : ENABLED (x = n)").expect(

@@ -9,18 +9,18 @@ use serde_json::{json, Map, Value as Json};
 use super::{report, values};
 
 /// Returns the counterexample of `report` as an ITF trace, or `None` if there is no counterexample. `file` is the
-/// model's path.
-pub(super) fn trace(file: &str, report: &Report) -> Option<Json> {
+/// model's path, and `states` are the counterexample's states with the variables to export.
+pub(super) fn trace(file: &str, report: &Report, states: &[State]) -> Option<Json> {
     let (description, states, back_to) = match &report.verdict {
         Verdict::Holds => return None,
-        Verdict::Violated(None, states) => ("deadlock".to_owned(), &states[..], None),
-        Verdict::Violated(Some(failure), states) => (failure.to_string(), &states[..], None),
-        Verdict::Unmet(name, states, back_to) => {
+        Verdict::Violated(None, _) => ("deadlock".to_owned(), states, None),
+        Verdict::Violated(Some(failure), _) => (failure.to_string(), states, None),
+        Verdict::Unmet(name, _, back_to) => {
             let description = format!("property {name} is violated");
             match back_to {
                 // The last state repeats the state at `back_to`, which ITF expresses with the `loop` field instead.
                 Some(back_to) => (description, states.split_last()?.1, Some(*back_to)),
-                None => (description, &states[..], states.len().checked_sub(1)),
+                None => (description, states, states.len().checked_sub(1)),
             }
         }
     };

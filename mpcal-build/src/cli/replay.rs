@@ -7,7 +7,9 @@ mod setup;
 
 use std::path::Path;
 
-use mpcal_check::{Component, ComponentValue, Failure, Report, State, Verdict};
+use mpcal_check::{
+    replay_model, Component, ComponentValue, Failure, Replayed, Report, State, Verdict,
+};
 use mpcal_compiler::eval::Program;
 use mpcal_compiler::Compilation;
 
@@ -45,12 +47,35 @@ pub(super) fn test(checked: &CheckedModel<'_>, report: &Report) -> Result<Option
     let assertion =
         format!("assert!(matches!(replayed, Ok(Replayed::{passing})), \"{{replayed:#?}}\");");
 
-    let has_scenario = checked.model.needs_translation() || checked.config.scenario.nodes.is_some();
     let body = match generated_states(checked.program, report.verdict.states()) {
-        Some(states) if !has_scenario => code_test(checked.model, states, &assertion),
-        Some(_) | None => model_test(checked, &report.verdict, &assertion),
+        Some(states) if !needs_model(checked, &report.verdict) => {
+            code_test(checked.model, states, &assertion)
+        }
+        Some(_) | None => {
+            check_replay(checked.model, &report.verdict)?;
+            model_test(checked, &report.verdict, &assertion)
+        }
     };
     Ok(Some(format!("//! {description}\n//!\n{body}")))
+}
+
+/// Returns `true` if `verdict` depends on a scenario, a user's specification or idle states, which generated code lacks.
+fn needs_model(checked: &CheckedModel<'_>, verdict: &Verdict) -> bool {
+    let has_scenario = checked.model.needs_translation() || checked.config.scenario.nodes.is_some();
+    let is_deadlock = matches!(verdict, Verdict::Violated(None, _));
+    has_scenario
+        || checked.model.checkable_model().is_none()
+        || is_deadlock && checked.program.takes_requests()
+}
+
+/// Fails unless the model repeats the counterexample. Its test would otherwise pass without a fix.
+fn check_replay(model: &Compilation, verdict: &Verdict) -> Result<(), String> {
+    match replay_model(model, &verdict.behaviour().to_string()) {
+        Ok(Replayed::Missed(cause)) | Err(cause) => Err(format!(
+            "`--test` cannot replay this counterexample, so use `--itf` to save it: {cause}"
+        )),
+        Ok(_) => Ok(()),
+    }
 }
 
 /// Returns a test that replays the counterexample of `verdict` on the model.

@@ -130,8 +130,8 @@ pub(super) struct Verify {
     threads: Option<usize>,
     /// Do not report deadlocks.
     ///
-    /// A deadlock is a state in which no process can take a step, although some process has not terminated and none
-    /// waits for a further request. `CHECK_DEADLOCK FALSE` in the configuration has the same effect as this flag.
+    /// A deadlock is a state in which no process can take a step, although some process has neither terminated nor
+    /// merely run out of requests. `CHECK_DEADLOCK FALSE` in the configuration has the same effect as this flag.
     #[arg(long, help_heading = MODEL)]
     allow_deadlock: bool,
     /// Stop the search after this many distinct states.

@@ -114,6 +114,34 @@ fn a_server_is_idle_only_if_it_would_take_another_request() {
 }
 
 #[test]
+fn an_idle_server_hides_no_stuck_process() {
+    let with_watcher = |guard| {
+        let watcher = format!("process (watcher = 2) {{ watch: await {guard}; }}\n}} *)");
+        let model = SERVER
+            .replace("await GUARD;", "seen := total;")
+            .replace("ref requests)", "ref requests, ref seen)")
+            .replace("variables requests", "variables seen = 0; requests")
+            .replace("} *)", &watcher);
+        Project::new(&[("m.tla", &model)])
+    };
+
+    with_watcher("seen = 5").expect("verify m.tla", 0, PASSED);
+    with_watcher("seen < 0").expect("verify m.tla", 1, "found that wake watcher(2)");
+}
+
+#[test]
+fn an_exported_trace_has_the_processes_and_the_variables_of_the_translation() {
+    let project = server("TRUE", "INVARIANT Counts");
+    project.expect("verify --crashes 1 --itf run.json m.tla", 1, "NodeCrash");
+
+    let trace = fs::read_to_string(project.path("run.json")).unwrap();
+    let trace: serde_json::Value = serde_json::from_str(&trace).unwrap();
+    let state = &trace["states"][1];
+    assert_eq!(state["total"]["#bigint"], "1");
+    assert_eq!(state["Server(1)"]["total"], state["total"]);
+}
+
+#[test]
 fn a_result_lists_its_constraints() {
     let project = server("TRUE", "CONSTRAINT Small ACTION_CONSTRAINT Gradual");
     for flags in ENGINES {

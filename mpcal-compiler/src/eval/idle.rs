@@ -1,7 +1,9 @@
-//! Idle states, in which a process waits only because the check has used up its `Requests`.
+//! Idle states, in which the processes wait only because the check has used up its `Requests`.
 //!
-//! Real clients have no such limit, so an idle state is not a deadlock.
+//! Real clients have no such limit, so an idle state is not a deadlock. Further requests must lead to a step of *every*
+//! waiting process. Otherwise a front end that always takes a request would hide each deadlock behind it.
 
+use std::collections::{HashSet, VecDeque};
 use std::ops::ControlFlow;
 
 use mpcal_values::Value;
@@ -10,6 +12,13 @@ use super::context::EvalContext;
 use super::program::{Process, Program, State, VariableLocation};
 use super::section::PathStop;
 use crate::ir::resolved::{Argument, Standard, VariableId};
+
+/// The values that a used-up counter gets, in turn. A model may use its counter as an index into its workload, which
+/// needs a small value, or as a request id, which needs an unused one.
+const REFILLS: [i64; 3] = [100, 1, 2];
+
+/// The number of states after which the search for one refill gives up. The state then counts as a deadlock, as in TLC.
+const MAX_STATES: usize = 2_000;
 
 impl Program {
     /// Returns `true` if some process has a parameter that is mapped via `Requests`.
@@ -20,31 +29,87 @@ impl Program {
             .any(|declaration| !self.request_counters(declaration).is_empty())
     }
 
-    /// Returns `true` if a further request would enable a step in `state`, which has none.
+    /// Returns `true` if further requests can lead to a step of each process that waits in `state`, which has no step.
     #[doc(hidden)]
     #[must_use]
     pub fn is_idle(&self, state: &State) -> bool {
-        state.processes.iter().any(|process| {
-            let mut globals = state.globals.clone();
-            let mut served = process.clone();
+        self.stuck_processes(state).is_empty()
+    }
+
+    /// Returns the indices of the waiting processes for which no further requests were found to lead to a step.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn stuck_processes(&self, state: &State) -> Vec<usize> {
+        let mut stuck: Vec<_> = (0..state.processes.len())
+            .filter(|index| !state.processes[*index].has_ended())
+            .collect();
+
+        // A user's `Next` can forbid a step that needs no request, and then requests are not what is missing.
+        let is_enabled = |index: &usize| self.is_enabled(&state.globals, &state.processes[*index]);
+        if stuck.is_empty() || stuck.iter().any(is_enabled) {
+            return (0..state.processes.len()).collect();
+        }
+
+        for refill in REFILLS {
+            self.remove_woken(state, refill, &mut stuck);
+        }
+        stuck
+    }
+
+    /// Searches from `start` with unlimited requests, and removes each process that becomes enabled from `stuck`.
+    fn remove_woken(&self, start: &State, refill: i64, stuck: &mut Vec<usize>) {
+        let mut visited = HashSet::new();
+        let mut frontier = VecDeque::from([start.clone()]);
+
+        while let Some(mut state) = frontier.pop_front() {
+            if stuck.is_empty() || visited.len() == MAX_STATES {
+                return;
+            }
+            self.replenish(&mut state, refill);
+            if !visited.insert(state.clone()) {
+                continue;
+            }
+
+            let is_enabled =
+                |index: &mut usize| self.is_enabled(&state.globals, &state.processes[*index]);
+            let woken: Vec<_> = stuck.extract_if(.., is_enabled).collect();
+            if stuck.is_empty() {
+                return;
+            }
+
+            for (index, process) in state.processes.iter().enumerate() {
+                for way in self.run(&state.globals, process).ways {
+                    let mut next = state.clone();
+                    next.processes[index] = way.process;
+                    for (at, value) in way.globals {
+                        next.globals[usize::from(at)] = value;
+                    }
+
+                    // Following a request from one process to the next wakes a long pipeline within the limit.
+                    if woken.contains(&index) {
+                        frontier.push_front(next);
+                    } else if frontier.len() < MAX_STATES {
+                        frontier.push_back(next);
+                    }
+                }
+            }
+        }
+    }
+
+    fn replenish(&self, state: &mut State, refill: i64) {
+        for process in &mut state.processes {
             for variable in self.request_counters(process.declaration) {
                 let counter = match self.location(variable) {
-                    VariableLocation::Global(at) => globals.get_mut(usize::from(at)),
+                    VariableLocation::Global(at) => state.globals.get_mut(usize::from(at)),
                     VariableLocation::Local | VariableLocation::Observed(_) => {
-                        served.locals.get_mut(&variable)
+                        process.locals.get_mut(&variable)
                     }
                 };
                 if let Some(counter) = counter {
-                    *counter = replenished(counter);
+                    *counter = replenished(counter, refill);
                 }
             }
-
-            // A user's `Next` can forbid a step that needs no request, and then requests are not what is missing.
-            let was_exhausted = globals != state.globals || served != *process;
-            was_exhausted
-                && self.is_enabled(&globals, &served)
-                && !self.is_enabled(&state.globals, process)
-        })
+        }
     }
 
     /// Returns the variables that count the requests of a process declaration.
@@ -71,7 +136,7 @@ impl Program {
 
     /// Returns `true` if some path through the written code at the label of `process` does not block.
     ///
-    /// A path may fail instead. The further request repeats the number of the last one, which an assertion may reject.
+    /// A path may fail instead. The model was not written for a refilled counter, which an assertion may reject.
     fn is_enabled(&self, globals: &[Value], process: &Process) -> bool {
         let Some(section) = self.section(process) else {
             return false;
@@ -93,15 +158,22 @@ impl Program {
     }
 }
 
-/// Returns a counter, or a function to counters, with 1 in place of each 0.
-fn replenished(counter: &Value) -> Value {
+/// Returns a counter, or a function to counters, with `refill` in place of each 0.
+fn replenished(counter: &Value, refill: i64) -> Value {
     if let Value::Seq(entries) = counter {
-        Value::Seq(entries.iter().map(replenished).collect())
+        Value::Seq(
+            entries
+                .iter()
+                .map(|entry| replenished(entry, refill))
+                .collect(),
+        )
     } else if let Value::Function(entries) = counter {
-        let entries = entries.iter().map(|(key, entry)| (key, replenished(entry)));
+        let entries = entries
+            .iter()
+            .map(|(key, entry)| (key, replenished(entry, refill)));
         Value::function(entries.collect())
     } else if *counter == Value::Int(0) {
-        Value::Int(1)
+        Value::Int(refill)
     } else {
         counter.clone()
     }

@@ -76,8 +76,10 @@ impl ProcessMap {
 
         let counter = claim("pc");
         let stack = program.names.copies.first().and_then(|_| claim("stack"));
+        let processes = program.initial_processes()?;
         let map = Self {
-            processes: program.initial_processes()?,
+            actions: actions(&program, &processes, counter.is_some()),
+            processes,
             other_variables,
             crash_budget: viewed
                 .crash_budget
@@ -87,7 +89,6 @@ impl ProcessMap {
             locals,
             counter,
             stack,
-            actions: actions(&program, counter.is_some()),
         };
         Some((map, program))
     }
@@ -222,7 +223,11 @@ impl ProcessMap {
 }
 
 /// Returns the owner and the written label of each action. Without `pc`, an action has the name of its process.
-fn actions(program: &Program, has_counter: bool) -> HashMap<String, (Symbol, Symbol)> {
+fn actions(
+    program: &Program,
+    processes: &[Process],
+    has_counter: bool,
+) -> HashMap<String, (Symbol, Symbol)> {
     let Program { model, names, .. } = program;
     let mut actions = HashMap::new();
 
@@ -239,8 +244,17 @@ fn actions(program: &Program, has_counter: bool) -> HashMap<String, (Symbol, Sym
     }
 
     for copy in &names.copies {
-        let owner = model.procedures[copy.of.index()].name;
         for (written, translated) in &copy.labels {
+            let mut callers = processes
+                .iter()
+                .filter(|process| program.labels(process).any(|label| *label == **written))
+                .map(|process| program.archetype(process));
+
+            // An action has one count, which cannot be divided among several archetypes.
+            let caller = callers
+                .next()
+                .filter(|first| callers.all(|other| other == *first));
+            let owner = caller.map_or(model.procedures[copy.of.index()].name, Symbol::from);
             actions.insert(translated.to_string(), (owner, *written));
         }
     }

@@ -44,6 +44,8 @@ pub(super) struct Findings {
     pub(super) dot: Option<Result<String, String>>,
     /// The counterexample with its variables, if `--html` needs them and the report has the `ALIAS` instead.
     pub(super) without_alias: Option<Vec<State>>,
+    /// The counterexample for `--itf`, if that has more variables than the report shows.
+    pub(super) exported: Option<Vec<State>>,
     /// The page for `--html`, or `None` if the run ended before there was a model to show.
     pub(super) page: Option<mpcal_view::Document>,
 }
@@ -75,6 +77,7 @@ impl Findings {
             test: None,
             dot: None,
             without_alias: None,
+            exported: None,
             page: None,
         }
     }

@@ -126,7 +126,11 @@ fn write_files(
     if let Some(file) = &flags.itf {
         State::check_exportable(findings.report.verdict.states())
             .map_err(|cause| fail(file, cause))?;
-        let trace = itf::trace(&flags.file.display().to_string(), &findings.report);
+        let states = findings
+            .exported
+            .as_deref()
+            .unwrap_or(findings.report.verdict.states());
+        let trace = itf::trace(&flags.file.display().to_string(), &findings.report, states);
         trace.map_or(Ok(()), |trace| write(file, format!("{trace:#}\n")))?;
     }
     if let Some(file) = &flags.html {

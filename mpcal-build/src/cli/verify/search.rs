@@ -326,7 +326,11 @@ impl<'r> Run<'r> {
         findings
             .not_checked
             .extend(skipped.map(|location| format!("the ASSUME at {location}")));
-        if system.has_idled() {
+
+        // A checkpoint and the other processes of a cluster do not report their idle states or blocked writes.
+        let has_all_steps = !flags.resume && findings.cluster.is_none();
+        let has_idled = system.has_idled() || !has_all_steps && system.may_idle();
+        if has_idled && matches!(findings.report.verdict, Verdict::Holds) {
             report::note(self.format, IDLE);
         }
 
@@ -359,8 +363,6 @@ impl<'r> Run<'r> {
         if let (Some(model), true, Verdict::Holds) =
             (&subject.model, is_mpcal, &findings.report.verdict)
         {
-            // A checkpoint and the other processes of a cluster do not report the writes that they have blocked.
-            let has_all_steps = !flags.resume && findings.cluster.is_none();
             let scope = Scope {
                 spec: system.spec(),
                 crash_count: subject.crash_count(),
@@ -397,6 +399,11 @@ impl<'r> Run<'r> {
                 program,
             };
             findings.test = replay::test(&run, &findings.report).transpose();
+        }
+
+        // Programs read the translation's variables, such as `pc`, from the trace of a search with crashes.
+        if flags.itf.is_some() {
+            findings.exported = system.with_translated_variables(&findings.report);
         }
 
         if flags.html.is_some() {

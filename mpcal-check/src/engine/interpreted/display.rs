@@ -117,7 +117,31 @@ impl ModelContext {
             }
         }
         reasons.dedup();
+        reasons.extend(self.partial_idleness(state));
         reasons
+    }
+
+    /// Names the stuck processes of a state in which others only wait for a further request.
+    fn partial_idleness(&self, state: &State) -> Option<String> {
+        let stuck = self
+            .takes_requests
+            .then(|| self.program.stuck_processes(state))?;
+        let waiting = state
+            .processes
+            .iter()
+            .filter(|process| !process.has_ended());
+        if stuck.is_empty() || stuck.len() >= waiting.count() {
+            return None;
+        }
+
+        let names: Vec<_> = stuck
+            .iter()
+            .map(|index| self.name(&state.processes[*index]))
+            .collect();
+        Some(format!(
+            "no further requests were found that wake {}",
+            names.join(", ")
+        ))
     }
 }
 

@@ -62,6 +62,26 @@ impl Specification {
         )
     }
 
+    /// Returns the counterexample of `report` with the translation's variables beside the processes that show them.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_translated_variables(&self, report: &Report) -> Option<Vec<State>> {
+        self.context.shown_view()?;
+        let worker = self.worker().ok()?;
+
+        Some(self.details.lock().redecoded(report, |state| {
+            let mut components = crate::model::system::Worker::variables(&worker, state);
+            let mut processes = worker.without_alias(state);
+            processes.retain(|shown| {
+                components
+                    .iter()
+                    .all(|variable| variable.name != shown.name)
+            });
+            components.extend(processes);
+            components
+        }))
+    }
+
     /// Returns the specification that is checked.
     #[must_use]
     pub fn spec(&self) -> &Spec {

@@ -68,6 +68,15 @@ impl Specification {
         self.context.has_idled.load(Ordering::Relaxed)
     }
 
+    /// Returns `true` if the latest search would have accepted such a state.
+    #[must_use]
+    pub fn may_idle(&self) -> bool {
+        let viewed = self.context.view.get().map(|view| &view.model);
+        let model = viewed.or(self.context.shown_model());
+        model.is_some_and(|model| model.takes_requests)
+            && self.context.checks_deadlock.load(Ordering::Relaxed)
+    }
+
     /// Starts an interactive walk with all `crash_count` crashes left. The user need not take them, so there is no
     /// reason to offer the initial states that have fewer.
     ///
