@@ -15,6 +15,7 @@
 //!    field whose resource must implement the marker trait `Inbox`, and `back::rust::steps` emits calls such as
 //!    `self.network.read(section, &self.id)?`.
 
+mod crash_assumptions;
 mod environment;
 #[cfg(feature = "interpret")]
 mod inputs;

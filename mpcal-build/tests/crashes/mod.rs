@@ -1,6 +1,7 @@
 //! Tests of `--crashes`, `@crashes` and `--cluster`, and of the warnings about crashes that a check leaves out.
 
 mod additions;
+mod duplicates;
 mod library;
 #[cfg(feature = "cluster")]
 mod placement;
@@ -9,6 +10,7 @@ mod warnings;
 
 use crate::project::Project;
 
+const DETECTORS: &str = include_str!("detectors.tla");
 const MEMORY: &str = include_str!("memory.tla");
 const MESSAGES: &str = include_str!("messages.tla");
 const RESOURCES: &str = include_str!("resources.tla");
@@ -55,11 +57,7 @@ fn each_link_loses_what_its_mailboxes_lose() {
 
     let reliable = MESSAGES.replace("LossyLink(ref losses)", "ReliableLink");
     broken_by("{1}", &reliable, "INVARIANT KeepsLast");
-    project(&reliable, "INVARIANT KeepsFirst").expect(
-        "verify --crashes 1 m.tla",
-        0,
-        "link-across-crash",
-    );
+    survives_a_crash(&reliable, "INVARIANT KeepsFirst");
 
     let durable = MESSAGES.replace("LossyLink(ref losses)", "DurableLink");
     survives_a_crash(&durable, "INVARIANT KeepsFirst KeepsLast Ordered");
@@ -92,8 +90,10 @@ fn a_crashed_node_is_suspected_for_a_while() {
 }
 
 #[test]
-fn a_restarted_detector_suspects_a_node_that_has_exited() {
-    broken_by("{2}", RESOURCES, "PROPERTY StaysTrusted");
+fn only_a_restarted_detector_suspects_a_node_that_has_exited() {
+    broken_by("{2}", DETECTORS, "PROPERTY SecondFollows");
+    survives_a_crash(DETECTORS, "PROPERTY OneTrusts");
+    survives_a_crash(RESOURCES, "PROPERTY StaysTrusted");
 }
 
 #[test]

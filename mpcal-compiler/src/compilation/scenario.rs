@@ -5,7 +5,9 @@ use std::borrow::Cow;
 use super::Compilation;
 use crate::back::tla::Crashes;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
-use crate::front::check::{mixed_ids, warn_repeated_messages, warn_unchecked_crashes};
+use crate::front::check::{
+    mixed_ids, warn_exceeded_capacities, warn_restarted_links, warn_unchecked_crashes,
+};
 use crate::front::crashes::annotated_count;
 use crate::ir::normal::Normal;
 use crate::ir::resolved::Model;
@@ -47,10 +49,11 @@ impl Compilation {
         match self.scenario.crashes.or(annotated) {
             None => {
                 self.warn_library_crashes(out);
+                warn_restarted_links(model, out);
                 warn_unchecked_crashes(model, normal, out);
             }
-            Some(0) => {}
-            Some(_) => warn_repeated_messages(model, normal, out),
+            Some(0) => warn_restarted_links(model, out),
+            Some(_) => warn_exceeded_capacities(model, normal, out),
         }
     }
 

@@ -431,10 +431,12 @@ impl Translator<'_> {
                 Some(crashes.variables.left),
                 crashes.variables.ended_calls,
                 crashes.variables.rejoining,
+                crashes.variables.forgotten_exits,
             ];
             self.added_variables = added
                 .into_iter()
                 .flatten()
+                .chain(crashes.variables.unacknowledged.values().copied())
                 .map(|id| trees.model.variable(id).clone())
                 .collect();
             self.crash_count = crashes.count;

@@ -28,7 +28,7 @@ mod yield_paths;
 
 pub(crate) use computed_inbox::warn_computed_inboxes;
 pub(crate) use impossible_label::{warn_impossible_labels, warn_renamed_labels};
-pub(crate) use link_across_crash::warn_repeated_messages;
+pub(crate) use link_across_crash::{warn_exceeded_capacities, warn_restarted_links};
 pub(crate) use mixed_ids::mixed_ids;
 pub(crate) use old_value::warn_old_values;
 pub(crate) use open_set::check_open_sets;
@@ -65,7 +65,6 @@ pub(crate) fn check(block: &Block, model: &Model, rules: Rules, out: &mut Diagno
     seam::check(model, out);
     standard_mapping::check(model, out);
     call_in_one_step::check(model, out);
-    link_across_crash::check(model, out);
     if rules.no_multiple_writes {
         multiple_writes::check(model, out);
     }

@@ -39,8 +39,17 @@ pub struct Scenario {
     pub(crate) unbounded_except: Option<Vec<String>>,
 }
 
+impl Scenario {
+    /// Returns the most messages of one queue that a crash repeats in a search with `crash_count` crashes.
+    ///
+    /// The limit is at least 2, which exposes a receiver that compares each message only with the previous one.
+    pub(crate) fn max_repeated(crash_count: u8) -> usize {
+        usize::from(crash_count) + 1
+    }
+}
+
 /// The global variables that a translation adds for crashes.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct CrashVariables {
     /// The number of crashes that may still occur.
     pub(crate) left: VariableId,
@@ -48,6 +57,10 @@ pub(crate) struct CrashVariables {
     pub(crate) ended_calls: Option<VariableId>,
     /// The restarted processes that failure detectors still suspect.
     pub(crate) rejoining: Option<VariableId>,
+    /// The [keys](ACCESS_KEY) at which restarted failure detectors suspect a process that has exited.
+    pub(crate) forgotten_exits: Option<VariableId>,
+    /// For each reliable link, the variable with the messages that a crash of their receiver may repeat.
+    pub(crate) unacknowledged: BTreeMap<VariableId, VariableId>,
 }
 
 /// The reason of the opaque expression that stands for `<<"variable", self, indices…>>` in a mapping macro.

@@ -5,6 +5,7 @@
 //! have no node and never crash.
 
 pub(crate) mod claims;
+pub(crate) mod crash;
 pub(crate) mod uses;
 
 use self::uses::Access;

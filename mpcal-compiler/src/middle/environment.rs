@@ -28,6 +28,7 @@ mod resources;
 mod scenario;
 mod slice;
 mod split;
+mod unacknowledged;
 mod unbounded;
 
 pub(crate) use one_step::warn_answers_in_one_step;

@@ -12,6 +12,12 @@ fn tlc_finds_the_same_states_with_crashes() {
     let defaults =
         "SPECIFICATION Spec CONSTANT defaultInitValue = defaultInitValue CHECK_DEADLOCK FALSE";
 
+    let lossy = fs::read_to_string(directory.path().join("messages.tla")).unwrap();
+    let reliable = lossy
+        .replace("MODULE messages", "MODULE reliable")
+        .replace("LossyLink(ref losses)", "ReliableLink");
+    fs::write(directory.path().join("reliable.tla"), reliable).unwrap();
+
     for (model, properties, tlc) in [
         (
             "memory",
@@ -19,6 +25,7 @@ fn tlc_finds_the_same_states_with_crashes() {
             "tlc --pluscal",
         ),
         ("messages", "INVARIANT Ordered", "tlc"),
+        ("reliable", "", "tlc --pluscal"),
         ("resources", "PROPERTY Trusted Ends", "tlc --pluscal"),
     ] {
         fs::write(

@@ -150,6 +150,10 @@ impl<'m> Finder<'m> {
             count => format!("at most {count} node crashes{layout}"),
         };
         self.add("crashes", message);
+
+        for message in self.compilation.crash_assumptions(self.scope.crash_count) {
+            self.add("crashes", message);
+        }
     }
 
     fn budgets(&mut self) {

@@ -78,6 +78,16 @@ impl Instantiation<'_, '_, '_> {
                 let prefix = prefix.map(|kind| model.expr(kind, e.span));
                 e.kind = ExprKind::Tuple([&prefix[..], &self.indices].concat());
             }
+            ExprKind::Index(key, position)
+                if matches!(key.kind, ExprKind::Opaque(_, ACCESS_KEY)) =>
+            {
+                let (ExprKind::Tuple(mut parts), &ExprKind::Int(position)) =
+                    (self.expr(key).kind, &position.kind)
+                else {
+                    unreachable!("a scenario selects a part of a key by a literal");
+                };
+                *e = parts.swap_remove(position as usize - 1);
+            }
             ExprKind::MappedValue => {
                 if let Some(value) = &self.value {
                     *e = value.clone();

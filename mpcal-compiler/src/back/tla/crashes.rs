@@ -1,13 +1,14 @@
 //! The action `NodeCrash(node)`, in which a node crashes and restarts. A node is the set of its processes' ids.
 //!
 //! In: a lowered algorithm and its [storage](crate::ir::storage). Out: TLA+ definitions. `layout` defines the nodes,
-//! `initial` the values with which a node starts, and `processes` and `resources` the state after the crash. `wrapper`
-//! adds the same definitions to the output of `pcal.trans`.
+//! `initial` the values with which a node starts, and `processes`, `resources` and `links` the state after the crash.
+//! `wrapper` adds the same definitions to the output of `pcal.trans`.
 //!
 //! The crash and the restart are one step. The other processes cannot tell a node that is down from a slow one.
 
 mod initial;
 mod layout;
+mod links;
 mod processes;
 mod resources;
 mod wrapper;

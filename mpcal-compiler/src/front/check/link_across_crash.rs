@@ -7,10 +7,11 @@ use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
 use crate::ir::normal::Normal;
 use crate::ir::resolved::{Model, Process, Standard, Stmt, StmtKind};
-use crate::ir::storage::{Delivery, ProcessStorage};
+use crate::ir::storage::{Backing, ProcessStorage};
 use crate::syntax::ast::RESTART;
 
-pub(super) fn check(model: &Model, out: &mut Diagnostics) {
+/// Warns of each reliable link of a process that calls `restart()`, for a check without node crashes.
+pub(crate) fn warn_restarted_links(model: &Model, out: &mut Diagnostics) {
     if !model.imports.iter().any(|name| *name == RESTART) {
         return;
     }
@@ -43,29 +44,23 @@ pub(super) fn check(model: &Model, out: &mut Diagnostics) {
     }
 }
 
-/// Warns of each reliable link from which a process receives. The crash action loses its messages, but repeats none.
-pub(crate) fn warn_repeated_messages(model: &Model, normal: &Normal, out: &mut Diagnostics) {
+/// Warns of each `BoundedLink` on which a process sends, for a check with node crashes.
+pub(crate) fn warn_exceeded_capacities(model: &Model, normal: &Normal, out: &mut Diagnostics) {
     let instances = ProcessStorage::of_instances(model, normal);
-    let unreported = instances
-        .iter()
-        .filter(|storage| first_restart(model, storage.process).is_none());
-    let parameters = unreported.flat_map(|storage| &storage.parameters);
-    let inboxes = parameters.filter(|parameter| {
-        parameter.delivery() == Some(Delivery::Reliable) && parameter.is_read()
+    let parameters = instances.iter().flat_map(|storage| &storage.parameters);
+    let outboxes = parameters.filter(|parameter| {
+        parameter.backing == Backing::Standard(Standard::BoundedLink) && parameter.is_written()
     });
 
-    for link in inboxes
-        .filter_map(|inbox| inbox.mapping)
-        .map(|id| &model.mapping_macros[id.index()])
-    {
+    for id in outboxes.filter_map(|outbox| outbox.mapping) {
         out.push(
             Diagnostic::warning(
                 "link-across-crash",
-                link.span,
-                format!("`{}` may repeat messages after a crash", link.name),
+                model.mapping_macros[id.index()].span,
+                "`BoundedLink` may exceed its capacity after a crash",
             )
-            .because("the sender repeats what the crashed receiver had not acknowledged, which is not checked")
-            .help("use `DurableLink`, or use `LossyLink` and retransmit"),
+            .because("a restarted sender does not count its earlier messages, which is not checked")
+            .help("check the invariants with `ReliableLink` too, or use `DurableLink`"),
         );
     }
 }

@@ -1,4 +1,4 @@
-//! The part of a [`Scenario`] that the processes' own steps see: calls that a crash has ended, and full links.
+//! The part of a [`Scenario`] that the processes' own steps see: ended calls, lasting suspicions, and full links.
 //!
 //! In: a model with its environment steps. Out: the model for the translations, with the variables of the crash action,
 //! which `back::tla` prints.
@@ -11,6 +11,7 @@ use crate::ir::environment::Purpose;
 use crate::ir::normal::Step;
 use crate::ir::resolved::{Binding, Expr, ExprKind, Initial, MappingMacroId, Standard, VariableId};
 use crate::ir::scenario::{CrashVariables, Scenario, ACCESS_KEY};
+use crate::ir::storage::crash::CrashEffect;
 use crate::ir::storage::{Backing, Delivery, ProcessStorage};
 use crate::ir::trees::Trees;
 use crate::syntax::ast::Quantifier;
@@ -50,6 +51,8 @@ pub(crate) fn apply_scenario(
         left,
         ended_calls: add_ended_calls(&mut builder, storage),
         rejoining: add_rejoining(&mut builder, storage),
+        forgotten_exits: add_forgotten_exits(&mut builder, storage),
+        unacknowledged: super::unacknowledged::add_tables(&mut builder, storage, scenario, left),
     })
 }
 
@@ -168,6 +171,48 @@ fn add_rejoining(builder: &mut Builder<'_>, storage: &[ProcessStorage<'_>]) -> O
         }
     }
     Some(rejoining)
+}
+
+/// Lets a restarted failure detector suspect a process that has exited, whatever its budget. The mapped variable cannot
+/// hold that suspicion, because the other detectors read it too, and they know that the process has finished.
+fn add_forgotten_exits(
+    builder: &mut Builder<'_>,
+    storage: &[ProcessStorage<'_>],
+) -> Option<VariableId> {
+    fn add_suspicion(builder: &mut Builder<'_>, e: &mut Expr, forgotten: VariableId) {
+        if matches!(e.kind, ExprKind::MappedVariable) {
+            let key = builder.expr(ExprKind::Opaque("key".into(), ACCESS_KEY));
+            let keys = builder.expr(ExprKind::Variable(forgotten));
+            let is_forgotten = builder.apply(Op::In, vec![key, keys]);
+            *e = builder.expr(ExprKind::Or(vec![e.clone(), is_forgotten]));
+        } else {
+            e.each_child_mut(&mut |child| add_suspicion(builder, child, forgotten));
+        }
+    }
+
+    let is_watched =
+        |global: &VariableId| CrashEffect::of(storage, *global) == Some(CrashEffect::Suspect);
+    let watched = builder.model.globals.iter().copied().filter(is_watched);
+    let detectors: BTreeSet<_> = watched
+        .flat_map(|global| ProcessStorage::parameters_over(storage, global))
+        .filter(|user| user.backing == Backing::Standard(Standard::FailureDetector))
+        .filter_map(|user| user.mapping)
+        .collect();
+    if detectors.is_empty() {
+        return None;
+    }
+
+    let forgotten = builder.global("forgottenExits", ExprKind::Set(Vec::new()));
+    for id in readers(builder, &detectors).into_keys() {
+        let mut read = std::mem::take(&mut builder.macros[id.index()].read);
+        for step in &mut read {
+            step.each_mut(&mut |step| {
+                step.each_expr_mut(&mut |e| add_suspicion(builder, e, forgotten));
+            });
+        }
+        builder.macros[id.index()].read = read;
+    }
+    Some(forgotten)
 }
 
 /// Makes a write to a full link block, or lose its message without a fault if the link is lossy.

@@ -6,8 +6,12 @@
 use super::{union, union_over, CrashPrinter, Instance};
 use crate::back::pluscal::pretty::{conditional, group, hang, list, FILL, LINE};
 use crate::ir::storage::claims::{Claim, Part};
+use crate::ir::storage::ProcessStorage;
 
-impl CrashPrinter<'_> {
+/// A function that lists claims of a process, given the storage of all instances.
+type ClaimsOf<'a> = fn(&'a ProcessStorage<'a>, &[ProcessStorage<'a>]) -> Vec<Claim<'a, 'a>>;
+
+impl<'a> CrashPrinter<'a> {
     /// Defines `NodeLayout`, the set of nodes, and `NodeStores(node)`.
     pub(super) fn define_layout(&mut self) {
         let [processes, stores, layout, node] =
@@ -16,7 +20,7 @@ impl CrashPrinter<'_> {
         let ids = union(self.instances.iter().map(|instance| instance.ids.clone()));
         self.define("The processes that run on nodes.", &processes, ids);
 
-        let parts = self.claimed_parts(|claim| claim.is_written);
+        let parts = self.claimed_parts(ProcessStorage::stored_parts);
         self.define(
             "The variables, entries and inboxes that a node changes.",
             &format!("{stores}({node})"),
@@ -57,7 +61,7 @@ impl CrashPrinter<'_> {
         let [node, peer, stored, used] =
             ["node", "peer", "stored", "used"].map(|wanted| self.name(wanted));
 
-        let parts = self.claimed_parts(|_| true);
+        let parts = self.claimed_parts(ProcessStorage::claims);
         self.define(
             "The parts that a node changes or reads.",
             &format!("{uses}({node})"),
@@ -96,14 +100,13 @@ impl CrashPrinter<'_> {
         closure
     }
 
-    /// Returns the set of the parts on which the node has a claim that `is_wanted` accepts.
-    fn claimed_parts(&mut self, is_wanted: fn(&Claim<'_, '_>) -> bool) -> String {
+    /// Returns the set of the parts that `claims_of` lists for the node's processes.
+    fn claimed_parts(&mut self, claims_of: ClaimsOf<'a>) -> String {
         let mut sets = Vec::new();
         for instance in self.instances {
-            let claims = instance.storage.claims(&self.crashes.storage);
+            let claims = claims_of(instance.storage, &self.crashes.storage);
             let claimed: Vec<_> = claims
                 .into_iter()
-                .filter(is_wanted)
                 .map(|claim| self.parts(instance, &claim))
                 .collect();
 

@@ -1,14 +1,13 @@
-//! The effect of a crash on global variables: plain ones, and those of the standard mapping macros.
-//!
-//! The variables of timers, requests, replies and the model's own macros keep their values.
+//! The [effect](CrashEffect) of a crash on each global variable, and the action `NodeRejoin`.
 
 use super::{function, union, union_over, CrashPrinter, Instance};
-use crate::back::pluscal::pretty::{conditional, group, hang, FILL};
+use crate::back::pluscal::pretty::{conditional, hang};
 use crate::back::tla::formula::TlaFormula;
 use crate::ir::resolved::{Standard, VariableId};
-use crate::ir::storage::{Backing, Delivery, ParameterStorage, ProcessStorage};
+use crate::ir::storage::crash::CrashEffect;
+use crate::ir::storage::ParameterStorage;
 
-impl<'a> CrashPrinter<'a> {
+impl CrashPrinter<'_> {
     /// Updates each global variable of which the node holds a volatile part.
     pub(super) fn restart_resources(&mut self) {
         let model = &self.translator.lowered.model;
@@ -31,40 +30,32 @@ impl<'a> CrashPrinter<'a> {
     }
 
     fn restart_global(&mut self, global: VariableId) {
-        let users = || ProcessStorage::parameters_over(&self.crashes.storage, global);
         let node = self.name("node");
-
-        if let Some((link, delivery)) = users().find_map(|user| Some((user, user.delivery()?))) {
-            self.lose_messages(global, link.index_count, delivery);
-        } else if let Some(holder) = self.user(global, Standard::Lease) {
-            self.restart_lease_timers(global, holder.index_count);
-        } else if let Some(caller) = self.user(global, Standard::Call) {
-            self.forget_calls(global, caller.index_count);
-        } else if self.is_detected(global) {
-            self.set_down(global, &node, "TRUE");
-        } else if self
-            .user(global, Standard::Crash)
-            .is_some_and(|user| user.index_count == 1)
-        {
-            self.set_down(global, &node, "FALSE");
-        } else if users().any(|user| user.backing == Backing::Memory && user.is_written()) {
-            let is_indexed = users().any(|user| user.is_written() && user.index_count > 0);
-            self.reset_global(global, is_indexed);
+        match CrashEffect::of(&self.crashes.storage, global) {
+            Some(CrashEffect::Reset { is_indexed }) => self.reset_global(global, is_indexed),
+            Some(CrashEffect::CutQueues {
+                index_count,
+                is_reliable,
+            }) => self.cut_queues(global, index_count, is_reliable),
+            Some(CrashEffect::RestartLeases { index_count }) => {
+                self.restart_lease_timers(global, index_count);
+            }
+            Some(CrashEffect::ForgetCalls { index_count }) => {
+                self.forget_calls(global, index_count);
+            }
+            Some(CrashEffect::Suspect) => self.set_down(global, &node, "TRUE"),
+            Some(CrashEffect::Recover) => self.set_down(global, &node, "FALSE"),
+            None => {}
         }
     }
 
-    /// Returns a parameter that maps `global` via `standard`.
-    fn user(&self, global: VariableId, standard: Standard) -> Option<&'a ParameterStorage<'a>> {
-        ProcessStorage::parameters_over(&self.crashes.storage, global)
-            .find(|user| user.backing == Backing::Standard(standard))
+    /// Returns the set of the node's processes that map `global` via `standard`.
+    fn users(&self, global: VariableId, standard: Standard) -> String {
+        let instances = self.instances.iter();
+        self.on_node(instances.filter(|instance| instance.storage.maps(global, standard)))
     }
 
-    fn is_detected(&self, global: VariableId) -> bool {
-        self.user(global, Standard::FailureDetector)
-            .is_some_and(|user| user.index_count == 1)
-    }
-
-    /// Resets the part of a plain variable that the node stores.
+    /// Resets the part of a variable that the node stores.
     fn reset_global(&mut self, global: VariableId, is_indexed: bool) {
         let name = self.variable(global);
         let (initial, choices) = match self.initial_value(global) {
@@ -88,7 +79,7 @@ impl<'a> CrashPrinter<'a> {
             .push((name, self.update_with_choice(name, &value, choices)));
     }
 
-    fn is_stored(&self, part: &str) -> String {
+    pub(super) fn is_stored(&self, part: &str) -> String {
         format!(
             "{part} \\in {}({})",
             self.name("NodeStores"),
@@ -96,84 +87,9 @@ impl<'a> CrashPrinter<'a> {
         )
     }
 
-    /// Loses the messages of a link that are only in the node's memory.
-    ///
-    /// Any prefix of a queue may have reached the receiver's node, and the rest is on the sender's. A reliable sender
-    /// also has a copy of the prefix, which it sends again.
-    fn lose_messages(&mut self, global: VariableId, index_count: usize, delivery: Delivery) {
-        let link = self.variable(global);
-        let [node, queues, arrived, kept] =
-            ["node", "queues", "arrived", "Kept"].map(|wanted| self.name(wanted));
-        let inboxes = self.entries(&link, index_count);
-        let inbox = &inboxes.entry;
-        let queue = format!("{inbox}[self]");
-        let key = inboxes.key("self");
-
-        let is_sender = format!("self \\in {node}");
-        let is_receiver = self.is_stored(&inboxes.key(&format!("\"{link}\"")));
-        let mut arms = vec![
-            (format!("{is_sender} /\\ {is_receiver}"), "<<>>".to_owned()),
-            (
-                is_sender.clone(),
-                format!("SubSeq({queue}, 1, {arrived}[{key}])"),
-            ),
-        ];
-        let is_cut = match delivery {
-            Delivery::Durable => return,
-            Delivery::Reliable => format!("{is_sender} /\\ ~({is_receiver})"),
-            Delivery::Relaxed => {
-                arms.push((
-                    is_receiver.clone(),
-                    format!("SubSeq({queue}, {arrived}[{key}] + 1, Len({queue}))"),
-                ));
-                format!("({is_sender}) # ({is_receiver})")
-            }
-        };
-
-        let senders = format!("self \\in DOMAIN {inbox}");
-        let cut = inboxes.union(format!(
-            "{{{}}}",
-            group(format!("{key} :{FILL}self \\in {{{senders} : {is_cut}}}"))
-        ));
-        let path: String = (2..index_count + 2)
-            .chain([1])
-            .map(|position| format!("[self[{position}]]"))
-            .collect();
-        let length = format!("Len({link}{path})");
-        let counts = union_over(&format!("0..{length}"), &format!("self \\in {queues}"));
-        let fits = format!("\\A self \\in {queues} : {arrived}[self] <= {length}");
-        let choices = hang(&format!("{arrived} \\in [{queues} -> {counts}] :"), &fits);
-
-        let nonempty = function(
-            &format!("self \\in {{{senders} : {kept}(self) # <<>>}}"),
-            &format!("{kept}(self)"),
-        );
-        let rest = group(format!(
-            "LET {kept}(self) == {}{FILL}IN {nonempty}",
-            conditional(&arms, &queue)
-        ));
-        let update = TlaFormula::plain(hang(&format!("{link}' ="), &inboxes.map(rest)));
-        let update = TlaFormula::Scoped(
-            format!("\\E {arrived} \\in {{{choices}}} :").into(),
-            Box::new(update),
-        );
-        self.updates.push((
-            link,
-            TlaFormula::Scoped(format!("LET {queues} == {cut} IN").into(), Box::new(update)),
-        ));
-    }
-
     /// Ends the timers of the node's holders, and starts those of its grantors again.
     fn restart_lease_timers(&mut self, global: VariableId, index_count: usize) {
-        let is_grant = |parameter: &ParameterStorage<'_>| {
-            parameter.global == Some(global)
-                && parameter.backing == Backing::Standard(Standard::LeaseGrant)
-        };
-        let grantors = self.on_node(
-            self.instances
-                .iter()
-                .filter(|instance| instance.storage.parameters.iter().any(is_grant)),
-        );
+        let grantors = self.users(global, Standard::LeaseGrant);
 
         let name = self.variable(global);
         let leases = self.entries(&name, index_count);
@@ -222,16 +138,8 @@ impl<'a> CrashPrinter<'a> {
         };
 
         let mut sets = vec![ended.to_string()];
-        for instance in self
-            .instances
-            .iter()
-            .filter(|instance| instance.storage.recovers())
-        {
-            let calls = instance
-                .storage
-                .parameters
-                .iter()
-                .filter(|parameter| parameter.backing == Backing::Standard(Standard::Call));
+        for instance in self.instances {
+            let calls = instance.storage.logged_calls();
             sets.extend(calls.map(|parameter| self.pending_calls(instance, parameter)));
         }
         self.assign(ended, &union(sets));
@@ -278,17 +186,13 @@ impl<'a> CrashPrinter<'a> {
         );
     }
 
-    /// Withdraws the suspicion of the `restarted` processes. If their node has a detector, it has forgotten which nodes
-    /// have finished, and suspects those that have exited.
-    fn rejoin(&mut self, global: VariableId, restarted: &str) {
-        let is_detector = |parameter: &ParameterStorage<'_>| {
-            parameter.global == Some(global)
-                && parameter.backing == Backing::Standard(Standard::FailureDetector)
-        };
-        let watchers = self.on_node(
-            self.instances
+    /// Lets the node's detectors of the `watched` variables suspect any nodes that have exited, whose notices the crash
+    /// has lost. All such suspicions of the `restarted` processes end.
+    fn forget_exits(&mut self, forgotten: VariableId, watched: &[VariableId], restarted: &str) {
+        let watchers = union(
+            watched
                 .iter()
-                .filter(|instance| instance.storage.parameters.iter().any(is_detector)),
+                .map(|global| self.users(*global, Standard::FailureDetector)),
         );
         let [other, exited, layout] =
             ["other", "exited", "NodeLayout"].map(|wanted| self.name(wanted));
@@ -302,20 +206,29 @@ impl<'a> CrashPrinter<'a> {
             let may_exit =
                 format!("{watchers} # {{}} /\\ \\A self \\in {other} : pc[self] = \"Done\"");
             let binding = format!("{other} \\in {layout} :");
-            (hang(&binding, &may_exit), format!("UNION {exited}"))
+            (hang(&binding, &may_exit), format!("(UNION {exited})"))
         };
 
-        let name = self.variable(global);
-        let entries = self.entries(&name, 1);
-        let id = &entries.indices[0];
-        let arms = [
-            (format!("{id} \\in {restarted}"), "FALSE".into()),
-            (format!("{id} \\in {suspected}"), "TRUE".into()),
-        ];
-        let update = TlaFormula::plain(hang(
-            &format!("{name}' ="),
-            &entries.map(conditional(&arms, &entries.entry)),
-        ));
+        let name = self.variable(forgotten);
+        let key = self.name("key");
+        let mut sets = vec![format!(
+            "{{{key} \\in {name} : {key}[3] \\notin {restarted}}}"
+        )];
+        for &global in watched {
+            // A key has the variable's name in the model, which the translation may have changed.
+            let written = self.translator.lowered.model.variable(global).name;
+            let detectors = self.users(global, Standard::FailureDetector);
+            let targets = format!(
+                "({suspected} \\cap DOMAIN {}) \\ {restarted}",
+                self.variable(global)
+            );
+            let keys = hang(
+                &format!("<<\"{written}\", self, {key}>> :"),
+                &format!("self \\in {detectors}, {key} \\in {targets}"),
+            );
+            sets.push(format!("{{{keys}}}"));
+        }
+        let update = TlaFormula::plain(hang(&format!("{name}' ="), &union(sets)));
 
         let choice = format!("\\E {exited} \\in SUBSET {{{finished}}} :");
         self.updates
@@ -328,10 +241,15 @@ impl<'a> CrashPrinter<'a> {
         let node = self.name("node");
         let suspected = format!("({node} \\cap {rejoining})");
 
-        for &global in &self.translator.lowered.model.globals {
-            if self.is_detected(global) {
-                self.rejoin(global, &suspected);
-            }
+        let mut watched = self.translator.lowered.model.globals.clone();
+        watched.retain(|global| {
+            CrashEffect::of(&self.crashes.storage, *global) == Some(CrashEffect::Suspect)
+        });
+        for &global in &watched {
+            self.set_down(global, &suspected, "FALSE");
+        }
+        if let Some(forgotten) = self.crashes.variables.forgotten_exits {
+            self.forget_exits(forgotten, &watched, &suspected);
         }
         self.assign(rejoining, &format!("{rejoining} \\ {node}"));
 

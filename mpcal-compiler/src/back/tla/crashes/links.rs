@@ -1,0 +1,146 @@
+//! The effect of a crash on a link: the messages that it loses, and those that it repeats.
+//!
+//! The action chooses one number, `arrived`, for each queue with exactly one end on the node. That many messages had
+//! reached the receiver's node or, if a reliable receiver crashes, had been acknowledged.
+
+use super::{function, union_over, CrashPrinter, Entries};
+use crate::back::pluscal::pretty::{conditional, group, hang, FILL};
+use crate::back::tla::formula::TlaFormula;
+use crate::base::symbol::Symbol;
+use crate::ir::resolved::VariableId;
+
+/// The text of a crash's choice for one link.
+struct Cuts {
+    /// The set of the keys `<<sender, indices…>>` of the queues that have a choice.
+    queues: String,
+    /// The largest choice for the key `self`.
+    length: String,
+    /// The senders that may have messages in an inbox afterwards.
+    senders: String,
+    /// The new queue of the sender `self`.
+    kept: String,
+}
+
+impl CrashPrinter<'_> {
+    /// Updates a link that is not durable.
+    pub(super) fn cut_queues(&mut self, global: VariableId, index_count: usize, is_reliable: bool) {
+        let link = self.variable(global);
+        let [node, arrived] = ["node", "arrived"].map(|wanted| self.name(wanted));
+        let inboxes = self.entries(&link, index_count);
+        let inbox = &inboxes.entry;
+        let queue = format!("{inbox}[self]");
+        let key = inboxes.key("self");
+
+        let is_sender = format!("self \\in {node}");
+        let is_receiver = self.is_stored(&inboxes.key(&format!("\"{link}\"")));
+        let mut arms = vec![
+            (format!("{is_sender} /\\ {is_receiver}"), "<<>>".to_owned()),
+            (
+                is_sender.clone(),
+                format!("SubSeq({queue}, 1, {arrived}[{key}])"),
+            ),
+        ];
+        let is_cut = if is_reliable {
+            format!("{is_sender} /\\ ~({is_receiver})")
+        } else {
+            let newest = format!("SubSeq({queue}, {arrived}[{key}] + 1, Len({queue}))");
+            arms.push((is_receiver.clone(), newest));
+            format!("({is_sender}) # ({is_receiver})")
+        };
+
+        let senders = format!("DOMAIN {inbox}");
+        let keys = group(format!(
+            "{key} :{FILL}self \\in {{self \\in {senders} : {is_cut}}}"
+        ));
+        let path: String = (2..index_count + 2)
+            .chain([1])
+            .map(|position| format!("[self[{position}]]"))
+            .collect();
+        let mut cuts = Cuts {
+            queues: inboxes.union(format!("{{{keys}}}")),
+            length: format!("Len({link}{path})"),
+            senders,
+            kept: conditional(&arms, &queue),
+        };
+
+        if let Some(table) = self.crashes.variables.unacknowledged.get(&global) {
+            cuts = self.repeat_messages(link, self.variable(*table), &inboxes, &cuts);
+        }
+        self.choose_cuts(link, &inboxes, &cuts);
+    }
+
+    /// Returns `losses` with the messages that other nodes send again, and removes the node's queues from `table`.
+    fn repeat_messages(
+        &mut self,
+        link: Symbol,
+        table: Symbol,
+        inboxes: &Entries,
+        losses: &Cuts,
+    ) -> Cuts {
+        let [node, queues, arrived] = ["node", "queues", "arrived"].map(|wanted| self.name(wanted));
+        let indices: String = (2..inboxes.indices.len() + 2)
+            .map(|position| format!(", self[{position}]"))
+            .collect();
+        let is_received = self.is_stored(&format!("<<\"{link}\"{indices}>>"));
+        let of_others = format!("self \\in DOMAIN {table} :{FILL}self[1] \\notin {node}");
+
+        let left = self.variable(self.crashes.variables.left);
+        let remaining = group(format!(
+            "{of_others} /\\ ~({is_received}){FILL}/\\ {left}' # 0"
+        ));
+        self.assign(
+            table,
+            &function(
+                &format!("self \\in {{{remaining}}}"),
+                &format!("{table}[self]"),
+            ),
+        );
+
+        let key = inboxes.key("self");
+        let is_repeated = format!("self \\notin {node} /\\ {key} \\in {queues}");
+        let read = format!("SubSeq({table}[{key}], {arrived}[{key}] + 1, Len({table}[{key}]))");
+        let repeated = conditional(&[(is_repeated, read)], "<<>>");
+        let has_unread = format!("self \\in {}", losses.senders);
+        let unread = conditional(&[(has_unread, format!("({})", losses.kept))], "<<>>");
+
+        let incoming = group(format!("{of_others} /\\ {is_received}"));
+        Cuts {
+            queues: group(format!("{}{FILL}\\cup {{{incoming}}}", losses.queues)),
+            length: format!(
+                "(IF self[1] \\in {node} THEN {} ELSE Len({table}[self]))",
+                losses.length
+            ),
+            senders: format!("({}) \\cup {}", losses.senders, self.name("NodeProcesses")),
+            kept: group(format!("({repeated}){FILL}\\o ({unread})")),
+        }
+    }
+
+    fn choose_cuts(&mut self, link: Symbol, inboxes: &Entries, cuts: &Cuts) {
+        let [queues, arrived, kept] = ["queues", "arrived", "Kept"].map(|wanted| self.name(wanted));
+        let Cuts {
+            length, senders, ..
+        } = cuts;
+
+        let counts = union_over(&format!("0..{length}"), &format!("self \\in {queues}"));
+        let fits = format!("\\A self \\in {queues} : {arrived}[self] <= {length}");
+        let choices = hang(&format!("{arrived} \\in [{queues} -> {counts}] :"), &fits);
+
+        let nonempty = function(
+            &format!("self \\in {{self \\in {senders} : {kept}(self) # <<>>}}"),
+            &format!("{kept}(self)"),
+        );
+        let rest = group(format!(
+            "LET {kept}(self) == {}{FILL}IN {nonempty}",
+            cuts.kept
+        ));
+        let update = TlaFormula::plain(hang(&format!("{link}' ="), &inboxes.map(rest)));
+
+        let choice = format!("\\E {arrived} \\in {{{choices}}} :");
+        let update = TlaFormula::Scoped(choice.into(), Box::new(update));
+        let definition = format!("LET {queues} == {} IN", cuts.queues);
+        self.updates.push((
+            link,
+            TlaFormula::Scoped(definition.into(), Box::new(update)),
+        ));
+    }
+}

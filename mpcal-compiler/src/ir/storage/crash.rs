@@ -1,0 +1,83 @@
+//! The effect of a node's crash on each global variable.
+//!
+//! `back::tla::crashes` prints these effects, and `eval::crashes` executes them. Both take the effect on a process's own
+//! variables from [`ProcessStorage::loses`].
+
+use super::claims::Claim;
+use super::{Backing, Delivery, ParameterStorage, ProcessStorage};
+use crate::ir::resolved::{Standard, VariableId};
+
+/// A change that a crash makes to a global variable.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum CrashEffect {
+    /// The part that the node [stores](ProcessStorage::stored_parts) gets its initial value.
+    Reset { is_indexed: bool },
+    /// The node's senders lose their newest messages. Its inboxes get their latest messages again if the link is
+    /// reliable, and otherwise lose their oldest.
+    CutQueues {
+        index_count: usize,
+        is_reliable: bool,
+    },
+    /// The timers of the node's holders end, and those of its grantors start again.
+    RestartLeases { index_count: usize },
+    /// The pending calls of the processes that start over are removed.
+    ForgetCalls { index_count: usize },
+    /// The entry of each process on the node is `TRUE` until the node rejoins.
+    Suspect,
+    /// The entry of each process on the node becomes `FALSE`, which ends any crash that the model spells out.
+    Recover,
+}
+
+impl CrashEffect {
+    /// Returns the effect on `global`, or `None` if it keeps its value. `all` is the storage of all instances.
+    pub(crate) fn of(all: &[ProcessStorage<'_>], global: VariableId) -> Option<Self> {
+        let users = || ProcessStorage::parameters_over(all, global);
+        let indices_of = |standard| {
+            let user = users().find(|user| user.backing == Backing::Standard(standard));
+            user.map(|user| user.index_count)
+        };
+
+        if let Some((link, delivery)) = users().find_map(|user| Some((user, user.delivery()?))) {
+            (delivery != Delivery::Durable).then_some(Self::CutQueues {
+                index_count: link.index_count,
+                is_reliable: delivery == Delivery::Reliable,
+            })
+        } else if let Some(index_count) = indices_of(Standard::Lease) {
+            Some(Self::RestartLeases { index_count })
+        } else if let Some(index_count) = indices_of(Standard::Call) {
+            Some(Self::ForgetCalls { index_count })
+        } else if indices_of(Standard::FailureDetector) == Some(1) {
+            Some(Self::Suspect)
+        } else if indices_of(Standard::Crash) == Some(1) {
+            Some(Self::Recover)
+        } else if users().any(|user| user.backing == Backing::Memory && user.is_written()) {
+            let is_indexed = users().any(|user| user.is_written() && user.index_count > 0);
+            Some(Self::Reset { is_indexed })
+        } else {
+            None
+        }
+    }
+}
+
+impl<'m> ProcessStorage<'m> {
+    /// Returns the parts of global variables that the process's node holds and changes.
+    pub(crate) fn stored_parts<'s>(&'s self, all: &[Self]) -> Vec<Claim<'s, 'm>> {
+        let mut parts = self.claims(all);
+        parts.retain(|claim| claim.is_written);
+        parts
+    }
+
+    /// Returns `true` if the process maps `global` via `standard`.
+    pub(crate) fn maps(&self, global: VariableId, standard: Standard) -> bool {
+        self.parameters.iter().any(|parameter| {
+            parameter.global == Some(global) && parameter.backing == Backing::Standard(standard)
+        })
+    }
+
+    /// Returns the parameters whose pending calls yield `"failed"` after a crash.
+    pub(crate) fn logged_calls(&self) -> impl Iterator<Item = &ParameterStorage<'m>> {
+        self.parameters.iter().filter(|parameter| {
+            parameter.backing == Backing::Standard(Standard::Call) && self.recovers()
+        })
+    }
+}

@@ -1,0 +1,214 @@
+//! The messages that a reliable link may deliver again after a crash of their receiver.
+//!
+//! A sender keeps a message until the receiver has acknowledged reading it. Each link gets a variable such as
+//! `netUnacked`, a function from `<<sender, indices…>>` to the latest messages that were read from that queue. The crash
+//! action chooses how many of them had been acknowledged, so acknowledgements need no steps.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::builder::Builder;
+use crate::base::operators::Op;
+use crate::ir::normal::Step;
+use crate::ir::resolved::{Binding, Expr, ExprKind, MappingMacroId, VariableId};
+use crate::ir::scenario::{Scenario, ACCESS_KEY};
+use crate::ir::storage::crash::CrashEffect;
+use crate::ir::storage::{Delivery, ProcessStorage};
+
+/// Declares the table of each reliable link, and makes the link's macros maintain it. Returns the tables by link.
+pub(super) fn add_tables(
+    builder: &mut Builder<'_>,
+    storage: &[ProcessStorage<'_>],
+    scenario: &Scenario,
+    crashes_left: VariableId,
+) -> BTreeMap<VariableId, VariableId> {
+    // Without a limit, processes that exchange messages forever would have infinitely many states.
+    let is_proof = scenario.unbounded_except.is_some();
+    let limit = scenario
+        .crashes
+        .filter(|_| !is_proof)
+        .map(Scenario::max_repeated);
+
+    let mut tables = BTreeMap::new();
+    for link in builder.model.globals.clone() {
+        let Some(CrashEffect::CutQueues {
+            is_reliable: true, ..
+        }) = CrashEffect::of(storage, link)
+        else {
+            continue;
+        };
+        let name = builder.model.variable(link).name;
+        let table = builder.global(&format!("{name}Unacked"), ExprKind::Tuple(Vec::new()));
+        tables.insert(link, table);
+
+        let mappings: BTreeSet<_> = ProcessStorage::parameters_over(storage, link)
+            .filter(|user| user.delivery() == Some(Delivery::Reliable))
+            .filter_map(|user| Some((user.mapping?, user.index_count)))
+            .collect();
+        for mapping in mappings {
+            record_reads(builder, mapping, table, crashes_left, limit);
+            if !is_proof {
+                let configured = scenario.capacities.get(&*name).copied();
+                acknowledge_when_full(builder, mapping, table, configured);
+            }
+        }
+    }
+    tables
+}
+
+/// Makes a read append its message to `table`, which keeps the last `limit` messages of each queue.
+fn record_reads(
+    builder: &mut Builder<'_>,
+    (mapping, index_count): (MappingMacroId, usize),
+    table: VariableId,
+    crashes_left: VariableId,
+    limit: Option<usize>,
+) {
+    let mut steps = builder.macros[mapping.index()].read.iter().enumerate();
+    let choice = steps.find_map(|(position, step)| {
+        let Step::Pick { bound, .. } = step else {
+            return None;
+        };
+        Some((position, *bound))
+    });
+    let (position, sender) = choice.expect("a read of a link chooses a sender");
+
+    let sender = builder.expr(ExprKind::Bound(sender));
+    let key = queue_key(builder, sender.clone(), index_count);
+    let inbox = builder.expr(ExprKind::MappedVariable);
+    let queue = builder.index(inbox, sender);
+    let message = builder.apply(Op::Head, vec![queue]);
+
+    let entries = builder.expr(ExprKind::Variable(table));
+    let mut earlier = builder.index(entries.clone(), key.clone());
+    if let Some(limit) = limit {
+        let operands = vec![
+            builder.apply(Op::Len, vec![earlier.clone()]),
+            number(builder, limit),
+        ];
+        let has_room = builder.apply(Op::Less, operands);
+        let newer = builder.apply(Op::Tail, vec![earlier.clone()]);
+        earlier = conditional(builder, has_room, earlier, newer);
+    }
+    let earlier = or_empty(builder, &entries, &key, earlier);
+    let appended = builder.apply(Op::Append, vec![earlier, message]);
+    let record = set_entry(builder, table, key, appended);
+
+    // After the last crash, the table would only multiply the states.
+    let operands = vec![
+        builder.expr(ExprKind::Variable(crashes_left)),
+        number(builder, 0),
+    ];
+    let may_crash = builder.apply(Op::NotEqual, operands);
+    let read = &mut builder.macros[mapping.index()].read;
+    read.insert(position + 1, Step::If(may_crash, vec![record], Vec::new()));
+}
+
+/// Makes a write remove the oldest message from `table` if the sender has no other room for the new one. A capacity
+/// counts unacknowledged messages too, so the real write waits for that acknowledgement.
+fn acknowledge_when_full(
+    builder: &mut Builder<'_>,
+    (mapping, index_count): (MappingMacroId, usize),
+    table: VariableId,
+    configured: Option<usize>,
+) {
+    let steps = builder.macros[mapping.index()].write.iter().enumerate();
+    let mut capacities: Vec<_> = steps
+        .filter_map(|(position, step)| Some((position, guarded_capacity(step)?.clone())))
+        .collect();
+    capacities.extend(configured.map(|capacity| (0, number(builder, capacity))));
+
+    for (position, capacity) in capacities {
+        let sender = builder.expr(ExprKind::SelfId);
+        let key = queue_key(builder, sender.clone(), index_count);
+        let entries = builder.expr(ExprKind::Variable(table));
+        let read = builder.index(entries.clone(), key.clone());
+
+        let inbox = builder.expr(ExprKind::MappedVariable);
+        let unread = builder.index(inbox.clone(), sender.clone());
+        let unread = or_empty(builder, &inbox, &sender, unread);
+        let lengths = [read.clone(), unread].map(|queue| builder.apply(Op::Len, vec![queue]));
+        let total = builder.apply(Op::Plus, lengths.into());
+        let has_room = builder.apply(Op::Less, vec![total, capacity]);
+        let tests = vec![
+            has_key(builder, &entries, &key),
+            builder.apply(Op::Not, vec![has_room]),
+        ];
+        let is_full = builder.expr(ExprKind::And(tests));
+
+        // The step follows the guard of this capacity, which rules out an empty `read`.
+        let newer = builder.apply(Op::Tail, vec![read]);
+        let acknowledge = set_entry(builder, table, key, newer);
+        let write = &mut builder.macros[mapping.index()].write;
+        write.insert(
+            position + 1,
+            Step::If(is_full, vec![acknowledge], Vec::new()),
+        );
+    }
+}
+
+/// Returns `Capacity` if `step` is the guard `await … < Capacity` of `BoundedLink`.
+fn guarded_capacity(step: &Step) -> Option<&Expr> {
+    let Step::Await(Expr {
+        kind: ExprKind::Builtin(operator, operands),
+        ..
+    }) = step
+    else {
+        return None;
+    };
+    operands.last().filter(|_| operator.id == Op::Less)
+}
+
+/// Returns the step that stores `value` at `key`, which may be new to `table`.
+fn set_entry(builder: &mut Builder<'_>, table: VariableId, key: Expr, value: Expr) -> Step {
+    let entries = builder.expr(ExprKind::Variable(table));
+    let keys = vec![
+        builder.apply(Op::Domain, vec![entries.clone()]),
+        builder.expr(ExprKind::Set(vec![key.clone()])),
+    ];
+    let bound = builder.bound("route");
+    let binding = Binding {
+        names: vec![bound],
+        tuple: false,
+        set: Box::new(builder.apply(Op::Union, keys)),
+    };
+
+    let other = builder.expr(ExprKind::Bound(bound));
+    let is_changed = builder.apply(Op::Equal, vec![other.clone(), key]);
+    let unchanged = builder.index(entries, other);
+    let entry = conditional(builder, is_changed, value, unchanged);
+    let updated = builder.expr(ExprKind::Function(vec![binding], Box::new(entry)));
+    builder.assign(table, updated)
+}
+
+/// Returns `<<sender, indices…>>` for the current access.
+fn queue_key(builder: &mut Builder<'_>, sender: Expr, index_count: usize) -> Expr {
+    let mut parts = vec![sender];
+
+    // In the key of an access, the indices follow the variable's name and `self`.
+    for position in 3..3 + index_count {
+        let access = builder.expr(ExprKind::Opaque("key".into(), ACCESS_KEY));
+        let position = number(builder, position);
+        parts.push(builder.index(access, position));
+    }
+    builder.expr(ExprKind::Tuple(parts))
+}
+
+/// Returns `IF key \in DOMAIN function THEN value ELSE <<>>`.
+fn or_empty(builder: &mut Builder<'_>, function: &Expr, key: &Expr, value: Expr) -> Expr {
+    let is_known = has_key(builder, function, key);
+    let empty = builder.expr(ExprKind::Tuple(Vec::new()));
+    conditional(builder, is_known, value, empty)
+}
+
+fn has_key(builder: &mut Builder<'_>, function: &Expr, key: &Expr) -> Expr {
+    let keys = builder.apply(Op::Domain, vec![function.clone()]);
+    builder.apply(Op::In, vec![key.clone(), keys])
+}
+
+fn conditional(builder: &mut Builder<'_>, test: Expr, then: Expr, otherwise: Expr) -> Expr {
+    builder.expr(ExprKind::If(test.into(), then.into(), otherwise.into()))
+}
+
+fn number(builder: &mut Builder<'_>, count: usize) -> Expr {
+    builder.expr(ExprKind::Int(i64::try_from(count).unwrap_or(i64::MAX)))
+}
