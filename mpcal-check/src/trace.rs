@@ -14,12 +14,14 @@
 //! consists of its members that have a log.
 //!
 //! A crashed process may have committed steps that had not yet reached its write-ahead log on disk. No other process
-//! can have observed those steps, so validation may treat the last steps before a crash as undone.
+//! can have observed those steps, so validation may treat the last steps before a crash as undone. The model must
+//! still allow them. With a positive `@crashes`, each restart is the checker's crash action, however many there are.
+//! Otherwise the model's own steps must explain it.
 //!
 //! A matching behaviour proves that the model allows the run. The search is bounded, so the verdict is
 //! [`Verdict::Unexplained`] only if it has tried everything, if one process's log contradicts the model by itself, or if
 //! a step reads a message that was never sent. The second case assumes that a process restarts with the local variables
-//! that it had at its crash, apart from those that the model can reset. The third assumes that a process that stopped
+//! that it had at its crash, apart from those that a crash can reset. The third assumes that a process that stopped
 //! cleanly sent nothing afterwards.
 //!
 //! # Examples
@@ -70,11 +72,14 @@ mod contradiction;
 mod incarnations;
 mod logs;
 mod messages;
+mod outages;
 mod recording;
 mod replicas;
 mod request_ids;
+mod rollback;
 mod schedule;
 mod search;
+mod unchecked;
 
 #[allow(deprecated, reason = "earlier releases had these names here")]
 pub use self::compat::{explain, Blocked, Frontier, Question, Recorded, Refusal};
@@ -137,6 +142,8 @@ pub struct Validation {
     /// The step that sent and the step that received each message. A log without causality is paired by equal values.
     /// The list is empty unless [`ValidationOptions::behaviour`] is set.
     pub messages: Vec<(StepId, StepId)>,
+    /// Descriptions of the recorded accesses and restarts that the matching behaviour leaves unchecked.
+    pub unchecked: Vec<String>,
 }
 
 /// The point at which a recording diverges from the model: the furthest state that trace validation reached.
@@ -224,27 +231,68 @@ pub fn validate_run(
     options: &ValidationOptions<'_>,
     on_progress: &mut dyn FnMut(Progress),
 ) -> Result<Validation, String> {
-    let ValidationOptions {
-        open,
-        most: max_states,
-        behaviour,
-    } = *options;
+    let open = options.open;
     if let Some(unknown) = open
         .iter()
         .find(|name| !model.program().globals().any(|global| global == **name))
     {
         return Err(format!("the model has no global variable `{unknown}`"));
     }
+    let has_node_crashes = model.has_node_crashes;
     let logs = recording.processes.iter();
     let processes: Vec<_> = logs.map(|log| (log.archetype.as_str(), &log.id)).collect();
     let extended = model.for_recording(&processes, || recording.opaque_values())?;
     let model = extended.as_ref().unwrap_or(model);
-    let open = model
+    let open: Vec<_> = model
         .program()
         .globals()
         .map(|global| open.iter().any(|name| name == global))
         .collect();
-    let problem = Problem::new(model, recording, open)?;
+
+    let mut steps = recording.processes.iter().flat_map(|log| &log.steps);
+    let has_restart = steps.any(|step| step.starts_again);
+    let mut attempt = |has_node_crashes| -> Result<Validation, String> {
+        let problem = Problem::new(model, recording, open.clone(), has_node_crashes)?;
+        let mut validation = solve(&problem, options, on_progress)?;
+        if has_restart
+            && !has_node_crashes
+            && matches!(validation.verdict, Verdict::Explained { .. })
+        {
+            let remark = "the restarts, which lose only what the model's own steps reset";
+            validation.unchecked.push(remark.to_owned());
+        }
+        Ok(validation)
+    };
+
+    // A crash branch may reset more than a node crash does, such as the variable of the model's own macro.
+    let validation = attempt(has_node_crashes)?;
+    let is_stuck = matches!(
+        validation.verdict,
+        Verdict::Unexplained(_) | Verdict::Open(_)
+    );
+    if is_stuck && has_node_crashes && has_restart && model.program().may_have_crash_branches() {
+        let with_branches = attempt(false)?;
+        if matches!(
+            with_branches.verdict,
+            Verdict::Explained { .. } | Verdict::Wrong { .. }
+        ) {
+            return Ok(with_branches);
+        }
+    }
+    Ok(validation)
+}
+
+/// Runs a search with each of the heuristics, until one has a final result.
+fn solve(
+    problem: &Problem<'_>,
+    options: &ValidationOptions<'_>,
+    on_progress: &mut dyn FnMut(Progress),
+) -> Result<Validation, String> {
+    let ValidationOptions {
+        most: max_states,
+        behaviour,
+        ..
+    } = *options;
     let messages = if behaviour {
         problem.messages()
     } else {
@@ -253,14 +301,15 @@ pub fn validate_run(
     let (mut best, mut is_refuted): (Option<(Divergence, _)>, bool) = (None, false);
     for heuristics in HEURISTICS {
         let (outcome, origins) =
-            TraceSearch::new(&problem, heuristics, behaviour).run(max_states, on_progress);
+            TraceSearch::new(problem, heuristics, behaviour).run(max_states, on_progress);
         let divergence;
         (divergence, is_refuted) = match outcome {
-            Outcome::Matched(verdict) => {
+            Outcome::Matched(verdict, unchecked) => {
                 return Ok(Validation {
                     verdict,
                     origins,
                     messages,
+                    unchecked,
                 })
             }
             Outcome::Stuck {
@@ -289,5 +338,6 @@ pub fn validate_run(
         verdict,
         origins,
         messages,
+        unchecked: Vec::new(),
     })
 }

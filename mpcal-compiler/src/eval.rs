@@ -16,6 +16,7 @@ mod branches;
 mod choices;
 mod context;
 mod coverage;
+mod crashes;
 mod direct;
 mod effects;
 mod environment;
@@ -48,6 +49,7 @@ mod step_matching;
 mod survey;
 mod suspects;
 mod system;
+mod unchecked;
 mod untaken;
 mod warnings;
 
@@ -57,6 +59,8 @@ use mpcal_values::Value;
 
 pub use self::branches::{Arm, Branch};
 pub use self::coverage::Coverage;
+#[doc(hidden)]
+pub use self::crashes::{AccessKind, CrashEvidence, CrashState, Crashes, CutQueue, QueueFate};
 pub use self::effects::{EffectCost, Effects};
 pub use self::fault::Fault;
 pub use self::generated::{BackingVariable, Ref};

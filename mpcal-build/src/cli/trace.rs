@@ -8,6 +8,7 @@ mod harvest;
 mod lines;
 mod page;
 mod progress;
+mod remarks;
 mod shiviz;
 mod tla;
 
@@ -111,6 +112,15 @@ struct Check {
     /// Use this for a variable that is also written from outside the recorded system. This option can be repeated.
     #[arg(long, value_name = "VARIABLE")]
     open: Vec<String>,
+    /// Treat each recorded restart as a node crash, as in `verify --crashes`. The model needs no crash branch.
+    ///
+    /// This is the default if the configuration or the model has a positive `@crashes`.
+    #[arg(long)]
+    crashes: bool,
+    /// Take the constants from the cluster file of the run. The logs themselves show which processes shared a node.
+    #[cfg(feature = "cluster")]
+    #[arg(long, value_name = "FILE")]
+    cluster: Option<PathBuf>,
     /// If validation does not succeed, write the run to this file as an HTML page.
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
@@ -151,7 +161,18 @@ impl Check {
         super::page::check_destination(self.html.as_deref(), format)?;
         super::files::add_outputs(&[&self.html, &self.itf], format)?;
         let recording = self.logs.read(format)?;
-        let compilation = report::compile(config, &self.file, format, |c| {
+
+        let mut config = config.clone();
+        if self.crashes {
+            config.scenario.crashes = Some(1);
+        }
+        #[cfg(feature = "cluster")]
+        let _configuration = match &self.cluster {
+            Some(path) => super::placement::apply(path, &self.file, &mut config, format)?,
+            None => None,
+        };
+
+        let compilation = report::compile(&config, &self.file, format, |c| {
             c.checkable_model().is_some()
         })?;
         let most = self.max_states.unwrap_or(100_000 + 4 * recording.len());
@@ -170,9 +191,11 @@ impl Check {
         let validation =
             validation.map_err(|message| report::model_error(format, &self.file, &message))?;
         let verdict = &validation.verdict;
+        let has_node_crashes = compilation.crash_count().is_some_and(|count| count > 0);
+        let remarks = remarks::Remarks::new(&validation, &recording, has_node_crashes);
         let text = match format {
-            MessageFormat::Human => as_text(verdict),
-            MessageFormat::Json => format!("{}\n", as_json(verdict)),
+            MessageFormat::Human => as_text(verdict) + &remarks.text(),
+            MessageFormat::Json => format!("{}\n", remarks.extend(as_json(verdict))),
         };
         print(&text, format)?;
         if let Some(path) = &self.itf {

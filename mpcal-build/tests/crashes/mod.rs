@@ -1,12 +1,16 @@
 //! Tests of `--crashes`, `@crashes` and `--cluster`, and of the warnings about crashes that a check leaves out.
 
 mod additions;
+mod agreement;
 mod duplicates;
 mod library;
 #[cfg(feature = "cluster")]
 mod placement;
 mod view;
+mod traces;
 mod warnings;
+
+use mpcal_compiler::{Compilation, Options, Source};
 
 use crate::project::Project;
 
@@ -23,6 +27,16 @@ fn project(model: &str, configuration: &str) -> Project {
         ("m.tla", model),
         ("m.cfg", &format!("CHECK_DEADLOCK FALSE\n{configuration}")),
     ])
+}
+
+/// Compiles `model` with one crash.
+fn compile(model: &str) -> Compilation {
+    let entries = "\\* @crashes: 1;\nCONSTANT defaultInitValue = defaultInitValue";
+    let options = Options {
+        configuration: Some(Source::new("m.cfg", entries)),
+        ..Options::default()
+    };
+    Compilation::new(Source::new("m.tla", model), &|_| None, options)
 }
 
 #[track_caller]

@@ -85,6 +85,8 @@ pub struct Interpreted {
     property_names: Vec<String>,
     /// The source locations of the assumptions that could not be evaluated.
     skipped: Vec<String>,
+    /// `true` if the model is checked with node crashes.
+    pub(crate) has_node_crashes: bool,
     /// The variant of a model with opaque types that simulations use, or the reason why it cannot be built.
     #[cfg(feature = "runtime")]
     simulated: std::sync::OnceLock<Result<Box<Interpreted>, String>>,

@@ -7,6 +7,7 @@ use super::messages::Messages;
 use super::recording::Recording;
 use super::replicas::Replicas;
 use super::schedule::{ranks, Dependency, Event};
+use super::unchecked::UncheckedAccesses;
 use crate::engine::interpreted::Interpreted;
 
 /// The evidence by which a search orders the recorded events.
@@ -24,6 +25,8 @@ pub(super) enum Order {
 pub(super) struct Causality<'m> {
     pub(super) messages: Messages<'m>,
     pub(super) replicas: Replicas,
+    /// The accesses that no search can check. Collecting them here spares decoding each step once more.
+    pub(super) unchecked: UncheckedAccesses<'m>,
     /// The timestamps of each [lane](super::schedule).
     times: Vec<Vec<i64>>,
     dependencies: Vec<Dependency>,
@@ -39,12 +42,25 @@ impl<'m> Causality<'m> {
     ) -> Self {
         let mut messages = Messages::new(model);
         let mut replicas = Replicas::default();
+        let mut unchecked = UncheckedAccesses::default();
         let mut times = Vec::new();
         for n in 0..logs.steps.len() {
             for (at, step) in logs.of(n).iter().enumerate() {
                 let event = Event::new(n, at);
                 let causes = step.causes();
-                for (position, access) in (0..).zip(step.accesses()) {
+                let accesses = step.accesses();
+                let process = model.process(n);
+                for (position, reason) in
+                    model.program().unchecked_accesses(process, &accesses, open)
+                {
+                    unchecked.add(
+                        model.program().archetype(process),
+                        &accesses[position],
+                        reason,
+                    );
+                }
+
+                for (position, access) in (0..).zip(accesses) {
                     let Some(location) = model
                         .mapped(n, &access)
                         .filter(|(at, _)| !open[usize::from(*at)])
@@ -69,6 +85,7 @@ impl<'m> Causality<'m> {
         Self {
             messages,
             replicas,
+            unchecked,
             times,
             dependencies,
         }

@@ -8,13 +8,14 @@
 
 use std::collections::VecDeque;
 
-use mpcal_compiler::eval::{Isolated, IsolatedStep};
+use mpcal_compiler::eval::{Crashes, Isolated, IsolatedStep};
 use mpcal_values::{Seq, Value};
 
 use super::incarnations::CrashAnalysis;
 use super::logs::{Logs, MAX_UNDONE_STEPS};
 use super::messages::{value_in, Messages};
 use super::schedule::Event;
+use super::Step;
 use crate::engine::interpreted::trace_state::TraceState;
 use crate::engine::interpreted::Interpreted;
 
@@ -34,23 +35,14 @@ pub(super) struct Contradiction {
 pub(super) fn find(
     model: &Interpreted,
     (logs, messages): (&Logs<'_>, &Messages<'_>),
+    node_crashes: Option<&Crashes<'_>>,
     initial: &[TraceState],
     open: &[bool],
 ) -> Option<Contradiction> {
     let crashes = CrashAnalysis::new(model, logs);
     let of_process = |n: usize| {
-        let isolate = |state: &TraceState| {
-            model
-                .program()
-                .isolate(&state.globals, &state.processes[n], open)
-        };
-        replay(
-            model,
-            logs,
-            &crashes,
-            n,
-            distinct(initial.iter().map(isolate))?,
-        )
+        let starts = isolated_starts(model, n, initial, open)?;
+        replay(model, logs, (&crashes, node_crashes), n, &starts)
     };
     let all = unsent_message(model, logs, messages, initial)
         .into_iter()
@@ -77,7 +69,7 @@ fn unsent_message(
         .collect();
     let certain = messages.unsent().filter(|(step, _, mailbox)| {
         has_all_sends[usize::from(mailbox.0)]
-            && logs.in_doubt_count(step.lane(), step.index()) == 0
+            && logs.step(*step).time != Step::NEVER
             && initial
                 .iter()
                 .all(|state| value_in(&state.globals, mailbox) == Some(&empty))
@@ -98,8 +90,40 @@ fn unsent_message(
     })
 }
 
+/// Returns the isolated states of process `n` in the `initial` states, or `None` if there are too many.
+pub(super) fn isolated_starts(
+    model: &Interpreted,
+    n: usize,
+    initial: &[TraceState],
+    open: &[bool],
+) -> Option<Vec<Isolated>> {
+    let program = model.program();
+    distinct(
+        initial
+            .iter()
+            .map(|state| program.isolate(&state.globals, &state.processes[n], open)),
+    )
+}
+
+/// Returns the states to which `step` leads from `states`, or `None` if they are unknown or too many.
+pub(super) fn isolated_step(
+    model: &Interpreted,
+    states: &[Isolated],
+    step: &Step,
+) -> Option<Vec<Isolated>> {
+    let accesses = step.accesses();
+    let mut next = Vec::new();
+    for state in states.iter().filter(|state| state.label() == &*step.label) {
+        let IsolatedStep::Decided(after) = model.program().run_isolated(state, &accesses) else {
+            return None;
+        };
+        next.extend(after);
+    }
+    distinct(next)
+}
+
 /// Returns the distinct `states`, or `None` if there are too many.
-fn distinct(states: impl IntoIterator<Item = Isolated>) -> Option<Vec<Isolated>> {
+pub(super) fn distinct(states: impl IntoIterator<Item = Isolated>) -> Option<Vec<Isolated>> {
     let mut all = Vec::new();
     for state in states {
         if !all.contains(&state) {
@@ -115,17 +139,27 @@ fn distinct(states: impl IntoIterator<Item = Isolated>) -> Option<Vec<Isolated>>
 fn replay(
     model: &Interpreted,
     logs: &Logs<'_>,
-    crashes: &CrashAnalysis<'_>,
+    (crashes, node_crashes): (&CrashAnalysis<'_>, Option<&Crashes<'_>>),
     n: usize,
-    mut states: Vec<Isolated>,
+    starts: &[Isolated],
 ) -> Option<Contradiction> {
     let program = model.program();
-    let first = states.first()?.clone();
+    let first = starts.first()?;
+    let mut states = starts.to_vec();
     // The states before each of the steps that a crash may undo, and the latest restart that lost local variables.
     let mut crash_points = VecDeque::<(usize, Vec<Isolated>)>::new();
     let mut restart = None;
     for (at, step) in logs.of(n).iter().enumerate() {
-        if step.starts_again {
+        if let Some(actions) = node_crashes.filter(|_| logs.restarts[n].binary_search(&at).is_ok())
+        {
+            let earlier = crash_points.drain(..).flat_map(|(_, states)| states);
+            let restarted = earlier.chain(states).flat_map(|state| {
+                starts
+                    .iter()
+                    .map(move |start| actions.restart_isolated(n, &state, start))
+            });
+            states = distinct(restarted)?;
+        } else if step.starts_again {
             let fitting = crashes.crash_points(n, at);
             let last = crash_points.back().map(|(point, _)| *point);
             crash_points.push_back((at, std::mem::take(&mut states)));
@@ -141,22 +175,25 @@ fn replay(
                 .collect();
             states = distinct(restarted?)?;
             let lost = program
-                .variables_not_reset(states.first()?, &first)
+                .variables_not_reset(states.first()?, first)
                 .join("`, `");
             restart = (step.forgets && !lost.is_empty()).then_some((at, lost));
         }
-        let accesses = step.accesses();
-        let mut next = Vec::new();
-        for state in states.iter().filter(|state| state.label() == &*step.label) {
-            let IsolatedStep::Decided(after) = program.run_isolated(state, &accesses) else {
-                return None;
-            };
-            next.extend(after);
-        }
+
+        let next = isolated_step(model, &states, step)?;
         let is_in_doubt = logs.in_doubt_count(n, at) > 0;
-        if let (Some(state), true, false) = (states.last(), next.is_empty(), is_in_doubt) {
+
+        // An undone step must be possible too, but the states after a model's own crash step are only the likely ones.
+        let is_guess = node_crashes.is_none()
+            && logs.restarts[n]
+                .first()
+                .is_some_and(|restart| *restart <= at);
+        let is_excused = is_in_doubt && (is_guess || step.time == Step::NEVER);
+        if let (Some(state), true, false) = (states.last(), next.is_empty(), is_excused) {
             let mut why = match states.iter().rfind(|state| state.label() == &*step.label) {
-                Some(state) => program.explain_isolated(model.sources(), state, &accesses)?,
+                Some(state) => {
+                    program.explain_isolated(model.sources(), state, &step.accesses())?
+                }
                 None => format!(
                     "in the model, the process is at the label {}",
                     state.label()
@@ -174,7 +211,7 @@ fn replay(
                 has_location: true,
             });
         }
-        let before = std::mem::replace(&mut states, distinct(next)?);
+        let before = std::mem::replace(&mut states, next);
         if is_in_doubt && !before.is_empty() {
             crash_points.drain(..usize::from(crash_points.len() == MAX_UNDONE_STEPS));
             crash_points.push_back((at, before));

@@ -21,6 +21,8 @@ use crate::engine::interpreted::Interpreted;
 /// not yet reached the disk. Processes are identified by their indices in the model.
 pub(super) struct CrashAnalysis<'m> {
     model: &'m Interpreted,
+    /// `true` if a crash resets volatile variables, whose recovery reads would then mislead.
+    has_node_crashes: bool,
     /// For each process, its recorded steps, or `None` if it was not recorded.
     steps: Vec<Option<&'m [Step]>>,
     /// For each crash, the first recorded step that it undid, as a process index and a step index. The process's later
@@ -73,7 +75,12 @@ impl<'m> CrashAnalysis<'m> {
         let mut analysis = Self {
             model,
             steps,
-            first_undone: HashSet::new(),
+            has_node_crashes: logs.has_node_crashes,
+            first_undone: logs
+                .rollbacks
+                .iter()
+                .map(|step| (step.lane(), step.index()))
+                .collect(),
             cache,
         };
         for n in 0..analysis.steps.len() {
@@ -145,6 +152,9 @@ impl<'m> CrashAnalysis<'m> {
         /// The number of steps after a restart that are examined. A process is assumed to read everything that it
         /// recovered from disk within this many steps.
         const RECOVERY_STEPS: usize = 10;
+        if self.has_node_crashes {
+            return Rc::new([]);
+        }
         if let Some(cached) = self.cache.borrow()[n]
             .as_ref()
             .filter(|cached| cached.first == first)

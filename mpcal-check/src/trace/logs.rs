@@ -1,6 +1,6 @@
 //! [`Logs`]: the steps of a recording, arranged by the processes of the model.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 
 use super::recording::{ProcessLog, Recording, Step};
 use super::schedule::Event;
@@ -17,6 +17,10 @@ pub(super) struct Logs<'m> {
     pub(super) steps: Vec<Option<&'m [Step]>>,
     /// For each process, the indices of the steps that follow a restart.
     pub(super) restarts: Vec<Vec<usize>>,
+    /// `true` if restarts are the checker's crashes, and `false` if the model's own steps must explain them.
+    pub(super) has_node_crashes: bool,
+    /// The first step of each [inferred rollback](super::rollback), which may exceed [`MAX_UNDONE_STEPS`].
+    pub(super) rollbacks: BTreeSet<Event>,
     was_killed: Vec<bool>,
     /// For each recorded process, its index in the recording.
     positions: Vec<usize>,
@@ -88,6 +92,8 @@ impl<'m> Logs<'m> {
         Ok(Self {
             steps,
             restarts,
+            has_node_crashes: false,
+            rollbacks: BTreeSet::new(),
             was_killed,
             positions,
             len: recording.len(),
@@ -117,18 +123,35 @@ impl<'m> Logs<'m> {
         }
     }
 
+    /// Returns the number of steps that process `n` has taken at its first restart after the step `at`.
+    pub(super) fn next_restart(&self, n: usize, at: usize) -> Option<usize> {
+        let restarts = &self.restarts[n];
+        restarts
+            .get(restarts.partition_point(|restart| *restart <= at))
+            .copied()
+    }
+
+    /// Returns `true` if a crash may have undone the step `at` of process `n`.
+    pub(super) fn may_be_undone(&self, n: usize, at: usize) -> bool {
+        let rollback = self
+            .rollbacks
+            .range(Event::new(n, 0)..=Event::new(n, at))
+            .next_back();
+        self.in_doubt_count(n, at) > 0
+            || rollback.is_some_and(|first| self.next_restart(n, first.index()) > Some(at))
+    }
+
     /// Returns how many steps of process `n` a crash may have undone, starting with the step that has the index `at`.
     ///
     /// If the log shows a later restart within [`MAX_UNDONE_STEPS`] steps, the result is the number of steps before that
     /// restart. If the process was killed and has only one step left, the result is 1. Otherwise it is 0.
     pub(super) fn in_doubt_count(&self, n: usize, at: usize) -> usize {
-        let restarts = &self.restarts[n];
-        let distance = restarts
-            .get(restarts.partition_point(|restart| *restart <= at))
-            .map(|restart| restart - at);
+        let distance = self.next_restart(n, at).map(|restart| restart - at);
         let is_last = || usize::from(at + 1 == self.of(n).len() && self.was_killed[n]);
         distance
-            .filter(|distance| *distance < MAX_UNDONE_STEPS)
+            .filter(|distance| {
+                *distance < MAX_UNDONE_STEPS || self.rollbacks.contains(&Event::new(n, at))
+            })
             .unwrap_or_else(is_last)
     }
 }

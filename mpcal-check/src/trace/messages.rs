@@ -4,6 +4,9 @@
 //! it comes from equal values. The pairs only guide the search: they say which step to try first, and whether a mapping
 //! macro should deliver or lose a message. They assume nothing about the way in which a macro stores its messages.
 
+mod queues;
+
+use std::cell::OnceCell;
 use std::ops::Range;
 
 use foldhash::HashMap;
@@ -11,6 +14,8 @@ use mpcal_values::operators::value_at;
 use mpcal_values::steps::{Access, Cause, MessageId};
 use mpcal_values::Value;
 
+use self::queues::Queue;
+pub(super) use self::queues::QueueProgress;
 use super::schedule::{Dependency, Event};
 use crate::engine::interpreted::Interpreted;
 use crate::model::fingerprint::Fingerprint;
@@ -69,6 +74,8 @@ pub(super) struct Messages<'m> {
     pub(super) read_counts: Vec<u32>,
     /// The indices of the receives whose message no recorded step sends, in ascending order.
     unsent: Vec<usize>,
+    /// The messages by mailbox and sender, once a crash needs them.
+    queues: OnceCell<HashMap<(u32, usize), Queue>>,
 }
 
 impl<'m> Messages<'m> {
@@ -85,6 +92,7 @@ impl<'m> Messages<'m> {
             receives: Vec::new(),
             read_counts: Vec::new(),
             unsent: Vec::new(),
+            queues: OnceCell::new(),
         }
     }
 

@@ -98,7 +98,11 @@ fn opaque_names(accesses: &[Access]) -> Box<[Str]> {
 
 /// The contents of a log file that all its steps share.
 #[derive(Debug, Default)]
-struct LogFile {
+pub(super) struct LogFile {
+    /// The time of the first step.
+    pub(super) start: i64,
+    /// The archetype and the id of each process, including those without steps.
+    pub(super) processes: Vec<(String, Value)>,
     /// The table that is needed to decode accesses. It has the name and the schemas of each archetype parameter.
     parameters: Vec<(Arc<str>, Parameter)>,
     /// The merges of CRDT replicas. Their field `after` is measured from the Unix epoch.
@@ -234,6 +238,18 @@ impl Recording {
         let steps = self.processes.iter().flat_map(|process| &process.steps);
         let names: HashSet<_> = steps.flat_map(|step| &step.opaque_names).collect();
         names.into_iter().cloned().map(Value::Model).collect()
+    }
+
+    /// Returns the log files of these steps, in order of time.
+    pub(super) fn files(&self) -> Vec<&LogFile> {
+        let mut seen = HashSet::new();
+        let steps = self.processes.iter().flat_map(|process| &process.steps);
+        let mut files: Vec<_> = steps
+            .filter(|step| !step.file.processes.is_empty() && seen.insert(Arc::as_ptr(&step.file)))
+            .map(|step| &*step.file)
+            .collect();
+        files.sort_by_key(|file| file.start);
+        files
     }
 
     /// Returns the merges and the digests of CRDT replicas in the log files of these steps.
@@ -385,6 +401,11 @@ fn read(mut file: impl Read) -> Result<Recording, String> {
         }
     }
     let file = Arc::new(LogFile {
+        start: steps.first().map_or(0, |(_, _, time, _)| *time),
+        processes: processes
+            .iter()
+            .map(|log| (log.archetype.clone(), log.id.clone()))
+            .collect(),
         parameters,
         merges,
         digests,

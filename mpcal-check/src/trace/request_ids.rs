@@ -20,7 +20,7 @@ pub(super) fn find_repeated(model: &Interpreted, logs: &Logs<'_>) -> Option<Cont
             .of(n)
             .iter()
             .enumerate()
-            .filter(|(at, _)| logs.in_doubt_count(n, *at) == 0)
+            .filter(|(at, _)| !logs.may_be_undone(n, *at))
         {
             for access in step.accesses() {
                 let Some(id) = program.unique_request_id(model.process(n), &access) else {

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 /// A step or a merge.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct Event {
     lane: u32,
     index: u32,

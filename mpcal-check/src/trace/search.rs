@@ -13,8 +13,10 @@
 //! Processes are identified by their indices in the model, and nodes by their indices in order of creation.
 
 mod cut;
+mod node_crashes;
 mod reporting;
 mod successors;
+mod undone;
 
 use std::cell::{Cell, OnceCell};
 use std::cmp::Reverse;
@@ -22,13 +24,17 @@ use std::collections::BinaryHeap;
 use std::rc::Rc;
 
 use foldhash::HashMap;
+use imbl::Vector;
 
 use self::cut::{Cut, Ranking};
+use self::node_crashes::NodeAction;
 use self::successors::Successors;
+use self::undone::UndoneChecks;
 use super::causality::{Causality, Order};
 use super::contradiction::{self, Contradiction};
 use super::incarnations::CrashAnalysis;
 use super::logs::{Logs, MAX_UNDONE_STEPS};
+use super::outages::Outages;
 use super::replicas::MergeReplay;
 use super::schedule::Event;
 use super::{Divergence, Progress, Recording, StepId, Verdict};
@@ -128,6 +134,8 @@ pub(super) struct Problem<'m> {
     initial: Vec<TraceState>,
     logs: Logs<'m>,
     causality: Causality<'m>,
+    /// The outages, or `None` if the model's own steps must explain each restart.
+    outages: Option<Outages<'m>>,
     contradiction: OnceCell<Option<Contradiction>>,
     /// A step that repeats the id of a request, which the search must not take.
     repeated_id: Option<Contradiction>,
@@ -138,10 +146,25 @@ impl<'m> Problem<'m> {
         model: &'m Interpreted,
         recording: &'m Recording,
         open: Vec<bool>,
+        has_node_crashes: bool,
     ) -> Result<Self, String> {
-        let logs = Logs::new(model, recording)?;
+        let mut logs = Logs::new(model, recording)?;
         let initial = model.initial_trace_states()?;
         let causality = Causality::new(model, recording, &logs, &open);
+
+        let outages = has_node_crashes
+            .then(|| Outages::new(model, recording, &mut logs))
+            .transpose()?;
+        if let Some(outages) = outages.as_ref().filter(|outages| outages.has_restart()) {
+            logs.rollbacks = super::rollback::infer(
+                model,
+                (&logs, &causality.messages),
+                outages,
+                &initial,
+                &open,
+            );
+        }
+
         let plain = |n| model.program().plain_globals(model.process(n));
         let reads_open = (0..logs.steps.len())
             .map(|n| plain(n).iter().any(|at| open[usize::from(*at)]))
@@ -154,6 +177,7 @@ impl<'m> Problem<'m> {
             initial,
             logs,
             causality,
+            outages,
             contradiction: OnceCell::new(),
             repeated_id,
         })
@@ -173,6 +197,7 @@ impl<'m> Problem<'m> {
             contradiction::find(
                 self.model,
                 (&self.logs, &self.causality.messages),
+                self.outages.as_ref().map(|outages| &outages.actions),
                 &self.initial,
                 &self.open,
             )
@@ -186,8 +211,8 @@ impl<'m> Problem<'m> {
 
 /// The result of one search.
 pub(super) enum Outcome {
-    /// The whole recording matches a behaviour.
-    Matched(Verdict),
+    /// The whole recording matches a behaviour, apart from the accesses that the strings describe.
+    Matched(Verdict, Vec<String>),
     /// The search found no behaviour. If `is_final` is `true`, there is none.
     Stuck {
         divergence: Divergence,
@@ -205,6 +230,7 @@ pub(super) struct TraceSearch<'m> {
     /// For each message, the number of reads that return it and that no crash has undone.
     read_counts: Vec<u32>,
     merges: MergeReplay,
+    undone_checks: UndoneChecks,
     /// The latest retained node with each [key](NodeContents::key), for detecting duplicates.
     seen: HashMap<(u64, u64), usize>,
     nodes: Vec<SearchNode>,
@@ -264,6 +290,8 @@ enum Transition {
     Recorded(Event),
     /// A step of this process that no log contains.
     Unrecorded(usize),
+    /// An action of this process's node.
+    Node(usize, NodeAction),
     /// No step of the model: recorded events were skipped.
     Skipped,
 }
@@ -279,6 +307,10 @@ struct PathSummary {
     undone: usize,
     /// The number of those steps for which the logs have no evidence that they were lost.
     guessed_undone: usize,
+    /// The first step of each run of undone steps.
+    rollbacks: Vector<Event>,
+    /// The number of outages that have ended.
+    restart_count: usize,
     /// The sum of the penalties for unlikely assumptions made on the way to this node, such as an assumed crash. A
     /// higher sum makes the search try the node later.
     cost: usize,
@@ -309,6 +341,8 @@ enum Candidate {
     /// The assumption that a crash undid the process's next steps, up to the restart or the end of the log. The search
     /// skips those steps.
     Undone(usize),
+    /// An action of the process's node. With node crashes, these take the place of `Restart`.
+    Node(usize, NodeAction),
 }
 
 impl<'m> TraceSearch<'m> {
@@ -327,6 +361,7 @@ impl<'m> TraceSearch<'m> {
             crashes: CrashAnalysis::new(model, logs),
             read_counts: causality.messages.read_counts.clone(),
             merges: MergeReplay::default(),
+            undone_checks: UndoneChecks::default(),
             seen: HashMap::default(),
             nodes: Vec::new(),
             first_retained: 0,
@@ -393,7 +428,7 @@ impl<'m> TraceSearch<'m> {
                         behaviour,
                     },
                 };
-                return (Outcome::Matched(verdict), origins);
+                return (Outcome::Matched(verdict, self.unchecked(path)), origins);
             }
             let stall = self.work - self.work_at_progress;
             if self.nodes.len() > max_nodes
@@ -476,9 +511,19 @@ impl<'m> TraceSearch<'m> {
             0
         };
         let path = &contents.path;
+        let mut rollbacks = path.rollbacks.clone();
+        if let Candidate::Undone(process) = candidate {
+            rollbacks.push_back(Event::new(process, contents.cut[process] as usize));
+        }
         let path = PathSummary {
+            rollbacks,
+            restart_count: path.restart_count
+                + usize::from(matches!(candidate, Candidate::Node(_, NodeAction::Restart))),
             unrecorded_count: path.unrecorded_count
-                + usize::from(matches!(transition, Transition::Unrecorded(_))),
+                + usize::from(matches!(
+                    transition,
+                    Transition::Unrecorded(_) | Transition::Node(..)
+                )),
             merge_count: path.merge_count + usize::from(matches!(candidate, Candidate::Merge(_))),
             undone: path.undone + undone,
             guessed_undone: path.guessed_undone + if cost > 0 { undone } else { 0 },
@@ -492,7 +537,12 @@ impl<'m> TraceSearch<'m> {
         };
         // In a strict search, a recorded event that matches rules out the node's other recorded events.
         let is_recorded = |candidate: &Candidate| {
-            matches!(candidate, Candidate::Recorded(_) | Candidate::Merge(_))
+            matches!(
+                candidate,
+                Candidate::Recorded(_)
+                    | Candidate::Merge(_)
+                    | Candidate::Node(_, NodeAction::Restart)
+            )
         };
         let is_taken = self.heuristics.is_strict
             && !self.logs.has_calls
@@ -616,7 +666,7 @@ impl<'m> TraceSearch<'m> {
             (
                 taken == self.logs.len,
                 taken - path.guessed_undone,
-                path.merge_count,
+                path.merge_count + path.restart_count,
             )
         };
         let furthest = self
@@ -703,7 +753,7 @@ impl<'m> TraceSearch<'m> {
             // These guesses insert an unrecorded step. For a restart, that is an extra step before the crash step.
             Some(Candidate::Restart(_) | Candidate::Unrecorded(_)) => GUESS_COST,
             Some(Candidate::Alternatives(_)) => ALTERNATIVE_EFFECTS_COST,
-            Some(Candidate::Recorded(_) | Candidate::Merge(_)) | None => 0,
+            Some(Candidate::Recorded(_) | Candidate::Merge(_) | Candidate::Node(..)) | None => 0,
         }
     }
 }

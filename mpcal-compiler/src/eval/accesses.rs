@@ -121,6 +121,14 @@ impl Program {
         Some((at, used.indices))
     }
 
+    /// Returns the index of `variable` among the global variables, or `None` if it is not one.
+    pub(super) fn global_index(&self, variable: VariableId) -> Option<usize> {
+        match self.location(variable) {
+            VariableLocation::Global(at) => Some(at.into()),
+            VariableLocation::Local | VariableLocation::Observed(_) => None,
+        }
+    }
+
     /// Returns the variables that a process accesses through `ref` parameters without a mapping macro.
     pub(super) fn plain_variables(&self, process: &Process) -> Vec<VariableId> {
         let instance = &self.model.processes[process.declaration];

@@ -11,6 +11,7 @@ use mpcal_values::Value;
 use super::accesses::ResolvedAccess;
 use super::choices::yields_once;
 use super::context::EvalContext;
+use super::crashes::entries_at;
 use super::mismatch::MacroMismatch;
 use super::program::{Process, Program, VariableLocation};
 use super::section::PathStop;
@@ -63,6 +64,8 @@ pub(super) struct Selection<'s> {
     pub(super) cost: EffectCost<'s>,
     /// The priority among outcomes of equal cost, if there are too many.
     pub(super) priority: &'s dyn Fn(&Effects) -> i32,
+    /// The positions of the accesses that read a call which a crash has ended.
+    pub(super) ended_calls: &'s [usize],
 }
 
 impl Program {
@@ -87,6 +90,7 @@ impl Program {
             width: MAX_ALTERNATIVES,
             cost: &|_, _, _| 0,
             priority,
+            ended_calls: &[],
         };
         self.replay_macros(globals, process, accesses, open, &selection, None)
     }
@@ -101,12 +105,29 @@ impl Program {
         process: &Process,
         accesses: &[Access],
         open: &[bool],
+        selection: (EffectCost<'_>, bool),
+    ) -> (Vec<Effects>, bool) {
+        self.effects_after_crash(globals, process, accesses, open, selection, &[])
+    }
+
+    /// Returns the [cheapest outcomes](Self::cheapest_effects) of a step whose accesses at the positions `ended_calls`
+    /// read calls that a crash has ended.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn effects_after_crash(
+        &self,
+        globals: &[Value],
+        process: &Process,
+        accesses: &[Access],
+        open: &[bool],
         (cost, is_greedy): (EffectCost<'_>, bool),
+        ended_calls: &[usize],
     ) -> (Vec<Effects>, bool) {
         let selection = Selection {
             width: if is_greedy { 1 } else { MAX_ALTERNATIVES },
             cost,
             priority: &|_| 0,
+            ended_calls,
         };
         self.replay_macros(globals, process, accesses, open, &selection, None)
     }
@@ -161,8 +182,14 @@ impl Program {
                 run.plan.clear();
                 run.reset(&before.globals, process);
                 run.each_path(&before.globals, process, |run| {
+                    let effect = if selection.ended_calls.contains(&used.position) {
+                        run.fail_call(used)
+                    } else {
+                        run.effect(used)
+                    };
+
                     // A path that fails cannot be the logged one, so it is dropped.
-                    let effect = match run.effect(used) {
+                    let effect = match effect {
                         Ok(effect) => effect,
                         Err(stop) => {
                             if let Some(mismatch) = mismatch.as_deref_mut() {
@@ -235,6 +262,26 @@ impl Program {
 }
 
 impl<'r> EvalContext<'r> {
+    /// Replays the read of a call that a crash has ended. It yields `"failed"`, whatever the budget.
+    fn fail_call(&mut self, used: &ResolvedAccess<'r>) -> Result<Vec<(u16, Value)>, PathStop> {
+        let failure = Value::record([("status", Value::Str("failed".into()))]);
+        let location = self.program.location(used.variable);
+        let (VariableLocation::Global(at), true) = (location, used.access.value == Some(failure))
+        else {
+            return Err(PathStop::Blocked);
+        };
+
+        let mut calls = entries_at(self.variable(used.variable)?, &used.indices);
+        calls.remove(&self.process().id);
+        self.assign(
+            Span::default(),
+            used.variable,
+            &used.indices,
+            Value::function(calls),
+        )?;
+        Ok(vec![(at, self.variable(used.variable)?.clone())])
+    }
+
     /// Replays one logged read or write on the global variable that it accessed. If a read through a mapping macro
     /// yields a value other than the logged one, the current execution path is blocked.
     ///

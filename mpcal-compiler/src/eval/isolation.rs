@@ -8,6 +8,7 @@ use mpcal_values::steps::Access;
 use mpcal_values::Value;
 
 use super::context::{part, EvalContext};
+use super::crashes::Crashes;
 use super::effects::Effects;
 use super::program::{Pc, Process, Program, VariableLocation};
 use super::step_matching::{Location, StepMatcher};
@@ -41,6 +42,17 @@ impl Isolated {
     #[must_use]
     pub fn label(&self) -> &str {
         self.process.label()
+    }
+}
+
+impl Crashes<'_> {
+    /// Returns the isolated `state` of `process` after a crash. `start` is one of its initial states.
+    #[must_use]
+    pub fn restart_isolated(&self, process: usize, state: &Isolated, start: &Isolated) -> Isolated {
+        let mut restarted = state.clone();
+        self.restart_process(process, &mut restarted.process, &start.process);
+        restarted.known.clear();
+        restarted
     }
 }
 

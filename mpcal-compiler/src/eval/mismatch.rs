@@ -143,6 +143,7 @@ impl Program {
             width: MAX_ALTERNATIVES,
             cost: &|_, _, _| 0,
             priority: &|_| 0,
+            ended_calls: &[],
         };
         let mut in_macro = MacroMismatch::default();
         let (all, _) = self.replay_macros(

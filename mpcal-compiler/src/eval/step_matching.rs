@@ -510,7 +510,7 @@ impl Program {
     }
 
     /// Returns the value of a global variable, or of a variable of the archetype of `process`.
-    fn value_of<'v>(
+    pub(super) fn value_of<'v>(
         &self,
         globals: &'v [Value],
         process: &'v Process,

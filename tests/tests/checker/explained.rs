@@ -191,6 +191,83 @@ fn a_read_value_must_be_in_the_set_of_choices() {
     }
 }
 
+/// Each run of a program writes one file, so a second file is a restart.
+#[test]
+fn a_killed_node_is_validated_with_its_cluster_file() {
+    let directory = tempfile::tempdir().expect("a directory can be made");
+    let model = r"---- MODULE m ----
+        EXTENDS Naturals
+        CONSTANT Price
+        (* --mpcal m {
+          archetype Till(ref display)
+          variables
+            \* @durable
+            total = 0;
+            recent = 0;
+          { sell: while (TRUE) { total := total + Price; recent := recent + 1; display := display + total + recent; }; }
+          variables display = 0;
+          process (till = 1) == instance Till(ref display);
+        } *)
+        ====";
+    let cluster =
+        "constants.Price = 10\n[[node]]\nname = 'n'\naddress = '127.0.0.1:0'\nprocesses = [1]";
+    for (file, text) in [
+        ("m.tla", model),
+        ("m.cfg", "CONSTANT Price = 1"),
+        ("cluster.toml", cluster),
+    ] {
+        fs::write(directory.path().join(file), text).expect("the file can be written");
+    }
+
+    for (time, shown) in [(1, 11), (2, 21)] {
+        let access = |is_write, value| {
+            (
+                "display",
+                is_write,
+                Value::Seq([].into_iter().collect()),
+                Value::Int(value),
+            )
+        };
+        let records = log_of(&[(
+            "Till",
+            1,
+            "sell",
+            vec![access(false, 0), access(true, shown)],
+        )]);
+        let Record::Step(mut step) = records[0].clone() else {
+            panic!("a log starts with a step")
+        };
+        step.time = time;
+        write(
+            &directory.path().join(format!("{time}.steps")),
+            &[Record::Step(step)],
+        );
+    }
+
+    for (flags, expected, part) in [
+        ("--crashes --cluster cluster.toml", 0, "matches all 2 steps"),
+        ("--crashes", 1, "display = 11 was recorded"),
+        (
+            "--cluster cluster.toml",
+            1,
+            "Till(1) restarted before its step 2",
+        ),
+        (
+            "--crashes --cluster cluster.toml --open display",
+            0,
+            "not checked: 2 reads of display in Till: the variable is open",
+        ),
+    ] {
+        let (code, output) = mpcal_build(&format!("trace check {flags} m.tla ."))
+            .run_in(directory.path())
+            .code_and_text();
+        assert!(
+            code == Some(expected) && output.contains(part),
+            "{flags}: {output}"
+        );
+    }
+}
+
 /// A restarted process has lost its local variables, provided that the model has a step that resets them.
 #[test]
 fn a_restart_resets_local_variables() {

@@ -49,6 +49,7 @@ impl Interpreted {
                 .specification(&states, generated.transpose()?.map(Arc::new), warns)
         });
         system.warns = warns;
+        system.has_node_crashes = compilation.crash_count().is_some_and(|count| count > 0);
         system.specification =
             Some(specification.map_err(|EvalError(why)| format!("error: {why}"))?);
         Ok(system)
@@ -152,6 +153,7 @@ impl Interpreted {
             warns: false,
             property_names,
             skipped,
+            has_node_crashes: false,
             #[cfg(feature = "runtime")]
             simulated: std::sync::OnceLock::new(),
         };

@@ -9,8 +9,10 @@ use std::rc::Rc;
 
 use foldhash::fast::FixedState;
 use foldhash::HashMap;
-use imbl::Vector;
-use mpcal_compiler::eval::{EffectCost, Effects, Process, Program, StateView, Transition};
+use imbl::{OrdMap, Vector};
+use mpcal_compiler::eval::{
+    AccessKind, CrashState, Effects, Process, Program, State, StateView, Transition,
+};
 use mpcal_compiler::Sources;
 use mpcal_values::steps::Access;
 use mpcal_values::Value;
@@ -30,9 +32,28 @@ const HASHED_PARTS: usize = 128;
 pub(crate) struct TraceState {
     pub(crate) globals: Vec<Value>,
     pub(crate) processes: Vector<Rc<Process>>,
+    pub(crate) recovery: Rc<Recovery>,
+}
+
+/// The part of a [`TraceState`] that only node crashes need.
+#[derive(Clone, Default, PartialEq, Eq)]
+pub(crate) struct Recovery {
+    pub(crate) added: CrashState,
+    /// The number of restarts of each process that has had any.
+    pub(crate) restart_counts: OrdMap<usize, usize>,
+    /// For each recorded inbox and sender, the index of the recorded send that was read last.
+    pub(crate) last_reads: OrdMap<(u32, usize), usize>,
 }
 
 impl TraceState {
+    pub(crate) fn new(state: State, recovery: Rc<Recovery>) -> Self {
+        Self {
+            globals: state.globals,
+            processes: state.processes.into_iter().map(Rc::new).collect(),
+            recovery,
+        }
+    }
+
     /// Returns the state after process `n` takes `transition`.
     fn after(&self, n: usize, transition: Transition) -> Self {
         let mut next = self.clone();
@@ -125,10 +146,7 @@ impl Interpreted {
             .map_err(|fault| describe_fault(self.sources(), &fault))?;
         // `Interpreted::new` has already reported any evaluation error.
         states.retain(|state| self.program().allows_initial_state(&state.view()) == Ok(true));
-        let shared = |state: mpcal_compiler::eval::State| TraceState {
-            globals: state.globals,
-            processes: state.processes.into_iter().map(Rc::new).collect(),
-        };
+        let shared = |state| TraceState::new(state, Rc::default());
         Ok(states.into_iter().map(shared).collect())
     }
 
@@ -157,26 +175,9 @@ impl Interpreted {
         self.program().mapped(self.process(n), access)
     }
 
-    /// Runs the mapping macros for the recorded `accesses` of process `n`. Returns the ways in which the macros could
-    /// change the global variables, cheapest first, and `true` if that list is complete.
-    ///
-    /// `open` has a flag for each global variable. If the flag is set, the variable is unconstrained: a read may yield
-    /// any value, and any value may be written.
-    pub(crate) fn effects(
-        &self,
-        n: usize,
-        state: &TraceState,
-        accesses: &[Access],
-        open: &[bool],
-        selection: (EffectCost<'_>, bool),
-    ) -> (Vec<Effects>, bool) {
-        self.program().cheapest_effects(
-            &state.globals,
-            &state.processes[n],
-            accesses,
-            open,
-            selection,
-        )
+    /// Classifies a recorded `access` of process `n`.
+    pub(crate) fn access_kind(&self, n: usize, access: &Access) -> AccessKind {
+        self.program().access_kind(self.process(n), access)
     }
 
     /// Returns the successors of `state` in which process `n` performs exactly the recorded `accesses`. `effects` holds

@@ -1,6 +1,8 @@
 //! The contents of a verdict of trace validation: the behaviour that leads to a search node, and the reasons why the
 //! search got stuck.
 
+use mpcal_values::Value;
+
 use super::{Cut, NodeContents, TraceSearch, Transition};
 use crate::engine::interpreted::trace_state::TraceState;
 use crate::model::report;
@@ -31,12 +33,17 @@ impl TraceSearch<'_> {
                 Some((_, Transition::Recorded(step))) => {
                     (Some(step.lane()), Some(self.logs.id(*step)))
                 }
-                Some((_, Transition::Unrecorded(n))) => (Some(*n), None),
+                Some((_, Transition::Unrecorded(n) | Transition::Node(n, _))) => (Some(*n), None),
                 Some((_, Transition::Skipped)) => continue,
             };
-            let step = process
-                .zip(next)
-                .map(|(n, before)| (self.model.process_name(n), before.state.label(n).to_owned()));
+            let step = process.zip(next).map(|(n, before)| {
+                let label = if let Some((_, Transition::Node(_, action))) = parent {
+                    action.name()
+                } else {
+                    before.state.label(n)
+                };
+                (self.model.process_name(n), label.to_owned())
+            });
             states.push((
                 report::State {
                     step,
@@ -109,6 +116,12 @@ impl TraceSearch<'_> {
     /// left.
     fn explain(&self, n: usize, state: &TraceState, cut: &Cut) -> Option<(Role, String)> {
         let step = self.next_step(n, cut)?;
+        if self.awaits_restart(n, state, cut) {
+            return Some((
+                Role::Waiting,
+                "the step follows a restart of its node".to_owned(),
+            ));
+        }
         if *state.label(n) != *step.label {
             return Some((
                 Role::Mismatched,
@@ -119,8 +132,19 @@ impl TraceSearch<'_> {
             ));
         }
         let accesses = step.accesses();
+        if let Some(position) = self.ended_calls(n, state, &accesses).first() {
+            let failure = Value::record([("status", Value::Str("failed".into()))]);
+            let access = &accesses[*position];
+            if access.value != Some(failure) {
+                let why = format!("{access} was recorded, but a crash makes a pending call fail");
+                return Some((Role::Mismatched, why));
+            }
+        }
+
         let open = &self.problem.open;
-        let TraceState { globals, processes } = &*self.with_open_reads(n, state, &accesses);
+        let TraceState {
+            globals, processes, ..
+        } = &*self.with_open_reads(n, state, &accesses);
         let why = self.model.program().explain_mismatch(
             self.model.sources(),
             globals,

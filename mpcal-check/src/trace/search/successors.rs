@@ -7,7 +7,7 @@ use mpcal_values::steps::Access;
 use mpcal_values::Value;
 
 use super::cut::Mark;
-use super::{Candidate, Cut, NodeContents, TraceSearch, Transition};
+use super::{Candidate, Cut, NodeAction, NodeContents, TraceSearch, Transition};
 use crate::engine::interpreted::trace_state::TraceState;
 use crate::trace::causality::Order;
 use crate::trace::schedule::Event;
@@ -34,7 +34,10 @@ impl<'m> TraceSearch<'m> {
         let mut crashed = None;
         // A restarting process was down in the meantime, so it must reach its restart label before any other process
         // continues.
-        for n in cut.marked(Mark::Restarting, 0) {
+        for n in cut
+            .marked(Mark::Restarting, 0)
+            .filter(|_| !self.logs.has_node_crashes)
+        {
             // The rules for restarts leave out some behaviours, such as a crash step that comes later.
             self.has_skipped.set(true);
             match self
@@ -75,11 +78,16 @@ impl<'m> TraceSearch<'m> {
                 .min();
             recorded.retain(|n| called(*n).is_none_or(|called| Some(called) <= returned));
         }
-        let near = recorded.iter().map(|&n| {
-            if n < process_count {
-                Candidate::Recorded(n)
+        let observed = recorded
+            .first()
+            .and_then(|n| self.observed_action(*n, state, cut));
+        let near = recorded.iter().filter_map(|&n| {
+            if n >= process_count {
+                Some(Candidate::Merge(n))
+            } else if self.awaits_restart(n, state, cut) {
+                self.crash_candidate(n, NodeAction::Restart, state, cut)
             } else {
-                Candidate::Merge(n)
+                Some(Candidate::Recorded(n))
             }
         });
         let free = self.free_process(cut, 0).map(Candidate::Unrecorded);
@@ -90,6 +98,7 @@ impl<'m> TraceSearch<'m> {
             (self.heuristics.order == Order::Time
                 || !replicas.has_survivor(Event::new(*n, at), left))
                 && self.crashes.can_restart(*n, state, at + left)
+                && !self.awaits_restart(*n, state, cut)
         };
         let undone = cut.marked(Mark::InDoubt, 0).filter(is_undone);
         let (lost, undone): (Vec<_>, Vec<_>) =
@@ -99,6 +108,7 @@ impl<'m> TraceSearch<'m> {
         crashed
             .into_iter()
             .chain(lost)
+            .chain(observed)
             .chain(near)
             .chain(undone)
             .chain(free)
@@ -150,7 +160,7 @@ impl<'m> TraceSearch<'m> {
         let replicas = &self.problem.causality.replicas;
         let mut has_other_effects = false;
         let after = match candidate {
-            Candidate::Unrecorded(_) | Candidate::Restart(_) => cut.clone(),
+            Candidate::Unrecorded(_) | Candidate::Restart(_) | Candidate::Node(..) => cut.clone(),
             Candidate::Undone(n) => cut.after(
                 self.logs,
                 &self.ranking,
@@ -169,7 +179,14 @@ impl<'m> TraceSearch<'m> {
                 Transition::Unrecorded(n),
                 self.restarted_states(n, state, cut),
             ),
-            Candidate::Undone(_) => (Transition::Skipped, vec![state.clone()]),
+            Candidate::Node(n, action) => (
+                Transition::Node(n, action),
+                self.node_successors(n, action, state, cut),
+            ),
+            Candidate::Undone(n) => {
+                let next = self.allows_undone(n, state, cut).then(|| state.clone());
+                (Transition::Skipped, Vec::from_iter(next))
+            }
             Candidate::Merge(n) => {
                 self.has_skipped.set(true);
                 let merge = (n - self.logs.steps.len(), cut[n] as usize);
@@ -222,7 +239,7 @@ impl<'m> TraceSearch<'m> {
     /// other effects of its mapping macros remain to be tried.
     ///
     /// If `is_greedy` is `true`, each access has only the effect that the recorded causality suggests.
-    fn recorded_states(
+    pub(super) fn recorded_states(
         &self,
         n: usize,
         state: &TraceState,
@@ -253,15 +270,33 @@ impl<'m> TraceSearch<'m> {
                 .messages
                 .cost(event, access, &self.read_counts, [before, after])
         };
-        let (effects, is_all) =
-            self.model
-                .effects(n, &state, &accesses, &self.problem.open, (&cost, is_greedy));
+        let macro_accesses = match &self.problem.outages {
+            Some(outages) => {
+                outages
+                    .actions
+                    .macro_accesses(&state.recovery.added, &state.globals, n, &accesses)
+            }
+            None => Cow::Borrowed(&accesses[..]),
+        };
+        let (effects, is_all) = self.model.program().effects_after_crash(
+            &state.globals,
+            &state.processes[n],
+            &macro_accesses,
+            &self.problem.open,
+            (&cost, is_greedy),
+            &self.ended_calls(n, &state, &accesses),
+        );
         if !is_greedy && !is_all {
             self.has_skipped.set(true);
         }
         let successors = |effects| {
-            self.model
-                .recorded_successors(n, &state, &accesses, effects)
+            let mut states = self
+                .model
+                .recorded_successors(n, &state, &accesses, effects);
+            for next in &mut states {
+                next.recovery = self.recovery_after(event, &state, &accesses, effects);
+            }
+            states
         };
         let states: Vec<_> = effects.iter().rev().flat_map(successors).collect();
         // Other effects cannot help a step that fails, unless it also accesses their variables without a mapping macro.
@@ -284,7 +319,9 @@ impl<'m> TraceSearch<'m> {
     ) -> Cow<'s, TraceState> {
         let mut state = Cow::Borrowed(state);
         if self.problem.reads_open[n] {
-            let TraceState { globals, processes } = state.to_mut();
+            let TraceState {
+                globals, processes, ..
+            } = state.to_mut();
             self.model.program().assume_open_reads(
                 globals,
                 &processes[n],
