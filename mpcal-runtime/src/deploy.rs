@@ -36,6 +36,7 @@ mod library;
 mod links;
 mod membership;
 mod node;
+mod orphans;
 mod plan;
 #[cfg(feature = "deploy")]
 mod program;
@@ -434,7 +435,10 @@ impl<M: Wiring> Deployment<M> {
     fn survey(&self, constants: &Arc<M::Constants>) -> Result<(Plan, Identity)> {
         let identity = M::identify(constants)
             .map_err(|error| Error::from(error).about("invalid constants"))?;
-        let mut plan = Plan::default();
+        let mut plan = Plan {
+            is_strict: M::EDITION >= 2,
+            ..Plan::default()
+        };
         M::wire(
             constants,
             &mut NodeWiring::new(Mode::Survey(&mut plan), &self.bindings),
@@ -736,12 +740,21 @@ async fn launch(
 
     // A hook may restore or remove the log, which recovery opens.
     prepare(&core)?;
+    core.open_existing_log()?;
     core.recover_replicated(recovery_limit).await?;
 
+    // Any resource may refuse its stored value, and the earlier program must then find the log as it left it.
+    core.set_log_paused(true);
     let mut launches = Launches::default();
     wire(&core, &mut launches)?;
     core.open_shards(&mut |shard| wire(shard, &mut launches))?;
     core.store_replicated()?;
+    let obsolete = core.check_orphans()?;
+    core.set_log_paused(false);
+
+    if let Some(wal) = core.opened_wal() {
+        wal.discard(&obsolete).await?;
+    }
 
     if let Some(membership) = membership {
         let task = membership.enter(&core).await?;
@@ -755,15 +768,6 @@ async fn launch(
         .for_each(|spawn| spawn(&mut tasks.node));
     if let Some(wal) = &core.resources.lock().wal {
         tasks.node.stop_with(wal);
-        let unclaimed = wal.unclaimed();
-        if !unclaimed.is_empty() {
-            host::log_warning(&format!(
-                "the log of `{}` holds values that none of its processes uses: {}; renamed or moved state starts from \
-                 its initial value, so call `.stored_as(NEW, OLD)` on the deployment, or move the process back",
-                core.spec().name,
-                error::list(unclaimed)
-            ));
-        }
     }
 
     for task in launches.services {

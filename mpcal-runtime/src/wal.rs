@@ -29,6 +29,7 @@ mod format2;
 mod import;
 mod log_file;
 mod opaque_sets;
+mod pause;
 mod read;
 mod record;
 mod recovery;
@@ -258,6 +259,8 @@ struct WalInner {
     /// `true` if some resource could not be opened. Closing the log then writes no new schemas or converted values of
     /// the other resources, so that the previous version of the program can still open it.
     has_refused: AtomicBool,
+    /// `true` while the log is [paused](Wal::set_paused). It changes only under the lock of `pending`.
+    is_paused: AtomicBool,
     /// The length in bytes of the torn tail that was discarded when the log was opened.
     torn: u64,
     /// The random value that seeds every record checksum of this log.
@@ -427,6 +430,8 @@ impl Wal {
     /// This method is cancel safe.
     #[doc(hidden)]
     pub async fn sync(&self) -> io::Result<()> {
+        // A binding that blocks on this call must not wait for the end of the node's start.
+        self.set_paused(false);
         if self.0.wait_flushed(self.0.committed()).await {
             Ok(())
         } else {
@@ -644,6 +649,7 @@ impl WalInner {
             opaque_sets: OnceLock::new(),
             deferred: DeferredQueue::default(),
             has_refused: AtomicBool::new(false),
+            is_paused: AtomicBool::new(false),
             torn: found.torn,
             nonce,
             max_waiting: max_waiting.max(1),

@@ -75,6 +75,9 @@ pub struct Settings {
     ///
     /// A node moves each such message to the directory `NAME.set-aside` beside its log.
     pub set_aside: Vec<String>,
+    /// The names of stored values that a starting node deletes if it does not use them. A name covers its parts in all
+    /// shards: `sold` covers `sold[1]`. From edition 2 on, any other unused value keeps the node from starting.
+    pub discard: Vec<String>,
     /// `true` if a node accepts peers that run another version of the model, for a rolling upgrade. Default: `false`.
     pub accept_other_versions: bool,
     /// The number of independent instances of the model that run on the nodes, up to 16,384. They share each node's
@@ -124,6 +127,7 @@ impl Default for Settings {
             drain: Duration::from_secs(5),
             peer_wait: Duration::from_secs(60),
             set_aside: Vec::new(),
+            discard: Vec::new(),
             accept_other_versions: false,
             shards: 1,
             max_members: 256,

@@ -172,6 +172,12 @@ impl NodeCore {
             .count();
         raise_default_limits(&mut config, link, member_count.saturating_mul(inbox_count));
 
+        // A quarter of the limit is for senders. A released program may lack the file descriptors for more of them.
+        let senders = self.local_members(variable);
+        if self.plan.is_strict {
+            config.max_connections = config.max_connections.max(senders.len().saturating_mul(4));
+        }
+
         let absent = receivers
             .iter()
             .filter(|(_, process)| self.placement[*process].is_none());
@@ -186,7 +192,7 @@ impl NodeCore {
         }
 
         Mailboxes::builder(&config)
-            .senders(self.local_members(variable), member_count)
+            .senders(senders, member_count)
             .smallest_bound(link.bounds.first().copied())
             .unreachable(absent.map(|(index, _)| index.clone()).collect(), unread)
     }

@@ -62,6 +62,8 @@ pub(super) struct NodeCore {
 pub(super) struct NodeResources {
     pub(super) channels: Option<Channels>,
     pub(super) wal: Option<Wal>,
+    /// `true` while the log, open or not, is [paused](Wal::set_paused).
+    is_log_paused: bool,
     /// The tasks of library resources, until the node starts them as services.
     pub(super) tasks: Vec<Boxed<Result<(), BoxError>>>,
     /// The values that [`NodeCore::shared`] has created, by name.
@@ -150,30 +152,38 @@ impl NodeCore {
         resources.channels.as_ref().ok_or_else(|| self.ended())?;
         let path = self.log_path();
         let opened = host::disk().create_directory(self.data());
-        self.warn_of_foreign_logs();
+        self.check_foreign_logs()?;
         let opened =
             opened.and_then(|()| Wal::open_with_watermark(&path, &self.cluster.settings.log));
         let wal = opened.map_err(|error| Error::of_log(error, &path))?;
         tracing::info!(path = %path.display(), "opened the write-ahead log");
         wal.declare_opaque_sets(self.plan.opaque_sets.clone());
+        wal.set_paused(resources.is_log_paused);
         Ok(resources.wal.insert(wal).clone())
     }
 
-    /// Warns if the data directory holds the log of a node that the cluster does not have.
-    fn warn_of_foreign_logs(&self) {
-        for file in host::disk().names(self.data()).unwrap_or_default() {
-            let Some(owner) = file.to_str().and_then(|file| file.strip_suffix(".wal")) else {
-                continue;
-            };
-            let process = owner.split('-').next().unwrap_or(owner);
-            let is_member = self.plan.open_sets.contains_key(process);
-            if !is_member && self.cluster.nodes.iter().all(|node| node.name != owner) {
-                let directory = self.data().display();
-                host::log_warning(&format!(
-                    "no node reads {directory}/{owner}.wal: a renamed node starts from its initial values, so name it \
-                     `{owner}` again, or move {owner}.wal and {owner}.wal.* away if they are obsolete"
-                ));
-            }
+    pub(super) fn opened_wal(&self) -> Option<Wal> {
+        self.root().resources.lock().wal.clone()
+    }
+
+    /// Opens the log if it exists, even if no resource will. In edition 1, a binding may open that file by itself.
+    pub(super) fn open_existing_log(self: &Arc<Self>) -> Result<()> {
+        let has_stored_sets = |core: &Arc<Self>| !core.plan.replicable.is_empty();
+        let owns_log = self.plan.is_strict || self.with_descendants().iter().any(has_stored_sets);
+
+        // A node without durable state may have no access to the data directory.
+        if owns_log && host::disk().exists(&self.log_path()).unwrap_or(false) {
+            self.wal()?;
+        }
+        Ok(())
+    }
+
+    /// [Pauses](Wal::set_paused) or resumes the node's log, which need not be open yet.
+    pub(super) fn set_log_paused(&self, is_paused: bool) {
+        let mut resources = self.resources.lock();
+        resources.is_log_paused = is_paused;
+        if let Some(wal) = &resources.wal {
+            wal.set_paused(is_paused);
         }
     }
 
@@ -467,6 +477,9 @@ impl<C: Any + Send + Sync> NodeHandle<C> {
 
     /// Returns the node's write-ahead log, which the first call opens. The node stops if the log fails, provided that
     /// the log was opened while the node started.
+    ///
+    /// Open your own stored values in a binding or in a service's closure, not in its future. A starting node takes
+    /// a value that is not open for [unused](super::Settings::discard).
     ///
     /// # Errors
     /// Fails if the log cannot be opened, or if this is not shard 0.

@@ -8,7 +8,7 @@ mod paxos;
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(super) use self::paxos::SetMember;
+pub(super) use self::paxos::{SetMember, SET_PREFIX};
 use super::error::{BoxError, Error, Result};
 use super::node::{addresses, BindContext, NodeCore, Target};
 use crate::host::{Address, Listener};

@@ -322,21 +322,6 @@ impl<K: Data> ReplicatedSet<K> {
         variable_names(self.0.state.lock().member.acceptor_state())
     }
 
-    /// Returns the [written variables](Self::written_variables) of the set `name` in `wal`, which must not be open.
-    pub(crate) fn stored_variables(wal: &Wal, name: &str) -> io::Result<Vec<String>> {
-        let mut acceptor = None;
-
-        // A claim that fails leaves the content in the log.
-        let claimed = wal.claim::<SetCell<K>>(name, |content| {
-            acceptor = content.and_then(|content| decode(content.bytes()?));
-            Err(not_a_set(name))
-        });
-        match acceptor {
-            Some(acceptor) => Ok(variable_names::<K>(&acceptor)),
-            None => Err(claimed.err().unwrap_or_else(|| name_in_use(name))),
-        }
-    }
-
     /// Asks the peers for their versions, and logs `warning` if one of them ever belongs to a rival history.
     pub(crate) fn watch_history(&self, warning: String) {
         let mut state = self.0.state.lock();

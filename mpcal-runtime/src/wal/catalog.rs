@@ -175,6 +175,14 @@ impl Catalog {
         Ok(())
     }
 
+    /// Forgets the unclaimed values `names`.
+    pub(super) fn remove_unclaimed(&self, names: &[String]) {
+        let mut state = self.names.lock();
+        for name in names {
+            state.unclaimed.remove(name);
+        }
+    }
+
     /// Returns `true` if an open resource owns `name`.
     pub(super) fn is_claimed(&self, name: &str) -> bool {
         self.names.lock().claims.contains_key(name)

@@ -44,6 +44,7 @@ impl Wal {
     /// # Cancel safety
     /// This method is cancel safe. The compaction continues if the future is dropped.
     pub async fn compact(&self) -> io::Result<()> {
+        self.set_paused(false);
         let (request, mut outcome) = oneshot::channel();
         self.0.compaction_requests.lock().push(request);
 
@@ -59,6 +60,17 @@ impl Wal {
         }
         Err(io::Error::other(self.error().to_string()))
     }
+
+    /// Deletes the unclaimed values `names`. No record can delete a value, so this writes a snapshot without them.
+    pub(crate) async fn discard(&self, names: &[String]) -> io::Result<()> {
+        if names.is_empty() {
+            return Ok(());
+        }
+
+        tracing::info!(?names, "discarding unused values");
+        self.0.catalog.remove_unclaimed(names);
+        self.compact().await
+    }
 }
 
 /// Compacts the log: writes a snapshot of all resources to a new file, which replaces the log's first file. Then
@@ -72,7 +84,12 @@ pub(super) async fn compact(
     header: FileHeader,
     keep_going: &mut (dyn FnMut() -> bool + Send),
 ) -> io::Result<u64> {
-    let result = write_snapshot(inner, files, header, keep_going).await;
+    let mut result = write_snapshot(inner, files, header, keep_going).await;
+
+    // The snapshot may hold values that a starting node has converted since it paused the log.
+    if result.is_ok() && !inner.wait_resumed().await {
+        result = Err(io::ErrorKind::Interrupted.into());
+    }
     let snapshot_length =
         result.inspect_err(|_| drop(files.disk.remove(&files.temporary_path())))?;
 

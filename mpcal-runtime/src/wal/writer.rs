@@ -149,9 +149,9 @@ impl WalInner {
         loop {
             {
                 let (mut pending, mut slot) = (self.pending.lock(), self.writer.lock());
-                let is_over = pending.bytes.is_empty() && pending.closed
-                    || self.failed.load(Ordering::Acquire);
-                if let Some(mut writer) = slot.take_if(|_| !is_over && !pending.bytes.is_empty()) {
+                let is_idle = pending.bytes.is_empty() || self.is_paused();
+                let is_over = is_idle && pending.closed || self.failed.load(Ordering::Acquire);
+                if let Some(mut writer) = slot.take_if(|_| !is_over && !is_idle) {
                     let last = pending.take(&mut writer.bytes);
                     return Some((writer, last));
                 }
@@ -170,7 +170,7 @@ impl WalInner {
     /// method wakes the writer thread to do the work.
     pub(super) fn write_inline(&self) {
         let (mut pending, mut slot) = (self.pending.lock(), self.writer.lock());
-        if pending.bytes.is_empty() || pending.is_notified {
+        if pending.bytes.is_empty() || pending.is_notified || self.is_paused() {
             return;
         }
         // If the log is closed or has failed, the writer thread is about to drop the storage.

@@ -25,6 +25,7 @@ use super::expression::{rust, Rust, TemplatePart};
 use super::name_allocator::NameSet;
 use super::names::{ident, pascal, snake};
 use super::Emitter;
+use crate::base::edition::Edition;
 use crate::base::source::Sources;
 use crate::ir::normal::Step;
 use crate::ir::resolved::{
@@ -194,6 +195,10 @@ impl Emitter<'_> {
             check, identity, ..
         } = self.production_methods();
         let opaque_sets = self.opaque_set_list();
+        let edition = match self.model.edition {
+            Edition::First => None,
+            Edition::Second => Some(quote! { const EDITION: u32 = 2; }),
+        };
         quote! {
             #deployment
             #(#handles)*
@@ -201,6 +206,7 @@ impl Emitter<'_> {
             #initial
             impl rt::wiring::Wiring for Variables {
                 const NAME: &'static str = #model;
+                #edition
                 #opaque_sets
 
                 #constants

@@ -35,6 +35,8 @@ struct Document {
     peer_wait: Option<Duration>,
     #[serde(default)]
     accept_other_versions: bool,
+    #[serde(default)]
+    discard: Vec<String>,
     shards: Option<usize>,
     max_members: Option<u16>,
     #[serde(default)]
@@ -250,6 +252,7 @@ impl Document {
         settings.drain = self.drain.unwrap_or(settings.drain);
         settings.peer_wait = self.peer_wait.unwrap_or(settings.peer_wait);
         settings.accept_other_versions = self.accept_other_versions;
+        settings.discard.clone_from(&self.discard);
         settings.shards = self.shards.unwrap_or(settings.shards);
         settings.max_members = self.max_members.map_or(settings.max_members, usize::from);
         if let Some(table) = self.mailboxes.take() {

@@ -1,17 +1,13 @@
 //! The variables of a generated node that are replicated with Paxos, and their recovery.
 //!
-//! A step can write to only one [`ReplicatedSet`], so variables with the same members share theirs. The node's log stores
-//! a set if all its variables are `@durable`. Storing changes neither its channel nor its messages,
-//! so its peers may keep theirs in memory, as 0.1.3 does.
+//! A step can write to only one [`ReplicatedSet`], so variables with the same members share theirs. From edition 2 on,
+//! the node's log stores a set whose variables are `@durable`. Storing changes neither its channel nor its messages.
 //!
 //! A crash can leave a step in doubt, and the durable resources that it wrote cannot be opened until the peers report its
 //! outcome. Bindings cannot wait, so a node recovers its stored sets before it runs any of them.
-//!
-//! A stored name may end in a *generation*, as in `replicated(till)[1]#2`. The program raises it to abandon the set.
 
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -20,11 +16,14 @@ use crate::deploy::error::{list, BoxError, Error, Result};
 use crate::deploy::node::{BindContext, NodeCore, Target};
 use crate::deploy::plan::Plan;
 use crate::deploy::stored::fill;
-use crate::host::{self, log_warning, Access};
+use crate::host::{self, log_warning};
 use crate::measure;
 use crate::resource::{Replicated, ReplicatedConfig, ReplicatedSet};
 use crate::value::{Data, Value};
 use crate::wal::Wal;
+
+/// The start of the default name of a set.
+pub(in crate::deploy) const SET_PREFIX: &str = "replicated(";
 
 /// The time between two warnings of a node that waits for the outcome of a step.
 const WARNING_INTERVAL: Duration = Duration::from_secs(10);
@@ -46,7 +45,7 @@ impl Plan {
         let declarations: BTreeSet<_> = members
             .map(|process| self.processes[*process].name)
             .collect();
-        format!("replicated({})", Vec::from_iter(declarations).join(","))
+        format!("{SET_PREFIX}{})", Vec::from_iter(declarations).join(","))
     }
 
     /// Returns the [pattern](crate::deploy::stored) of the set of `target`.
@@ -61,20 +60,12 @@ impl Plan {
             .any(|other| other.process == target.process && other.parameter == target.parameter)
     }
 
-    /// Returns the call with which the program abandons the stored set of `target`.
-    fn reset_call(&self, target: &Target) -> String {
+    /// Describes how to abandon the stored set of `target`.
+    fn reset_advice(&self, target: &Target) -> String {
         let pattern = self.set_pattern(target);
-        let (base, generation) = split_generation(self.stored_pattern(&pattern));
-        let next = format!("{base}#{}", generation.saturating_add(1));
-        format!("`.stored_as({pattern:?}, {next:?})`")
+        let stored = self.stored_pattern(&pattern).trim_end_matches("[_]");
+        format!("`.stored_as({pattern:?}, \"NEW_NAME[_]\")` and `discard = [{stored:?}]`")
     }
-}
-
-/// Splits the stored name of a set from its generation, which is 1 by default.
-fn split_generation(name: &str) -> (&str, u64) {
-    name.rsplit_once('#')
-        .and_then(|(base, generation)| Some((base, generation.parse().ok()?)))
-        .unwrap_or((name, 1))
 }
 
 impl NodeCore {
@@ -179,12 +170,11 @@ impl NodeCore {
                 .filter(|target| core.is_local(target.process));
             candidates.extend(local.map(|target| (core.clone(), target.clone())));
         }
-        if candidates.is_empty() || !host::disk().exists(&self.marker_path())? {
+        let Some(wal) = self.opened_wal() else {
             return Ok(());
-        }
+        };
 
         // All sets must vote before the node waits for any, because a peer may be waiting for another of them.
-        let wal = self.wal()?;
         let mut stored = BTreeSet::from_iter(wal.unclaimed());
         let mut sets = Vec::new();
         for (core, target) in candidates {
@@ -197,11 +187,11 @@ impl NodeCore {
                 _ => measure::without_metrics(open)?,
             };
 
-            let reset = core.plan.reset_call(&target);
+            let reset = core.plan.reset_advice(&target);
             warn_of_departed_voters(&name, &set, &reset);
             set.watch_history(format!(
                 "the peers have restarted `{name}` in memory, so this node's stored copy is outdated and would replace \
-                 their values: restart no other node until the deployment calls {reset}"
+                 their values: restart no other node until you abandon the copies with {reset}"
             ));
             sets.push((name, set));
         }
@@ -226,167 +216,99 @@ impl NodeCore {
         }
     }
 
-    /// Stores each set whose variables are all durable. Call it after the bindings.
+    /// Stores each set whose variables are durable. Call it after the bindings.
     pub(in crate::deploy) fn store_replicated(self: &Arc<Self>) -> Result<()> {
-        // Processes and shards have the same variables, and would repeat each warning.
-        let mut warnings = BTreeSet::new();
-        let mut storable = Vec::new();
-        let unclaimed = self
-            .opened_wal()
-            .map(|wal| wal.unclaimed())
-            .unwrap_or_default();
         for core in self.with_descendants() {
             let members = Vec::from_iter(core.resources.lock().replicated.values().cloned());
-            for member in &members {
-                core.check_unmoved(member, &members, &unclaimed)?;
-                if member.check_storable(&core.plan, &mut warnings)? {
-                    storable.push((core.clone(), member.clone()));
-                }
-            }
-        }
-        warnings.iter().for_each(|warning| log_warning(warning));
-
-        // A node that is refused above leaves no new set in its log.
-        for (core, member) in storable {
-            let wal = core.wal()?;
-            let name = core.stored_set_name(&member.target);
-
-            // Without the marker, recovery has skipped a set that must not be overwritten.
-            let was_unmarked = self.create_marker()?;
-            let is_set = |stored: &String| *stored == name || stored.contains("replicated(");
-            if was_unmarked && wal.unclaimed().iter().any(is_set) {
-                let marker = self.marker_path();
-                let problem = format!("{} was missing: start the node again", marker.display());
-                return Err(Error::new(problem));
-            }
-            member.set.store(&wal, &name)?;
-        }
-        Ok(())
-    }
-
-    /// Returns the path of the empty file that shows that the log has stored sets. Recovery opens no other log, because
-    /// a binding may open that file by itself.
-    fn marker_path(&self) -> PathBuf {
-        self.log_path().with_extension("wal.replicated")
-    }
-
-    /// Creates the marker durably. Returns `false` if it exists already.
-    fn create_marker(&self) -> Result<bool> {
-        let disk = host::disk();
-        let path = self.marker_path();
-        if disk.exists(&path)? {
-            return Ok(false);
-        }
-
-        disk.open(&path, Access::Create)?.sync()?;
-        disk.sync_directory(self.root().data())?;
-        Ok(true)
-    }
-
-    fn opened_wal(&self) -> Option<Wal> {
-        self.root().resources.lock().wal.clone()
-    }
-
-    /// Fails if another stored set of the same process holds a durable variable of `member`, which would lose its value.
-    /// That set is among the open `members`, or among the `unclaimed` names of the log.
-    fn check_unmoved(
-        &self,
-        member: &SetMember,
-        members: &[SetMember],
-        unclaimed: &[String],
-    ) -> Result<()> {
-        let Some(wal) = self.opened_wal() else {
-            return Ok(());
-        };
-        let process = member.target.process;
-        let prefix = self.qualified("replicated(");
-        let suffix = format!(")[{}]", self.plan.processes[process].id);
-
-        let open = members
-            .iter()
-            .filter(|other| other.target.process == process && other.set.is_durable())
-            .map(|other| {
-                (
-                    self.stored_set_name(&other.target),
-                    other.set.written_variables(),
-                )
-            });
-        let mut sets = Vec::from_iter(open);
-        for name in unclaimed {
-            if name.starts_with(&prefix) && split_generation(name).0.ends_with(&suffix) {
-                sets.push((
-                    name.clone(),
-                    ReplicatedSet::<Value>::stored_variables(&wal, name)?,
-                ));
-            }
-        }
-
-        let current = self.stored_set_name(&member.target);
-        let (base, generation) = split_generation(&current);
-        for (other, written) in sets {
-            let (other_base, other_generation) = split_generation(&other);
-            if other_base == base && other_generation <= generation {
+            if !core.plan.is_strict {
+                core.warn_of_unstored(&members);
                 continue;
             }
 
-            let mut bound = written.iter().filter_map(|name| member.variables.get(name));
-            if let Some(moved) = bound.find(|target| target.is_durable) {
-                let variable = moved.channel();
-                let pattern = self.plan.set_pattern(moved);
-                return Err(Error::new(format!(
-                    "`{variable}` is stored in `{other}`, but now belongs to `{current}`: restore the processes that use \
-                     it, call `.stored_as({pattern:?}, OLD)` if its whole group has moved, or reset it with \
-                     `.stored_as({variable:?}, UNUSED_NAME)`"
-                )));
+            core.check_unused_variables(&members)?;
+            for member in members {
+                if member.check_storable(&core.plan)? {
+                    let name = core.stored_set_name(&member.target);
+                    member.set.store(&core.wal()?, &name)?;
+                }
             }
         }
         Ok(())
+    }
+
+    /// Warns about the durable variables of `members`, which edition 1 keeps in memory.
+    fn warn_of_unstored(&self, members: &[SetMember]) {
+        let targets = members.iter().flat_map(|member| member.variables.values());
+        let durable: BTreeSet<_> = targets
+            .filter(|target| target.is_durable)
+            .map(Target::channel)
+            .collect();
+
+        if !durable.is_empty() && self.shard == 0 {
+            log_warning(&format!(
+                "`replicated` is not durable in edition 1, so a restart of a majority loses {} despite `@durable`: \
+                 add `\\* @edition: 2;` to the model",
+                list(durable)
+            ));
+        }
+    }
+
+    /// Fails if a stored set has an unused variable while another variable has no value, as after renaming it or moving
+    /// it to another set.
+    fn check_unused_variables(&self, members: &[SetMember]) -> Result<()> {
+        let mut unused = BTreeSet::new();
+        let mut unwritten = BTreeSet::new();
+        for SetMember { set, variables, .. } in members {
+            let written = set.written_variables();
+            unwritten.extend(variables.keys().filter(|name| !written.contains(name)));
+            if set.is_durable() {
+                unused.extend(
+                    written
+                        .into_iter()
+                        .filter(|name| !variables.contains_key(name)),
+                );
+            }
+        }
+
+        unused.retain(|name| !self.cluster.settings.discards(name));
+        if unused.is_empty() || unwritten.is_empty() {
+            return Ok(());
+        }
+        Err(Error::new(format!(
+            "the log holds replicated variables that their group no longer uses: {}, and has no value for {}: call \
+             `.stored_as(NEW, OLD)` on the deployment, restore the processes that used them, or list them in `discard` \
+             in the cluster file",
+            list(unused),
+            list(unwritten)
+        )))
     }
 }
 
 impl SetMember {
-    /// Returns `true` if the log can store all variables, and adds a warning for each value that a restart loses.
-    /// Fails if a stored set has gained a variable that a restart must reset.
-    fn check_storable(&self, plan: &Plan, warnings: &mut BTreeSet<String>) -> Result<bool> {
-        let (storable, volatile): (Vec<_>, Vec<_>) = self
+    /// Returns `true` if the set is to be stored. Fails if a restart would lose a durable variable or keep a volatile one.
+    fn check_storable(&self, plan: &Plan) -> Result<bool> {
+        let (durable, volatile): (Vec<_>, Vec<_>) = self
             .variables
             .values()
-            .partition(|target| plan.is_storable(target));
-        let obstacles = list(volatile.iter().map(|target| target.channel()));
-        let remedy = "mark them all `@durable`, and pass them without an index";
+            .partition(|target| target.is_durable);
 
-        if self.set.is_durable() && !volatile.is_empty() {
+        if let Some(indexed) = durable.iter().find(|target| !plan.is_storable(target)) {
             return Err(Error::new(format!(
-                "{obstacles} cannot join the stored variables of `{}`: {remedy}, or abandon the stored values with {}",
-                plan.set_name(&self.target),
-                plan.reset_call(&self.target)
+                "`{}` is `@durable`, but `replicated` cannot store a variable with an index: pass it without one",
+                indexed.channel()
             )));
         }
 
-        for target in volatile.iter().filter(|target| target.is_durable) {
-            warnings.insert(format!(
-                "`{}` is `@durable`, but its replicas are only in memory: pass it without an index",
-                target.channel()
-            ));
+        let is_stored = !durable.is_empty() || self.set.is_durable();
+        if is_stored && !volatile.is_empty() {
+            return Err(Error::new(format!(
+                "the variables of `{}` are stored together, but a restart must reset {}: mark all or none of them \
+                 `@durable`",
+                plan.set_name(&self.target),
+                list(volatile.iter().map(|target| target.channel()))
+            )));
         }
-        for target in storable.iter().filter(|_| !volatile.is_empty()) {
-            warnings.insert(format!(
-                "`{}` is `@durable` but NOT STORED, and a restart of all nodes loses it, because the same processes \
-                 replicate {obstacles} in memory: {remedy}",
-                target.channel()
-            ));
-        }
-
-        let mut unused = self.set.written_variables();
-        unused.retain(|name| !self.variables.contains_key(name));
-        if self.set.is_durable() && !unused.is_empty() {
-            warnings.insert(format!(
-                "the log holds replicated variables that no process uses: {}; renamed state starts from its initial \
-                 value, so call `.stored_as(NEW, OLD)` on the deployment",
-                list(unused)
-            ));
-        }
-        Ok(volatile.is_empty())
+        Ok(is_stored)
     }
 }
 
@@ -422,12 +344,12 @@ impl<C: Any + Send + Sync, I: Data> BindContext<C, I> {
     /// Returns the process's copy of a plain variable that is replicated with Paxos among all processes that use it.
     /// `initial` must be the same for all of them.
     ///
-    /// A `@durable` variable is stored in each node's log, atomically with the other durable writes of its step, and
-    /// survives any number of crashes. If a crash leaves such a step in doubt, the node starts only once a majority is
-    /// up. Any other variable survives the crash of a minority of these processes.
+    /// From edition 2 on, a `@durable` variable is stored in each node's log, atomically with the other durable writes
+    /// of its step, and survives any number of crashes. If a crash leaves such a step in doubt, the node starts only once
+    /// a majority is up. Any other variable survives the crash of a minority of these processes.
     ///
-    /// One step can write several such variables if the same processes use them. They are stored only if all are
-    /// `@durable`. The [setting](Self::settings) `timeout` is the time after which a request is sent again.
+    /// One step can write several such variables if the same processes use them. From edition 2 on, all or none of them
+    /// must be `@durable`. The [setting](Self::settings) `timeout` is the time after which a request is sent again.
     ///
     /// # Errors
     /// Fails if no node of the cluster runs one of the processes.

@@ -77,7 +77,7 @@ impl Usage {
             .siblings(core)
             .any(|sibling| sibling.provider == Provider::Program)
         {
-            self.warn_of_split("a binding");
+            self.report_split(core, "a binding")?;
         }
 
         let name = format!(
@@ -89,14 +89,14 @@ impl Usage {
         core.shared(&name, || Ok(make()))
     }
 
-    /// Warns that the program makes two resources of one variable, because a sibling has `cause`.
-    pub(super) fn warn_of_split(&self, cause: &str) {
-        tracing::warn!(
+    /// Reports that the program makes two resources of one variable, because a sibling has `cause`.
+    pub(super) fn report_split(&self, core: &NodeCore, cause: &str) -> Result<()> {
+        core.plan.refuse_or_warn(format!(
             "`{}` does not share `{}` with a parameter that has {cause}, but the model was checked with one \
              resource: give each parameter a variable of its own",
             self.own_name(),
             self.storage_name(),
-        );
+        ))
     }
 }
 

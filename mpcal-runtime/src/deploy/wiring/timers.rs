@@ -36,7 +36,7 @@ impl ResourceSettings {
 
 impl Usage {
     /// Returns the durations of a timer, which the cluster may give under the name of any of its parameters.
-    fn durations(&self, core: &NodeCore) -> Range<Duration> {
+    fn durations(&self, core: &NodeCore) -> Result<Range<Duration>> {
         let configured = configured_durations(&self.target, core);
         let inherited = self.siblings(core).find_map(|sibling| {
             let target = Target {
@@ -48,9 +48,9 @@ impl Usage {
         });
 
         if configured.is_some() && inherited.is_some() && configured != inherited {
-            self.warn_of_split("another duration");
+            self.report_split(core, "another duration")?;
         }
-        configured.or(inherited).unwrap_or(TIMER..TIMER)
+        Ok(configured.or(inherited).unwrap_or(TIMER..TIMER))
     }
 }
 
@@ -60,7 +60,7 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
         let survey =
             |usage: &Usage, plan: &mut Plan| usage.configurable(plan, &["duration", "jitter"]);
         self.bind(survey, |usage, Start { core, .. }| {
-            let durations = usage.durations(core);
+            let durations = usage.durations(core)?;
             let kind = format!("timers of {durations:?}");
             usage
                 .per_process(core, &kind, || TimerTable::<Value>::countdowns(durations))

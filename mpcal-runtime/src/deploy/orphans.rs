@@ -1,0 +1,124 @@
+//! Orphans: stored values and logs that nothing reads.
+//!
+//! An orphan usually means that state was renamed or moved, and would silently restart from its initial value. The node
+//! cannot tell that from state that the model no longer has, so the operator lists the latter in `discard`.
+
+use super::cluster::Settings;
+use super::error::{list, Error, Result};
+use super::node::NodeCore;
+use super::replication::SET_PREFIX;
+use crate::base::shard_name;
+use crate::host::{self, log_warning};
+
+/// The start of the names under which the runtime stores its own data.
+const RUNTIME_PREFIX: &str = "mpcal.";
+
+impl Settings {
+    /// Returns `true` if `discard` covers the stored `name`.
+    pub(super) fn discards(&self, name: &str) -> bool {
+        let unsharded = shard_name::unqualify(name).unwrap_or(name);
+        let mut entries = self.discard.iter();
+        entries.any(|entry| is_part_of(name, entry) || is_part_of(unsharded, entry))
+    }
+}
+
+/// Returns `true` if `name` is `whole`, or one of its entries, instances, variables or mailboxes.
+fn is_part_of(name: &str, whole: &str) -> bool {
+    name.strip_prefix(whole)
+        .is_some_and(|rest| rest.is_empty() || rest.starts_with(['[', '(', '.', '/', ' ']))
+}
+
+impl NodeCore {
+    /// Reports the orphans in the node's log, except those that are to be discarded, which it returns.
+    pub(super) fn check_orphans(&self) -> Result<Vec<String>> {
+        let mut unused = self
+            .opened_wal()
+            .map(|wal| wal.unclaimed())
+            .unwrap_or_default();
+        unused.retain(|name| {
+            !shard_name::unqualify(name)
+                .unwrap_or(name)
+                .starts_with(RUNTIME_PREFIX)
+        });
+
+        let (obsolete, orphans): (Vec<_>, Vec<_>) = unused
+            .into_iter()
+            .partition(|name| self.cluster.settings.discards(name));
+        if orphans.is_empty() {
+            return Ok(obsolete);
+        }
+
+        let problem = format!(
+            "the log of `{}` holds values that none of its processes uses: {}; renamed or moved state starts from its \
+             initial value, so call `.stored_as(NEW, OLD)` on the deployment or undo the change; to delete obsolete \
+             values, list them in `discard` in the cluster file",
+            self.spec().name,
+            list(&orphans)
+        );
+
+        // No released program has a stored set. One that stayed behind would later return with outdated values.
+        if orphans.iter().any(|name| name.contains(SET_PREFIX)) {
+            return Err(Error::new(problem));
+        }
+        self.plan.refuse_or_warn(problem)?;
+        Ok(obsolete)
+    }
+
+    /// Reports each log in the data directory whose node the cluster does not have.
+    pub(super) fn check_foreign_logs(&self) -> Result<()> {
+        let disk = host::disk();
+        for file in disk.names(self.data()).unwrap_or_default() {
+            let Some(owner) = file.to_str().and_then(|file| file.strip_suffix(".wal")) else {
+                continue;
+            };
+            let process = owner.split('-').next().unwrap_or(owner);
+            let is_member = self.plan.open_sets.contains_key(process);
+            if is_member || self.cluster.nodes.iter().any(|node| node.name == owner) {
+                continue;
+            }
+
+            let problem = format!(
+                "no node reads {}/{owner}.wal: a renamed node starts from its initial values, so name it `{owner}` \
+                 again, or move {owner}.wal and {owner}.wal.* away if they are obsolete",
+                self.data().display()
+            );
+
+            // A node that has a log was not renamed, and a member does not know the names of the other members.
+            let is_member_node = self
+                .plan
+                .member_nodes(&self.placement)
+                .contains(&self.index);
+            if is_member_node || disk.exists(&self.log_path())? {
+                log_warning(&problem);
+            } else {
+                self.plan.refuse_or_warn(problem)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_entry_of_discard_covers_its_parts_in_every_shard() {
+        let settings = Settings {
+            discard: vec!["net".to_owned(), "mpcal.shard-2".to_owned()],
+            ..Settings::default()
+        };
+        for name in [
+            "net",
+            "net[1]",
+            "net to 2",
+            "mpcal.shard-1.net",
+            "mpcal.shard-2.x",
+        ] {
+            assert!(settings.discards(name), "{name}");
+        }
+        for name in ["network", "net_2", "subnet", "mpcal.shard-20.x"] {
+            assert!(!settings.discards(name), "{name}");
+        }
+    }
+}
