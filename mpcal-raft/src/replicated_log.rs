@@ -82,6 +82,18 @@ impl<R: Data, W: Data> LibraryResource for ReplicatedLog<R, W> {
         };
         context.spawn(relay.run(config, outbox.load()));
 
+        // The model commits every append, even if its writer has terminated.
+        let unfinished = {
+            let appended_count = appended_count.clone();
+            let acknowledged = acknowledged.clone();
+            let log = context.name();
+            move || {
+                let count = appended_count.load() - acknowledged.borrow().committed;
+                (count > 0).then(|| format!("appends to `{log}` that may be uncommitted ({count})"))
+            }
+        };
+        context.delay_exit(unfinished);
+
         // The peers may need this node's vote to read as far as it has.
         let progress = acknowledged.clone();
         context.drain(move || {

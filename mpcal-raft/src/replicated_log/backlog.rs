@@ -126,6 +126,15 @@ impl Backlog {
         cursors.find_map(|(id, cursor)| (cursor.read == slowest).then_some(id.as_str()))
     }
 
+    /// Returns the replicas that had not read an entry when it was discarded.
+    pub(super) fn abandoned(&self) -> Vec<String> {
+        let cursors = self.cursors.iter();
+        cursors
+            .filter(|(_, cursor)| cursor.read < self.discarded_count)
+            .map(|(id, _)| id.clone())
+            .collect()
+    }
+
     fn read_by_majority(&self) -> i64 {
         let mut positions: Vec<_> = self.cursors.values().map(|cursor| cursor.read).collect();
         positions.sort_unstable();
@@ -266,10 +275,12 @@ mod tests {
         let mut backlog = Backlog::default();
         assert_eq!(backlog.apply(report("a", 0, 0, &[1, 2, 3, 4])), 3);
         assert_eq!(backlog.apply(report("a", 3, 3, &[4])), 3);
+        assert!(backlog.abandoned().is_empty());
 
         backlog.apply(report("b", 0, 1, &[]));
         assert_eq!(backlog.apply(report("a", 3, 3, &[4, 5])), 4);
         assert_eq!(retained(&backlog), [2, 3, 4]);
         assert!(backlog.after(0).is_none());
+        assert_eq!(backlog.abandoned(), ["c"]);
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::future::Future;
+use std::io::{self, Write};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -104,6 +105,7 @@ impl Relay {
             failed = self.report(&replica, outbox, positions) => failed,
             failed = self.deliver(&replica) => failed,
             failed = self.warn_of_stragglers(&replica) => failed,
+            failed = self.warn_of_discards(&replica) => failed,
             failed = self.notes.admit_seeded(&replica, &self.members) => failed,
         }
     }
@@ -311,6 +313,29 @@ impl Relay {
             );
 
             host::sleep(WARNING_INTERVAL).await;
+        }
+    }
+
+    /// Warns whenever the full backlog abandons a replica, which may be down and unable to report that itself.
+    async fn warn_of_discards(&self, replica: &Replica<Backlog>) -> Result {
+        let mut reported = Vec::new();
+        loop {
+            let change =
+                |backlog: &Backlog| Some(backlog.abandoned()).filter(|ids| *ids != reported);
+            let abandoned = replica.wait_for(change).await?;
+
+            for id in abandoned.iter().filter(|id| !reported.contains(*id)) {
+                let message = format!(
+                    "the replicated log `{}` was full, and has discarded entries that the replica {id} had not read: \
+                     raise `capacity`, and replace the replica with `mpcal_raft::LogSeed` if it stops",
+                    self.name
+                );
+                tracing::warn!("{message}");
+                if !tracing::dispatcher::has_been_set() {
+                    let _ = writeln!(io::stderr(), "{message}");
+                }
+            }
+            reported = abandoned;
         }
     }
 

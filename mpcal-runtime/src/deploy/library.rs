@@ -1,6 +1,7 @@
 //! Resources that a model library ships with its mapping macros, and that generated nodes open by themselves.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use super::cluster::ResourceSettings;
 use super::error::{BoxError, Error, Result};
@@ -133,6 +134,16 @@ impl<'n> ResourceContext<'n> {
     /// Runs `task` from the node's start until the node ends. An error stops the node.
     pub fn spawn(&self, task: impl Task<()>) {
         self.core.resources.lock().tasks.push(Box::pin(task));
+    }
+
+    /// Keeps a node whose processes have terminated running while `unfinished` describes work, such as "2 uncommitted
+    /// appends to `log`". The node polls that function.
+    ///
+    /// If the description stays the same for [`peer_wait`](super::Settings::peer_wait), the node fails with it. In
+    /// edition 1, it warns and exits normally.
+    pub fn delay_exit(&self, unfinished: impl Fn() -> Option<String> + Send + Sync + 'static) {
+        let mut resources = self.core.root().resources.lock();
+        resources.unfinished.push(Arc::new(unfinished));
     }
 
     /// Makes the node await the result of `finished` at shutdown, within its [time limit](super::Settings::drain).

@@ -7,7 +7,7 @@ use super::cluster::ResourceSettings;
 use super::error::{list, Error, Result};
 use super::membership::Directory;
 use super::node::NodeCore;
-use crate::host::{log_warning, Address, Boxed};
+use crate::host::{Address, Boxed};
 use crate::resource::{Delivery, DrainGoal, MailboxConfig, Mailboxes, MailboxesBuilder, Peers};
 use crate::txn::section::Section;
 use crate::value::{Data, Value};
@@ -219,8 +219,8 @@ impl NodeCore {
             .push(Box::new(unconfirmed));
     }
 
-    /// Warns if the node's exit may lose reliable messages to a receiver that has not started or does not answer.
-    pub(super) fn warn_of_unconfirmed(&self) {
+    /// Reports the reliable messages that the node's exit may lose, for a receiver that has not started or does not answer.
+    pub(super) fn check_unconfirmed(&self) -> Result<()> {
         let resources = self.resources.lock();
         let inboxes: BTreeSet<_> = resources
             .unconfirmed
@@ -230,14 +230,15 @@ impl NodeCore {
         drop(resources);
 
         if !inboxes.is_empty() {
-            log_warning(&format!(
+            self.plan.refuse_or_warn(format!(
                 "the node `{}` has finished, and its reliable messages to {} may be lost: start their receivers within \
                  `peer_wait` ({:?}), raise that limit, or use `DurableLink`",
                 self.spec().name,
                 list(inboxes),
                 self.cluster.settings.peer_wait
-            ));
+            ))?;
         }
+        Ok(())
     }
 
     fn register_durable<K: Data, M: Data>(&self, name: String, mailboxes: &Mailboxes<K, M>) {

@@ -81,6 +81,8 @@ pub(super) struct NodeResources {
     /// For each reliable link of all models, the function that names the inboxes at which messages may not have arrived.
     /// Only the outermost model has these.
     pub(super) unconfirmed: Vec<Box<dyn Fn() -> Vec<String> + Send>>,
+    /// The functions that describe the unfinished work of library resources. Only the outermost model has these.
+    pub(super) unfinished: Vec<Arc<dyn Fn() -> Option<String> + Send + Sync>>,
     /// The lines that name the durable messages which failed steps have read.
     pub(super) failure_notes: String,
     /// The functions that update an address book, given the address of each process.

@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::{join, join_all, select, try_join_all, BoxFuture};
+use futures_util::future::{join, join3, join_all, select, try_join_all, BoxFuture};
 use tokio::task::JoinSet;
 
 use super::cluster::Cluster;
@@ -25,6 +25,9 @@ const SERVICE_GRACE: Duration = Duration::from_millis(100);
 
 /// The time for which a node whose archetypes have ended still acknowledges the messages that they consumed.
 const LINGER: Duration = Duration::from_millis(20);
+
+/// The interval at which a finished node asks its library resources for their unfinished work.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The tasks and resources of a started node, without the model's types.
 pub(super) struct Tasks {
@@ -74,6 +77,31 @@ async fn deliver_durable(core: &NodeCore) {
             .map(|(_, link)| link.delivered())
             .collect();
         let _ = host::timeout(core.cluster.settings.peer_wait, join_all(deliveries)).await;
+    }
+}
+
+/// Describes the work for which library resources delay the node's exit, or returns `None` if there is none.
+fn unfinished_work(core: &NodeCore) -> Option<String> {
+    let resources = core.resources.lock().unfinished.clone();
+    let work: Vec<_> = resources.iter().filter_map(|describe| describe()).collect();
+    (!work.is_empty()).then(|| work.join(", "))
+}
+
+/// Waits until the library resources have finished their work, or have made no progress for the time `peer_wait`.
+async fn finish_work(core: &NodeCore) {
+    while let Some(work) = unfinished_work(core) {
+        tracing::info!("waiting for {work}");
+        let progress = async {
+            while unfinished_work(core).as_ref() == Some(&work) {
+                host::sleep(POLL_INTERVAL).await;
+            }
+        };
+        if host::timeout(core.cluster.settings.peer_wait, progress)
+            .await
+            .is_err()
+        {
+            return;
+        }
     }
 }
 
@@ -181,18 +209,44 @@ impl Tasks {
             tokio::select! {
                 biased;
                 () = core.stop.stopped() => {}
-                _ = join(connections, deliver_durable(&core)) => {}
+                _ = join3(connections, deliver_durable(&core), finish_work(&core)) => {}
             }
         })
     }
 
-    /// Fails if the node holds durable messages although its processes have terminated, because a supervisor would not
-    /// start it again. Reliable messages get a warning instead: a restart would repeat the node's steps.
+    /// Reports the output that the model has sent, and that the node's exit leaves behind.
     fn check_delivered(&self, has_terminated: bool) -> Result<()> {
+        let mut outcomes = vec![self.check_durable(has_terminated)];
         if has_terminated && !self.is_interrupted {
-            self.core.warn_of_unconfirmed();
+            outcomes.extend([self.core.check_unconfirmed(), self.check_finished()]);
         }
 
+        let problems: Vec<_> = outcomes
+            .into_iter()
+            .filter_map(Result::err)
+            .map(|error| error.to_string())
+            .collect();
+        if problems.is_empty() {
+            return Ok(());
+        }
+        Err(Error::new(problems.join("\n")))
+    }
+
+    /// Reports the unfinished work of library resources.
+    fn check_finished(&self) -> Result<()> {
+        let Some(work) = unfinished_work(&self.core) else {
+            return Ok(());
+        };
+        self.core.plan.refuse_or_warn(format!(
+            "the node `{}` exits with {work}: start it again while its peers run, or raise `peer_wait` ({:?})",
+            self.core.spec().name,
+            self.core.cluster.settings.peer_wait
+        ))
+    }
+
+    /// Fails if the node holds durable messages although its processes have terminated, because a supervisor would not
+    /// start it again.
+    fn check_durable(&self, has_terminated: bool) -> Result<()> {
         let Some(messages) = self.core.undelivered() else {
             return Ok(());
         };
@@ -312,7 +366,8 @@ impl<C: Any + Send + Sync> RunningNode<C> {
     ///
     /// # Errors
     /// Returns the first failure of an archetype, a service or the log. Also fails if the archetypes have terminated
-    /// and durable messages remain [undelivered](super::Settings::peer_wait).
+    /// and durable messages remain [undelivered](super::Settings::peer_wait). From edition 2 on, that includes
+    /// reliable messages and the [work of library resources](super::ResourceContext::delay_exit).
     pub async fn run_until(&mut self, signal: impl Future<Output = ()>) -> Result<Counters> {
         self.tasks.run_until(signal).await
     }
