@@ -43,6 +43,13 @@ pub enum RequestError {
     /// The model accepts the request, but the call got no reply.
     #[error(transparent)]
     Unanswered(#[from] AnswerError),
+    /// The call timed out after the node had dropped a reply that it could not pair with a call. The request may have been
+    /// executed. In edition 1, the node only logs this, and returns [`Unanswered`](Self::Unanswered).
+    #[error(
+        "a call timed out after the node dropped a reply that it could not pair, so other callers may have got the \
+         wrong reply: if requests overlap, copy the field `requestId` from each request to its reply"
+    )]
+    AmbiguousReply,
 }
 
 type Membership<T> = dyn Fn(&T) -> Eval<bool> + Send + Sync;
@@ -117,7 +124,7 @@ impl<Request: Data, Reply: Data> CheckedClient<Request, Reply> {
     /// # Cancel safety
     /// Dropping the future has the same effect as a time-out.
     pub async fn call(&self, request: Request, limit: Duration) -> Result<Reply, RequestError> {
-        Ok(self.client.call(self.admit(request)?, limit).await?)
+        self.client.call_checked(self.admit(request)?, limit).await
     }
 
     /// Submits `request` without waiting for a reply. Waits while the queue is full.

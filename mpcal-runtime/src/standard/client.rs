@@ -7,15 +7,16 @@
 mod pairing;
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
 
 use self::pairing::{Pairing, NO_KEY};
+use super::RequestError;
 use crate::base::error::{Error, StepResult};
-use crate::host;
+use crate::host::{self, Warnings};
 use crate::resource::{
     input, AnswerError, Backlog, Client, Durable, Input, InputSender, SizeLimit,
 };
@@ -85,6 +86,11 @@ struct HandleState<Request: Data, Reply: Data> {
     /// `true` if the type of the requests allows the field `requestId`.
     may_have_id: bool,
     next_key: AtomicI64,
+    /// The number of dropped replies without a `requestId` that were ambiguous, or followed another reply to their call.
+    dropped_count: Arc<AtomicU64>,
+    /// `true` if a checked call may return [`RequestError::AmbiguousReply`]. Released programs expect a time-out.
+    returns_ambiguity: AtomicBool,
+    warnings: Warnings,
     /// The pairing state of each process.
     pairings: Mutex<BTreeMap<Value, Pairing>>,
 }
@@ -133,14 +139,24 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
         let (replies, receiver) = Backlog::open("the replies of a client".to_owned(), capacity);
 
         let reply_may_have_id = may_have_id::<Reply>();
-        let client = Client::new(
+        let id_of = move |reply: &Reply| {
+            let id = reply_may_have_id.then(|| reply.to_value().field(ID_FIELD).ok().cloned());
+            id.flatten()
+        };
+
+        let dropped_count = Arc::<AtomicU64>::default();
+        let counter = dropped_count.clone();
+        let client = Client::observing(
             sender.clone(),
             receiver,
+            move |(key, reply): &(Value, Reply)| id_of(reply).unwrap_or_else(|| key.clone()),
             move |(key, reply): &(Value, Reply)| {
-                let id = reply_may_have_id.then(|| reply.to_value().field(ID_FIELD).ok().cloned());
-                id.flatten().unwrap_or_else(|| key.clone())
+                if *key != NO_KEY && id_of(reply).is_none() {
+                    counter.fetch_add(1, Ordering::Relaxed);
+                }
             },
         );
+
         // A random start keeps keys apart from those of other nodes and earlier runs. JSON numbers hold 53 bits.
         let first_key = host::unique().map_or(0, |random| (random >> 12) as i64) + 1;
         let state = Arc::new(HandleState {
@@ -150,6 +166,9 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
             replies,
             may_have_id: may_have_id::<Request>(),
             next_key: AtomicI64::new(first_key),
+            dropped_count,
+            returns_ambiguity: AtomicBool::new(false),
+            warnings: Warnings::default(),
             pairings: Mutex::default(),
         });
         Self {
@@ -201,11 +220,57 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
             return Err(AnswerError::KeyInUse);
         }
 
-        self.state
-            .client
-            .call(key.clone(), (key, request), limit)
-            .await
-            .map(|(_, reply)| reply)
+        let outcome = self.exchange(key, request, limit).await;
+        outcome.map_err(|(error, _)| error)
+    }
+
+    /// Calls like [`call`](Self::call), for a caller that has checked the request and takes a more specific error.
+    pub(super) async fn call_checked(
+        &self,
+        request: Request,
+        limit: Duration,
+    ) -> Result<Reply, RequestError> {
+        let (key, request) = self.with_key(request);
+        let outcome = self.exchange(key, request, limit).await;
+
+        outcome.map_err(|(error, is_ambiguous)| {
+            if is_ambiguous && self.state.returns_ambiguity.load(Ordering::Relaxed) {
+                RequestError::AmbiguousReply
+            } else {
+                error.into()
+            }
+        })
+    }
+
+    /// Submits `request`, and waits for its reply. An error comes with `true` if a dropped reply may have caused it.
+    async fn exchange(
+        &self,
+        key: Value,
+        request: Request,
+        limit: Duration,
+    ) -> Result<Reply, (AnswerError, bool)> {
+        let state = &self.state;
+        let dropped_before = state.dropped_count.load(Ordering::Relaxed);
+        let error = match state.client.call(key.clone(), (key, request), limit).await {
+            Ok((_, reply)) => return Ok(reply),
+            Err(error) => error,
+        };
+
+        // A surplus reply alone may be a notification. Beside an unanswered call, it shows requests that overlap, even
+        // in a process that the compiler took for sequential.
+        let is_ambiguous = error == AnswerError::TimedOut
+            && state.dropped_count.load(Ordering::Relaxed) > dropped_before;
+        if is_ambiguous {
+            state
+                .warnings
+                .local(&RequestError::AmbiguousReply.to_string());
+        }
+        Err((error, is_ambiguous))
+    }
+
+    /// Lets checked calls return [`RequestError::AmbiguousReply`].
+    pub(crate) fn return_ambiguity(&self) {
+        self.state.returns_ambiguity.store(true, Ordering::Relaxed);
     }
 
     /// Submits `request` without waiting for a reply. Waits while the queue is full. A request that is too large is

@@ -200,6 +200,9 @@ impl<I: Data, R: Data, W: Data> RequestParameter<'_, '_, I, R, W> {
                 let client = core.shared(&name, || {
                     Ok::<_, Error>(ClientHandle::<R, A>::new(usage.capacity(start)))
                 })?;
+                if core.plan.is_strict {
+                    client.return_ambiguity();
+                }
                 if let Some(is_durable) = self.overlap {
                     let open_count = is_durable.then(|| {
                         let stored = core.stored_name(&usage.own_pattern(), Some(&usage.id))?;

@@ -249,6 +249,16 @@ impl<K: Eq + Hash + Clone + Send + 'static, Request: Data, Answer: Data>
         answers: OutputReceiver<Answer>,
         key: impl Fn(&Answer) -> K + Send + 'static,
     ) -> Self {
+        Self::observing(requests, answers, key, |_| {})
+    }
+
+    /// Creates a client that calls `on_unmatched` with each response that answers no known request.
+    pub(crate) fn observing(
+        requests: InputSender<Request>,
+        answers: OutputReceiver<Answer>,
+        key: impl Fn(&Answer) -> K + Send + 'static,
+        on_unmatched: impl Fn(&Answer) + Send + 'static,
+    ) -> Self {
         let keys = PendingCalls {
             pending: HashMap::new(),
             abandoned: VecDeque::new(),
@@ -270,7 +280,14 @@ impl<K: Eq + Hash + Clone + Send + 'static, Request: Data, Answer: Data>
                     // Dropping the response channels fails every waiting call.
                     return keys.pending.clear();
                 };
-                let caller = state.keys.lock().on_answer(&key);
+
+                let caller = {
+                    let mut keys = state.keys.lock();
+                    if !keys.pending.contains_key(&key) {
+                        on_unmatched(&answer);
+                    }
+                    keys.on_answer(&key)
+                };
                 if let Some(caller) = caller {
                     // The caller may have just stopped waiting, in which case the response is dropped.
                     let _ = caller.send(answer);

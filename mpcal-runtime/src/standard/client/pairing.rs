@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use crate::base::error::StepResult;
+use crate::host::log_warning;
 use crate::resource::{Durable, Shared};
 use crate::txn::cell::{Cell, CellHeader};
 use crate::txn::mapping::MappingMacro;
@@ -11,6 +12,9 @@ use crate::value::Value;
 
 /// The correlation key of a request or a reply for which no call waits.
 pub(super) const NO_KEY: Value = Value::Bool(false);
+
+/// The correlation key of a reply that could answer several calls.
+const AMBIGUOUS: Value = Value::Bool(true);
 
 /// The pairing state of one process. Clones share it.
 #[derive(Clone)]
@@ -71,10 +75,10 @@ impl Cell for StepCell {
 
     fn committed(&self, events: &mut StepEvents) {
         if let Some(process) = &events.ambiguous {
-            tracing::warn!(
+            log_warning(&format!(
                 "dropping a reply of process {process}, which has overlapping requests and does not say which one it \
                  answers: copy the field `requestId` from each request to its reply"
-            );
+            ));
         }
     }
 }
@@ -138,6 +142,7 @@ impl Pairing {
         let has_open_call = overlap.open_count.add(section, -1)? > 0;
         if has_open_call && key == NO_KEY {
             section.stage(&overlap.step).ambiguous = Some(section.process().clone());
+            return Ok(AMBIGUOUS);
         }
         Ok(key)
     }

@@ -122,9 +122,9 @@ impl<T: Data> BacklogState<T> {
                 } else {
                     "the oldest are dropped"
                 };
-                tracing::warn!(
+                host::log_warning(&format!(
                     "nothing reads {name}, so {effect} once there are {limit}: receive them from the handle"
-                );
+                ));
                 self.is_stalled.store(true);
             }
         }
