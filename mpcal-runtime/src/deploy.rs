@@ -73,7 +73,7 @@ pub use self::library::{LibraryResource, ResourceContext};
 pub use self::membership::Member;
 use self::membership::Membership;
 pub use self::node::{BindContext, NodeHandle, Process, ProcessHandle};
-use self::node::{NodeCore, NodeResources, HEARTBEATS};
+use self::node::{NodeCore, NodeResources};
 use self::plan::Plan;
 use self::running::Tasks;
 pub use self::running::{RunningCluster, RunningNode};
@@ -89,7 +89,6 @@ use crate::base::identity::Identity;
 use crate::exec::node::Node;
 pub use crate::exec::probe::Activity;
 use crate::host::{self, Boxed, Channels, Listener};
-use crate::resource::Monitor;
 pub use crate::txn::explanation::{BlockedPath, Obstacle};
 use crate::txn::mapping::MappingMacro;
 use crate::value::Data;
@@ -687,10 +686,6 @@ fn open_node<'a>(
     if let Some(open) = &cluster.step_logs {
         node.record(&open(name)?);
     }
-    let monitor = Monitor::serve(
-        channels.listener(HEARTBEATS),
-        cluster.settings.failure_detector,
-    );
 
     let core = Arc::new(NodeCore {
         cluster: cluster.clone(),
@@ -702,13 +697,13 @@ fn open_node<'a>(
         stop: node.stop_handle(),
         outer: None,
         shard: 0,
-        resources: NodeResources::new(channels).into(),
+        resources: NodeResources::new(channels.clone()).into(),
     });
     let tasks = Tasks {
         core: core.clone(),
         node,
         services: JoinSet::new(),
-        monitor,
+        monitor: core.monitor(&channels),
         has_started: false,
         is_interrupted: false,
     };

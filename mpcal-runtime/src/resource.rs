@@ -57,7 +57,7 @@ pub(crate) use net::signed::Signers;
 pub use net::signed::{Certificates, Signed, SigningKey, Statement, VerifyingKey};
 pub(crate) use net::wire5;
 pub(crate) use net::{
-    failure_detector::{WatchId, Watcher},
+    failure_detector::{HeartbeatAuthentication, WatchId, Watcher},
     mailbox::{Control, DrainGoal},
     tunnel::Tunnels,
 };

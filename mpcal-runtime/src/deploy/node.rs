@@ -24,7 +24,7 @@ use crate::host::{self, Address, Boxed, Channels, Listener, Members};
 use crate::resource::{
     self, Delivery, FailureDetector, Input, MailboxConfig, Mailboxes, Message, Output, Peers,
 };
-use crate::resource::{DrainGoal, SizeLimit, Tunnels};
+use crate::resource::{DrainGoal, HeartbeatAuthentication, Monitor, SizeLimit, Tunnels};
 use crate::value::{Data, Value};
 use crate::wal::Wal;
 
@@ -317,6 +317,30 @@ impl NodeCore {
         resources.connection_waits.push(wait(DrainGoal::HandedOver));
     }
 
+    /// Returns `None` if the cluster has neither a secret nor TLS.
+    fn heartbeat_authentication(&self) -> Option<HeartbeatAuthentication> {
+        let settings = &self.cluster.settings;
+
+        // Release 0.1.3 has no edition 2, so it would run another version of such a model.
+        let may_have_old_peers = !self.root().plan.is_strict
+            || settings.accept_other_versions
+            || !settings.mailboxes.compatible.is_empty();
+        settings
+            .is_protected()
+            .then(|| HeartbeatAuthentication::new(settings.mailboxes.clone(), may_have_old_peers))
+    }
+
+    /// Starts to send heartbeats to the detectors that connect to `port`.
+    pub(super) fn monitor(&self, port: &Channels) -> Monitor {
+        let config = self.cluster.settings.failure_detector;
+        match self.heartbeat_authentication() {
+            Some(authentication) => {
+                authentication.monitor(port, HEARTBEATS, self.known_nodes(), config)
+            }
+            None => Monitor::serve(port.listener(HEARTBEATS), config),
+        }
+    }
+
     /// Returns the node's failure detector `name`, which watches the nodes of the processes `ids`.
     pub(super) fn detector<K: Data>(
         &self,
@@ -327,9 +351,10 @@ impl NodeCore {
         let name = format!("the failure detector {}", self.unsharded(name));
         self.root().shared(&name, || {
             let peers = self.peers(HEARTBEATS, self.positions(ids));
-            Ok(FailureDetector::watch_peers(
+            Ok(FailureDetector::watch_with(
                 &peers,
                 self.cluster.settings.failure_detector,
+                self.heartbeat_authentication(),
             ))
         })
     }

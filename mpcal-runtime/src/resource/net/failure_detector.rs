@@ -16,6 +16,7 @@
 //! The detector assumes nothing about the network. Loss and delay cause temporary false suspicions, which the mapping
 //! macro allows.
 
+mod authentication;
 mod exit;
 #[cfg(feature = "swim")]
 mod swim;
@@ -35,6 +36,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, WriteHalf};
 use tokio::sync::Semaphore;
 use tokio::task::{AbortHandle, JoinSet};
 
+pub(crate) use self::authentication::HeartbeatAuthentication;
 use self::exit::Consents;
 pub(crate) use self::exit::{WatchId, Watcher};
 #[cfg(feature = "swim")]
@@ -82,7 +84,7 @@ impl Default for FailureDetectorConfig {
 
 /// A server that sends heartbeats to remote [`FailureDetector`]s, so that they know that this process is alive.
 ///
-/// Dropping the monitor stops the heartbeats.
+/// Dropping the monitor stops the heartbeats. They are authenticated only in a [generated node](crate::deploy).
 pub struct Monitor {
     task: AbortHandle,
     state: Arc<MonitorState>,
@@ -155,13 +157,7 @@ fn serve(
                     let state = state.clone();
                     connections.spawn(host::task(async move {
                         let _slot = slot;
-                        let (reader, writer) = tokio::io::split(stream);
-                        let consents = state.consents.receive(reader, config.max_connections);
-                        select(
-                            pin!(consents),
-                            pin!(send_heartbeats(writer, config, &state)),
-                        )
-                        .await;
+                        serve_detector(stream, config, &state).await;
                     }));
                 }
                 Err(error) => {
@@ -172,6 +168,13 @@ fn serve(
             while connections.try_join_next().is_some() {}
         }
     })
+}
+
+/// Sends heartbeats to one detector and records its consents, until the connection fails.
+async fn serve_detector(stream: Stream, config: FailureDetectorConfig, state: &MonitorState) {
+    let (reader, writer) = tokio::io::split(stream);
+    let consents = state.consents.receive(reader, config.max_connections);
+    select(pin!(consents), pin!(send_heartbeats(writer, config, state))).await;
 }
 
 /// Sends heartbeats until a write fails or times out.
@@ -187,7 +190,14 @@ async fn send_heartbeats(
             ALIVE
         }
     };
-    while let Ok(Ok(())) = timeout(config.timeout, stream.write_all(&[heartbeat()])).await {
+    loop {
+        let sent = async {
+            stream.write_all(&[heartbeat()]).await?;
+            stream.flush().await
+        };
+        let Ok(Ok(())) = timeout(config.timeout, sent).await else {
+            return;
+        };
         sleep(config.interval).await;
     }
 }
@@ -291,7 +301,18 @@ impl<K: Data> FailureDetector<K> {
     /// Panics if called outside a tokio runtime.
     #[must_use]
     pub fn watch_peers(monitors: &Peers<K>, config: FailureDetectorConfig) -> Self {
-        Self::start(monitors, |suspected| watch_all(suspected, config))
+        Self::watch_with(monitors, config, None)
+    }
+
+    /// Creates a detector like [`watch_peers`](Self::watch_peers), which uses `authentication` if there is one.
+    pub(crate) fn watch_with(
+        monitors: &Peers<K>,
+        config: FailureDetectorConfig,
+        authentication: Option<HeartbeatAuthentication>,
+    ) -> Self {
+        Self::start(monitors, |suspected| {
+            watch_all(suspected, config, authentication.map(Arc::new))
+        })
     }
 
     fn start<F: Future<Output = ()> + Send + 'static>(
@@ -344,7 +365,11 @@ impl<K: Data> FailureDetector<K> {
 }
 
 /// Runs one task for each monitor in the address book, and replaces the task when the monitor's address changes.
-async fn watch_all<K: Data>(suspected: Arc<Suspicions<K>>, config: FailureDetectorConfig) {
+async fn watch_all<K: Data>(
+    suspected: Arc<Suspicions<K>>,
+    config: FailureDetectorConfig,
+    authentication: Option<Arc<HeartbeatAuthentication>>,
+) {
     let mut watchers: BTreeMap<K, (Address, JoinSet<()>)> = BTreeMap::new();
     let mut book = suspected.peers.to_map();
     let mut version = 0;
@@ -369,6 +394,7 @@ async fn watch_all<K: Data>(suspected: Arc<Suspicions<K>>, config: FailureDetect
                     flag,
                     config,
                     watcher,
+                    authentication.clone(),
                 )));
                 (address.clone(), task)
             });
@@ -384,6 +410,7 @@ fn watch_monitor(
     suspected: Shared<bool>,
     config: FailureDetectorConfig,
     watcher: Arc<OnceLock<Watcher>>,
+    authentication: Option<Arc<HeartbeatAuthentication>>,
 ) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         let set = |value: bool| {
@@ -412,9 +439,18 @@ fn watch_monitor(
             let mut first_address = 0usize;
             let mut has_finished = false;
             loop {
-                if let Ok(Ok((mut stream, _))) =
-                    timeout(connect_limit, address.connect_from(first_address)).await
-                {
+                let connecting = async {
+                    if let Some(authentication) = &authentication {
+                        return authentication.connect(&address, first_address).await;
+                    }
+                    let (stream, _) =
+                        timeout(connect_limit, address.connect_from(first_address)).await??;
+                    Ok((stream, true))
+                };
+
+                if let Ok((mut stream, is_plain)) = connecting.await {
+                    // Only a heartbeat tells an old node from one that was just stopping.
+                    let mut bypassed = authentication.as_ref().filter(|_| is_plain);
                     let mut buffer = [0; 64];
                     let mut sent_consent = None;
                     while let Ok(Ok(length @ 1..)) =
@@ -423,6 +459,9 @@ fn watch_monitor(
                         has_finished = buffer[length - 1] == FINISHED;
                         has_answered.store(true, Ordering::Relaxed);
                         set(false);
+                        if let Some(authentication) = bypassed.take() {
+                            authentication.warn_of_plain(&address);
+                        }
 
                         let Some(watcher) = watcher.get() else {
                             continue;

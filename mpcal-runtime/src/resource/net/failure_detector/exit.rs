@@ -47,7 +47,8 @@ impl Watcher {
         let WatchId(id) = WatchId::new(&self.node, &self.variable, watched);
         let mut message = id.to_be_bytes().to_vec();
         message.push(u8::from(consents));
-        stream.write_all(&message).await
+        stream.write_all(&message).await?;
+        stream.flush().await
     }
 }
 

@@ -12,7 +12,7 @@ use bytes::{BufMut, BytesMut};
 use futures_util::StreamExt;
 use serde::de::DeserializeOwned;
 use serde::Serialize;
-use tokio::io::AsyncWriteExt;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::task::JoinSet;
 use tokio_util::codec::{FramedRead, LengthDelimitedCodec};
 use tracing::Instrument;
@@ -52,8 +52,18 @@ impl Control {
     }
 
     pub(crate) async fn connect(to: &Address, config: &MailboxConfig) -> io::Result<Self> {
+        Self::connect_from(to, 0, config).await
+    }
+
+    /// Connects to `to`, and tries the socket address at the position `first` before its others.
+    pub(crate) async fn connect_from(
+        to: &Address,
+        first: usize,
+        config: &MailboxConfig,
+    ) -> io::Result<Self> {
         let connected = timeout(config.handshake_timeout, async {
-            let halves = transport::connect(to.connect().await?, to, config).await?;
+            let (stream, _) = to.connect_from(first).await?;
+            let halves = transport::connect(stream, to, config).await?;
             Self::authenticate(halves, to.channel_name(), config, None).await
         });
         let explain = |error| transport::explain(&error, config).unwrap_or(error);
@@ -175,6 +185,13 @@ impl Control {
             heartbeat_timer: host::sleep(heartbeat),
             unanswered_count: 0,
         })
+    }
+
+    /// Returns the authenticated byte stream of a connection that has sent no message. Its writes need a flush.
+    pub(crate) fn into_stream(mut self) -> Stream {
+        let buffered = io::Cursor::new(self.reader.read_buffer_mut().split());
+        let reader = AsyncReadExt::chain(buffered, self.reader.into_inner());
+        Stream::new(tokio::io::join(reader, self.out.writer))
     }
 
     /// Sends `message`, whose encoding must not be empty.
