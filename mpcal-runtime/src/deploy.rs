@@ -34,6 +34,7 @@ mod error;
 mod json;
 mod library;
 mod links;
+mod lost_logs;
 mod membership;
 mod node;
 mod orphans;
@@ -755,6 +756,8 @@ async fn launch(
         let task = membership.enter(&core).await?;
         tasks.services.spawn(host::task(task.in_current_span()));
     }
+
+    lost_logs::watch(&core)?;
 
     tasks.has_started = true;
     launches

@@ -10,6 +10,7 @@ use std::sync::atomic::AtomicBool;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use tokio::task::JoinSet;
 
 use super::cluster::{AnyCluster, NodeSpec, ResourceSettings};
 use super::error::{list, BoxError, Error, Result};
@@ -66,6 +67,8 @@ pub(super) struct NodeResources {
     is_log_paused: bool,
     /// The tasks of library resources, until the node starts them as services.
     pub(super) tasks: Vec<Boxed<Result<(), BoxError>>>,
+    /// The runtime's own tasks, for which a stopping node does not wait.
+    pub(super) background: JoinSet<()>,
     /// The values that [`NodeCore::shared`] has created, by name.
     shared: BTreeMap<String, Box<dyn Any + Send>>,
     /// The processes of the node, by their position in the plan, each with the handles of its parameters.

@@ -2,6 +2,7 @@
 //!
 //! A member node with a log stores a random number for each of its ids there. A fixed node stores the number with which
 //! an id first registered in its own log, and accepts no other.
+//! Fixed nodes keep [their identities](crate::deploy::lost_logs) here too.
 
 use std::io;
 use std::sync::Arc;
@@ -19,14 +20,14 @@ use crate::wal::{ChangeEmitter, Entry, LoggedResource, ResourceContent, Wal};
 const NAME: &str = "mpcal.disks";
 
 /// A durable table of the disk identity of each member.
-pub(super) struct Disks {
+pub(in crate::deploy) struct Disks {
     header: Arc<CellHeader>,
     wal: Wal,
     table: Mutex<History<u64>>,
 }
 
 impl Disks {
-    pub(super) fn open(wal: &Wal) -> io::Result<Arc<Self>> {
+    pub(in crate::deploy) fn open(wal: &Wal) -> io::Result<Arc<Self>> {
         let (disks, _) = wal.claim(NAME, |content| {
             let mut table = History::new();
             if let Some(content) = content {
@@ -50,16 +51,32 @@ impl Disks {
         Ok(disks)
     }
 
-    pub(super) fn get(&self, id: &Value) -> Option<u64> {
+    pub(in crate::deploy) fn get(&self, id: &Value) -> Option<u64> {
         self.table.lock().get(id).copied()
     }
 
     /// Stores `disk` as the identity for `id`, unless that already has one.
-    pub(super) fn record(&self, id: &Value, disk: u64) {
+    pub(in crate::deploy) fn record(&self, id: &Value, disk: u64) {
+        self.store_if(id, disk, |known| known.is_none());
+    }
+
+    /// Stores `disk` as the identity for `id`, and returns the previous one.
+    pub(in crate::deploy) fn replace(&self, id: &Value, disk: u64) -> Option<u64> {
+        self.store_if(id, disk, |known| known != Some(disk))
+    }
+
+    /// Stores `disk` if `is_due` holds for the previous identity, and returns that.
+    fn store_if(
+        &self,
+        id: &Value,
+        disk: u64,
+        is_due: impl FnOnce(Option<u64>) -> bool,
+    ) -> Option<u64> {
         let _guard = self.header.outside_change();
         let mut table = self.table.lock();
-        if table.get(id).is_some() {
-            return;
+        let known = table.get(id).copied();
+        if !is_due(known) {
+            return known;
         }
 
         // The log needs a whole value before any delta.
@@ -70,10 +87,11 @@ impl Disks {
         entry.add(id, Some(&encode(&disk)));
         let position = self.wal.append(&[entry]);
         self.header.add_dependency(&self.wal, position);
+        known
     }
 
     /// Waits until the table is on disk. Fails if the log does.
-    pub(super) async fn flushed(&self) -> Result<()> {
+    pub(in crate::deploy) async fn flushed(&self) -> Result<()> {
         let barrier = self.header.barrier();
         tokio::select! {
             biased;
