@@ -15,12 +15,13 @@ pub mod readable;
 pub mod renaming;
 
 use std::cmp::Ordering;
+use std::collections::BTreeSet;
 use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
 use std::io::{self, Write};
 use std::marker::PhantomData;
 use std::ops::Deref;
-use std::sync::{Arc, Once, OnceLock};
+use std::sync::{Arc, Mutex, Once, OnceLock, PoisonError};
 
 pub use bytes::Bytes;
 use serde::{de, Deserialize, Deserializer, Serialize, Serializer};
@@ -45,6 +46,8 @@ pub trait OpaqueSet<T>: 'static {
 ///
 /// Elements are compared, ordered and hashed by their encoding, so `T` needs none of those traits. An element keeps its
 /// encoding when it is sent or stored. In a human-readable format such as JSON, an element is serialized as its `T`.
+///
+/// The process warns on standard error if it meets a value with several encodings, as a `HashMap` or an added field causes.
 ///
 /// # Examples
 ///
@@ -176,6 +179,12 @@ impl<T, S: OpaqueSet<T>> Opaque<T, S> {
             return Err(Self::invalid("the value was encoded from another type"));
         }
         let value = S::Codec::decode(&encoded).map_err(|why| Self::invalid(&why))?;
+
+        // Replacing the encoding would reorder stored collections, and make nodes of two versions disagree on equality.
+        if !S::Codec::is_canonical(&value, &encoded) {
+            warn_of_several_encodings(S::NAME);
+        }
+
         let mut head = [0; 8];
         head.iter_mut()
             .zip(&encoded)
@@ -214,6 +223,25 @@ impl<T, S: OpaqueSet<T>> Opaque<T, S> {
             format: S::Codec::FORMAT,
             payload,
         }
+    }
+}
+
+/// Warns on standard error, once for each `set`.
+#[cold]
+fn warn_of_several_encodings(set: &'static str) {
+    static REPORTED: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
+
+    let is_new = REPORTED
+        .lock()
+        .unwrap_or_else(PoisonError::into_inner)
+        .insert(set);
+    if is_new {
+        let _ = writeln!(
+            io::stderr(),
+            "warning: equal elements of {set} can have different encodings, and the model takes those for different \
+             values: if it compares them or uses them as keys, replace hash tables with `BTreeMap` or `BTreeSet`, and \
+             omit the default of an added field with `skip_serializing_if`"
+        );
     }
 }
 

@@ -3,7 +3,7 @@
 //! Bytes are their own encoding. Every other type is encoded as MessagePack, which is self-describing, unlike the
 //! format around it. A type can therefore use every serde attribute, and can gain a field without a migration.
 
-use std::fmt;
+use std::{fmt, io};
 
 use bytes::Bytes;
 use rmp_serde::config::{DefaultConfig, HumanReadableConfig, StructMapConfig};
@@ -37,6 +37,12 @@ pub trait Codec<T> {
     #[doc(hidden)]
     fn fingerprint(_value: &T) -> Option<Fingerprint> {
         None
+    }
+
+    /// Returns `true` if encoding `value` gives `encoded` again, from which it was decoded.
+    #[doc(hidden)]
+    fn is_canonical(_value: &T, _encoded: &[u8]) -> bool {
+        true
     }
 
     /// Returns a value to stand in for the model value `name`, if the type has one.
@@ -133,6 +139,11 @@ impl<T: Serialize + DeserializeOwned> Codec<T> for MessagePack {
         Fingerprint::of(value).ok()
     }
 
+    fn is_canonical(value: &T, encoded: &[u8]) -> bool {
+        let mut rest = ExpectedBytes(encoded);
+        rmp_serde::encode::write_named(&mut rest, value).is_ok() && rest.0.is_empty()
+    }
+
     fn stand_in(name: &str) -> Option<T> {
         let number: u64 = name[name.trim_end_matches(|c: char| c.is_ascii_digit()).len()..]
             .parse()
@@ -156,6 +167,24 @@ impl<T: Serialize + DeserializeOwned> Codec<T> for MessagePack {
 
     fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<T, D::Error> {
         T::deserialize(deserializer)
+    }
+}
+
+/// A writer that fails unless it gets these bytes, which compares an encoding without allocating it.
+struct ExpectedBytes<'b>(&'b [u8]);
+
+impl io::Write for ExpectedBytes<'_> {
+    #[inline]
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0 = self
+            .0
+            .strip_prefix(bytes)
+            .ok_or(io::ErrorKind::InvalidData)?;
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
     }
 }
 

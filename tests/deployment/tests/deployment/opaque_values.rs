@@ -1,6 +1,6 @@
 //! Opaque values by themselves: their order, their encodings, and their storage in the write-ahead log.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::fmt::Debug;
 use std::io;
 use std::path::Path;
@@ -18,6 +18,7 @@ use uuid::Uuid;
 
 use crate::opaque::model::{Constants, Request, Values, ValuesOrNoValue};
 use crate::opaque::put;
+use crate::warnings::check_stderr;
 
 enum Things {}
 
@@ -270,4 +271,44 @@ fn json_has_the_rust_values() {
         ])),
         Ok(request)
     );
+}
+
+fn assert_encoding_warnings(count: usize, scenario: impl FnOnce()) {
+    check_stderr(scenario, |text| {
+        let warning = "equal elements of Things can have different encodings";
+        assert_eq!(text.matches(warning).count(), count, "{text}");
+    });
+}
+
+#[test]
+fn a_hash_map_is_reported_once() {
+    assert_encoding_warnings(1, || {
+        for _ in 0..2 {
+            let table: HashMap<u8, u8> = (0..50).zip(0..).collect();
+            drop(Thing::new(table));
+        }
+    });
+}
+
+#[test]
+fn a_value_without_an_added_field_is_reported() {
+    #[derive(Debug, Serialize, Deserialize)]
+    struct Extended {
+        size: u8,
+        #[serde(default)]
+        weight: u8,
+    }
+
+    assert_encoding_warnings(1, || {
+        let stored = Thing::new(json!({"size": 1})).to_value();
+        assert_eq!(Thing::<Extended>::from_value(&stored).unwrap().size, 1);
+    });
+}
+
+#[test]
+fn a_value_with_one_encoding_is_not_reported() {
+    assert_encoding_warnings(0, || {
+        let shapes = BTreeMap::from([(1, Shape::Point), (2, Shape::Circle { radius: None })]);
+        drop(Thing::new(shapes));
+    });
 }

@@ -1,8 +1,9 @@
 //! A record of the warnings that the runtime logs, for tests that run on one thread.
 
-use std::io;
+use std::process::Command;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
+use std::{env, io, thread};
 
 use tracing::dispatcher::DefaultGuard;
 use tracing::{Dispatch, Level};
@@ -67,4 +68,20 @@ impl Warnings {
             self.text()
         );
     }
+}
+
+/// Repeats the current test in a child process, which runs `scenario`, and passes its standard error to `check`.
+pub fn check_stderr(scenario: impl FnOnce(), check: impl FnOnce(&str)) {
+    const IS_CHILD: &str = "MPCAL_TEST_CHILD";
+    if env::var_os(IS_CHILD).is_some() {
+        return scenario();
+    }
+
+    let output = Command::new(env::current_exe().unwrap())
+        .args(["--exact", thread::current().name().unwrap()])
+        .env(IS_CHILD, "1")
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{output:?}");
+    check(&String::from_utf8_lossy(&output.stderr));
 }
