@@ -538,6 +538,8 @@ impl Simulation {
     fn run_erased(&mut self, workload: Workload<'_>) -> Run<()> {
         let start = Instant::now();
         let simulation = std::mem::replace(self, Self::new(self.seed));
+        simulation.checks.warn_of_unobserved_shards();
+
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_time()
             .start_paused(true)

@@ -103,6 +103,8 @@ impl Simulation {
             spared.iter().all(|name| all.contains(name)),
             "cannot spare {spared:?}: the nodes are {all:?}"
         );
+        self.checks.has_shards |= cluster.settings.shards > 1;
+
         let names = all
             .into_iter()
             .filter(|name| !spared.contains(name))

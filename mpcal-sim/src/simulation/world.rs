@@ -7,6 +7,7 @@
 
 use std::fmt::Display;
 use std::future::Future;
+use std::io::Write;
 use std::pin::{pin, Pin};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
@@ -54,6 +55,25 @@ pub(super) struct Checks {
     pub(super) observers: Vec<Box<dyn Observe>>,
     /// The recorder for the page of a failed run, if this run repeats one.
     pub(super) recorder: Option<Arc<Mutex<Recorder>>>,
+    /// `true` if a deployed cluster has several shards, of which observers see only the first.
+    pub(super) has_shards: bool,
+}
+
+impl Checks {
+    /// Warns, once for all seeds, if a run that passes says nothing about some shards.
+    pub(super) fn warn_of_unobserved_shards(&self) {
+        static HAS_WARNED: AtomicBool = AtomicBool::new(false);
+
+        let is_partial = self.has_shards && !self.observers.is_empty();
+        if is_partial && !HAS_WARNED.swap(true, Ordering::Relaxed) {
+            // Unlike `eprintln!`, this is also shown for a test that passes.
+            let _ = writeln!(
+                std::io::stderr(),
+                "warning: a simulation checks the model's invariants and other observers only in shard 0: set \
+                 `shards = 1`, or send the whole workload to that shard too"
+            );
+        }
+    }
 }
 
 /// The delay before a node restarts after it has failed with a disk error, or has lost its disk.

@@ -396,3 +396,23 @@ fn an_ambush_with_a_count_of_zero_hits_nothing() {
     });
     assert_eq!(run.outcome, Ok(99));
 }
+
+#[test]
+fn invariants_that_omit_shards_are_reported() {
+    let scenario = || {
+        let mut layout = branches::deployment().loopback(7000).unwrap();
+        layout.settings.shards = 2;
+        let mut simulation = Simulation::new(1);
+        let cluster = simulation.deploy_cluster(&branches::deployment(), &layout);
+        simulation
+            .faults(Faults::none())
+            .invariants_of(&bank_model(1000, "Conserved"));
+        simulation
+            .run(|world| pay_around(world, cluster))
+            .outcome
+            .unwrap();
+    };
+    crate::warnings::check_stderr(scenario, |text| {
+        assert!(text.contains("only in shard 0"), "{text}");
+    });
+}
