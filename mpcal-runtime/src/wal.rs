@@ -291,6 +291,9 @@ struct WriteBuffer {
 }
 
 impl Wal {
+    /// The name under which a generated node stores the identities of logs, which are no state of the program.
+    pub(crate) const IDENTITIES: &'static str = "mpcal.disks";
+
     /// Opens the log at `path`, or creates an empty one. The log's other files are placed in the same directory.
     ///
     /// Prefer [`open_with_watermark`](Self::open_with_watermark). This method can take a deleted, truncated or outdated
@@ -443,7 +446,14 @@ impl Wal {
     /// belong to a resource that was removed.
     #[must_use]
     pub fn unclaimed(&self) -> Vec<String> {
-        self.0.catalog.unclaimed()
+        let mut names = self.0.catalog.unclaimed();
+        names.retain(|name| name != Self::IDENTITIES);
+        names
+    }
+
+    /// Returns `true` if an open resource owns `name`.
+    pub(crate) fn is_claimed(&self, name: &str) -> bool {
+        self.0.catalog.is_claimed(name)
     }
 
     /// Returns the encoded id of a proposal to the replicas whose outcome is not in the log, or `None` if there is
@@ -509,6 +519,7 @@ impl Wal {
     /// # Cancel safety
     /// This method is cancel safe. Once the future has been polled, the log closes even if the future is dropped.
     pub async fn close(&self) -> io::Result<()> {
+        self.set_paused(false);
         if !self.0.has_refused.load(Ordering::Acquire) {
             self.append_deferred();
         }

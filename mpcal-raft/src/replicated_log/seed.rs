@@ -123,10 +123,7 @@ impl LogSeed {
     /// Fails unless each stored value is named. A forgotten one would silently lack the effects of earlier entries.
     fn check_names(&self, source: &Wal) -> Result<()> {
         let donor = &self.donor;
-
-        // The identities of the nodes' logs are no state of the model.
         let mut unnamed = source.unclaimed();
-        unnamed.retain(|name| name != "mpcal.disks");
         for log in &self.logs {
             unnamed.retain(|name| !name.starts_with(&format!("{log}[{donor}].")));
         }

@@ -69,7 +69,8 @@ pub struct Settings {
     /// The time that a stopping node waits for its peers to take the messages that it has sent. Default: 5 s.
     pub drain: Duration,
     /// The time that a node whose processes have terminated waits for receivers that it has never reached, before it
-    /// starts to drain. It fails if it holds durable messages and delivers none of them for this long. Default: 60 s.
+    /// starts to drain. It fails if it holds durable messages and delivers none of them for this long. From edition 2
+    /// on, it also fails for reliable messages and for the work of library resources. Default: 60 s.
     pub peer_wait: Duration,
     /// The ids of durable messages that no process is to receive. The error of a failed step gives these ids.
     ///

@@ -9,9 +9,7 @@ use super::node::NodeCore;
 use super::replication::SET_PREFIX;
 use crate::base::shard_name;
 use crate::host::{self, log_warning};
-
-/// The start of the names under which the runtime stores its own data.
-const RUNTIME_PREFIX: &str = "mpcal.";
+use crate::wal::Wal;
 
 impl Settings {
     /// Returns `true` if `discard` covers the stored `name`.
@@ -28,22 +26,35 @@ fn is_part_of(name: &str, whole: &str) -> bool {
         .is_some_and(|rest| rest.is_empty() || rest.starts_with(['[', '(', '.', '/', ' ']))
 }
 
+/// Returns `true` if `name` is an outbox of a link that is open. The link opens it once its receiver has an address.
+fn is_waiting_outbox(name: &str, wal: &Wal) -> bool {
+    name.match_indices(" to ")
+        .any(|(end, _)| wal.is_claimed(&name[..end]))
+}
+
 impl NodeCore {
     /// Reports the orphans in the node's log, except those that are to be discarded, which it returns.
     pub(super) fn check_orphans(&self) -> Result<Vec<String>> {
-        let mut unused = self
-            .opened_wal()
-            .map(|wal| wal.unclaimed())
-            .unwrap_or_default();
-        unused.retain(|name| {
-            !shard_name::unqualify(name)
-                .unwrap_or(name)
-                .starts_with(RUNTIME_PREFIX)
-        });
-
-        let (obsolete, orphans): (Vec<_>, Vec<_>) = unused
+        let Some(wal) = self.opened_wal() else {
+            return Ok(Vec::new());
+        };
+        let (obsolete, unused): (Vec<_>, Vec<_>) = wal
+            .unclaimed()
             .into_iter()
             .partition(|name| self.cluster.settings.discards(name));
+        let (waiting, orphans): (Vec<_>, Vec<_>) = unused
+            .into_iter()
+            .partition(|name| is_waiting_outbox(name, &wal));
+
+        // The members of an open set never have an address at the start.
+        if !waiting.is_empty() && self.plan.open_sets.is_empty() {
+            log_warning(&format!(
+                "the log of `{}` holds outboxes whose receivers are on no other node: {}; their messages wait until you \
+                 restore those receivers, or list the outboxes in `discard` in the cluster file",
+                self.spec().name,
+                list(waiting)
+            ));
+        }
         if orphans.is_empty() {
             return Ok(obsolete);
         }

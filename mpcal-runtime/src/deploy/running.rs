@@ -285,8 +285,16 @@ impl Tasks {
             self.core.stop.stop();
             let served = host::timeout(SERVICE_GRACE, join_services(&mut self.services)).await;
             self.services.shutdown().await;
+
+            // A log that was opened after the start is still locked, and in edition 2 the next start opens it at once.
+            let released = match self.core.opened_wal() {
+                Some(wal) if self.core.plan.is_strict => wal.close().await,
+                _ => Ok(()),
+            };
+
             let mut counters = outcome?;
             counters += closed?;
+            released?;
             served.unwrap_or(Ok(())).map(|()| counters)
         })
     }

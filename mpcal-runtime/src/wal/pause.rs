@@ -10,7 +10,7 @@ use super::{Wal, WalInner};
 impl Wal {
     /// Pauses or resumes the writing of records and snapshots.
     ///
-    /// A log that is closed while paused loses its buffered records, as in a crash. That is safe, because all output
+    /// A log that is dropped while paused loses its buffered records, as in a crash. That is safe, because all output
     /// waits for the records that it depends on.
     pub(crate) fn set_paused(&self, is_paused: bool) {
         let pending = self.0.pending.lock();

@@ -17,7 +17,7 @@ use crate::value::Value;
 use crate::wal::{ChangeEmitter, Entry, LoggedResource, ResourceContent, Wal};
 
 /// The name of the table in the log. No variable has this name.
-const NAME: &str = "mpcal.disks";
+const NAME: &str = Wal::IDENTITIES;
 
 /// A durable table of the disk identity of each member.
 pub(in crate::deploy) struct Disks {

@@ -43,6 +43,8 @@ impl HeartbeatAuthentication {
     ) -> Monitor {
         // This channel opens first, or a detector could take the node for an old one.
         let listener = port.listener(CHANNEL);
+        listener.reserve_for(&known);
+
         let state = Arc::<MonitorState>::default();
         let plain = self
             .allows_plain

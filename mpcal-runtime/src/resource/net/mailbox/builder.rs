@@ -270,11 +270,11 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
 
             let count = self.senders.len();
             if count > limit {
-                tracing::warn!(
+                host::log_warning(&format!(
                     "only {limit} of this node's {count} processes on a link get their own connections, so a rejected \
                      message can hold back those of the others: set `max_connections` to {}, or use more nodes",
                     4 * count
-                );
+                ));
             }
         }
         processes
