@@ -12,6 +12,7 @@ fn main() {
     }
     compile_second_edition("costs");
     compile_second_edition("tickets");
+    compile_second_edition("tills");
 }
 
 /// Compiles `NAME.tla` once more, as `NAME_next` in edition 2.

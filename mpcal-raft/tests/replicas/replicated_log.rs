@@ -1,5 +1,6 @@
 //! Tests of generated nodes that share a `ReplicatedLog`. The models are in `tests/models`.
 
+use std::future::pending;
 use std::path::Path;
 use std::time::Duration;
 
@@ -14,6 +15,10 @@ use crate::cluster::assert_fails;
 
 mod journal {
     mpcal_macros::mpcal!("tests/models/journal.tla");
+}
+
+mod notice {
+    mpcal_macros::mpcal!("tests/models/notice.tla");
 }
 
 mod scroll {
@@ -176,6 +181,45 @@ async fn replace_a_replica() -> Result<(), BoxError> {
 #[test]
 fn a_lost_replica_is_replaced_with_the_state_of_a_donor() {
     crate::machine::simulate(replace_a_replica);
+}
+
+async fn publish_before_the_peers_start() -> Result<(), BoxError> {
+    let deployment = notice::deployment();
+    let mut cluster = deployment.loopback(7000)?;
+    cluster.settings.peer_wait = 20 * SECOND;
+    for (port, node) in (7000..).zip(&mut cluster.nodes) {
+        node.address = format!("10.0.0.1:{port}").parse()?;
+    }
+
+    let mut writer = deployment.start(&cluster, "writer").await?;
+    let error = writer.run_until(pending()).await.unwrap_err().to_string();
+    assert!(error.contains("may be uncommitted (1)"), "{error}");
+    drop(writer);
+    host::sleep(SECOND).await;
+
+    // The peers start later than `drain` alone would allow.
+    let mut writer = deployment.start(&cluster, "writer").await?;
+    let start_late = |name: &'static str| {
+        let deployment = &deployment;
+        let cluster = &cluster;
+        async move {
+            host::sleep(10 * SECOND).await;
+            deployment.start(cluster, name).await
+        }
+    };
+    let (_, reader, _other) = tokio::try_join!(
+        writer.run_until(pending()),
+        start_late("reader-2"),
+        start_late("reader-3")
+    )?;
+    let replies = reader.process::<notice::ReaderHandle>(2)?.replies()?;
+    assert_eq!(replies.receive().await, 7);
+    Ok(())
+}
+
+#[test]
+fn a_finished_writer_commits_its_append_or_fails() {
+    crate::machine::simulate(publish_before_the_peers_start);
 }
 
 /// Runs one replica on real files until it has read `count` notes.

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{ensure, Context, Result};
 use mpcal_check::simulation::{self, Faults, Simulation};
 use mpcal_runtime::conformance::commit;
-use mpcal_runtime::deploy::{Cluster, RunningCluster};
+use mpcal_runtime::deploy::{Cluster, RunningCluster, RunningNode};
 use mpcal_runtime::host::sleep;
 use mpcal_runtime::resource::Replicated;
 use mpcal_runtime::value::Value;
@@ -17,6 +17,11 @@ use self::tills::{Constants, Deployment, TillHandle};
 use crate::warnings::Warnings;
 
 pub(crate) mod tills {
+    include!(concat!(env!("OUT_DIR"), "/tills_next.rs"));
+}
+
+/// The same model in edition 1.
+pub(crate) mod old {
     mpcal_runtime::include_model!("tills");
 }
 
@@ -29,12 +34,21 @@ pub(crate) fn deployment() -> Deployment {
     tills::deployment().bind_total(|till| till.replicated(0_i64))
 }
 
-/// Returns a deployment that also replicates the volatile `limit`, so that it keeps `total` in memory as 0.1.3 does.
-fn mixed() -> Deployment {
-    exposed().bind_limit(|till| till.replicated(9_i64))
+/// Starts all nodes in edition 1, and sets the total to 20 in memory.
+async fn start_old_at_twenty(data: &str) -> Result<RunningCluster<old::Constants>> {
+    let deployment = old::deployment().bind_total(|till| {
+        let total = till.replicated(0_i64)?;
+        till.provide(total.clone());
+        Ok(total)
+    });
+    let running = deployment
+        .start_all(&deployment.loopback(7000)?.data(data))
+        .await?;
+    set_to_twenty(running.process::<old::TillHandle>(1)?.handle("total")?).await;
+    Ok(running)
 }
 
-/// Returns a deployment in which the test can reach the [`total`].
+/// Returns a deployment in which the test can reach the total.
 fn exposed() -> Deployment {
     tills::deployment().bind_total(|till| {
         let total = till.replicated(0_i64)?;
@@ -43,44 +57,44 @@ fn exposed() -> Deployment {
     })
 }
 
-fn total(running: &RunningCluster<Constants>) -> Result<Replicated<Value, i64>> {
-    Ok(running.process::<TillHandle>(1)?.handle("total")?)
-}
-
 fn reset(deployment: Deployment) -> Deployment {
-    deployment.stored_as(GROUP, "replicated(till)[_]#2")
+    deployment.stored_as(GROUP, "fresh[_]")
 }
 
-/// Starts all nodes, and sets the total to 20 without writing other state.
-async fn start_at_twenty(
-    deployment: &Deployment,
-    cluster: &Cluster<Constants>,
-) -> Result<RunningCluster<Constants>> {
-    let running = deployment.start_all(cluster).await?;
+pub(crate) fn discarding(cluster: &Cluster<Constants>, name: &str) -> Cluster<Constants> {
+    let mut cluster = cluster.clone();
+    cluster.settings.discard.push(name.to_owned());
+    cluster
+}
+
+/// Sets the total without writing other state.
+async fn set_to_twenty(mut total: Replicated<Value, i64>) {
     sleep(5 * SECOND).await;
-    let mut variable = total(&running)?;
-    commit(move |section| variable.write(section, &(), 20))
+    commit(move |section| total.write(section, &(), 20))
         .await
         .unwrap();
-    Ok(running)
 }
 
-/// Restarts the nodes `ids` with `deployment`, one at a time.
-async fn roll(
+/// Starts the stopped node `id` beside peers of edition 1.
+async fn upgrade(
     deployment: &Deployment,
-    running: &mut RunningCluster<Constants>,
-    ids: &[i64],
-) -> Result<()> {
-    for id in ids {
-        running.kill(*id)?;
-        sleep(SECOND).await;
-        deployment.restart(running, *id).await?;
-        sleep(5 * SECOND).await;
-    }
-    Ok(())
+    cluster: &Cluster<Constants>,
+    id: i64,
+) -> Result<RunningNode<Constants>> {
+    let mut cluster = cluster.clone();
+    cluster.settings.mailboxes.compatible.push(old::MODEL_HASH);
+
+    sleep(SECOND).await;
+    let node = deployment.start(&cluster, &format!("till-{id}")).await?;
+    sleep(5 * SECOND).await;
+    Ok(node)
 }
 
-async fn assert_refused(deployment: &Deployment, cluster: &Cluster<Constants>, part: &str) {
+pub(crate) async fn assert_refused(
+    deployment: &Deployment,
+    cluster: &Cluster<Constants>,
+    part: &str,
+) {
     let error = deployment
         .start_all(cluster)
         .await
@@ -235,10 +249,14 @@ fn a_node_whose_step_is_in_doubt_starts_with_a_majority() {
 #[test]
 fn a_set_in_memory_becomes_stored_in_a_rolling_upgrade() {
     let warnings = warnings_of(async {
-        let cluster = mixed().loopback(7000)?;
-        let mut running = start_at_twenty(&mixed(), &cluster).await?;
-        roll(&deployment(), &mut running, &[1, 2, 3]).await?;
-        drop(running);
+        let cluster = deployment().loopback(7000)?.data("data");
+        let mut running = start_old_at_twenty("data").await?;
+        let mut upgraded = Vec::new();
+        for id in 1..=3 {
+            running.kill(id)?;
+            upgraded.push(upgrade(&deployment(), &cluster, id).await?);
+        }
+        drop(upgraded);
         sleep(SECOND).await;
 
         assert_eq!(sell(&deployment(), &cluster, 0).await?, 20);
@@ -260,10 +278,17 @@ fn a_copy_from_before_a_rollback_is_reported_and_can_be_abandoned() {
             sell(&deployment(), &cluster, price).await?;
         }
 
-        let mut running = start_at_twenty(&reset(mixed()), &cluster).await?;
-        roll(&deployment(), &mut running, &[1]).await?;
-        roll(&reset(deployment()), &mut running, &[1, 2, 3]).await?;
-        drop(running);
+        let mut running = start_old_at_twenty("backup").await?;
+        running.kill(1)?;
+        drop(upgrade(&deployment(), &cluster, 1).await?);
+
+        let abandoning = discarding(&cluster, "replicated(till)");
+        let mut upgraded = vec![upgrade(&reset(deployment()), &abandoning, 1).await?];
+        for id in [2, 3] {
+            running.kill(id)?;
+            upgraded.push(upgrade(&reset(deployment()), &abandoning, id).await?);
+        }
+        drop(upgraded);
         sleep(SECOND).await;
 
         assert_eq!(sell(&reset(deployment()), &cluster, 0).await?, 20);
@@ -277,24 +302,37 @@ fn a_copy_from_before_a_rollback_is_reported_and_can_be_abandoned() {
 }
 
 #[test]
-fn a_group_with_a_volatile_variable_is_never_stored() {
+fn edition_1_keeps_the_variable_in_memory_and_warns() {
+    let mixed = old::deployment()
+        .bind_total(|till| till.replicated(0_i64))
+        .bind_limit(|till| till.replicated(9_i64));
     let warnings = warnings_of(async {
-        let cluster = mixed().loopback(7000)?;
-        start_at_twenty(&mixed(), &cluster)
-            .await?
-            .shut_down()
-            .await?;
+        start_old_at_twenty("data").await?.shut_down().await?;
         sleep(SECOND).await;
-        assert_eq!(sell(&mixed(), &cluster, 0).await?, 0);
 
-        assert_eq!(sell(&deployment(), &cluster, 2).await?, 2);
-        assert_refused(&mixed(), &cluster, "`limit` cannot join the stored").await;
+        let running = mixed.start_all(&mixed.loopback(7000)?.data("data")).await?;
+        let orders = running.process::<old::TillHandle>(1)?.orders()?;
+        assert_eq!(orders.call(0, 60 * SECOND).await?.total, 0);
         Ok(())
     });
     assert!(
-        warnings.contains("`total` is `@durable` but NOT STORED"),
+        warnings.contains("loses `total` despite `@durable`"),
         "{warnings}"
     );
+}
+
+#[test]
+fn a_group_with_a_volatile_variable_is_refused() {
+    let mixed = deployment().bind_limit(|till| till.replicated(9_i64));
+    warnings_of(async {
+        assert_refused(
+            &mixed,
+            &mixed.loopback(7000)?,
+            "a restart must reset `limit`",
+        )
+        .await;
+        Ok(())
+    });
 }
 
 #[test]
@@ -306,13 +344,13 @@ fn a_variable_that_another_group_stores_is_refused() {
         assert_refused(
             &deployment(),
             &cluster,
-            "`total` is stored in `replicated(auditor,till)[1]`",
+            "uses: `replicated(auditor,till)[1]`",
         )
         .await;
 
         assert_eq!(sell(&original, &cluster, 0).await?, 2);
-        let renamed = deployment().stored_as("total", "sum");
-        assert_eq!(sell(&renamed, &cluster, 1).await?, 1);
+        let cluster = discarding(&cluster, "replicated(auditor,till)");
+        assert_eq!(sell(&deployment(), &cluster, 1).await?, 1);
         Ok(())
     });
 }
@@ -322,10 +360,9 @@ fn a_group_that_has_shrunk_can_be_reset() {
     let alone = deployment().constants(Constants { till_count: 1 });
     let warnings = warnings_of(async {
         let three = deployment().loopback(7000)?;
-        start_at_twenty(&exposed(), &three)
-            .await?
-            .shut_down()
-            .await?;
+        let running = exposed().start_all(&three).await?;
+        set_to_twenty(running.process::<TillHandle>(1)?.handle("total")?).await;
+        running.shut_down().await?;
         sleep(SECOND).await;
 
         let mut one = alone.loopback(7000)?;
@@ -333,13 +370,14 @@ fn a_group_that_has_shrunk_can_be_reset() {
         assert!(sell(&alone, &one, 0).await.is_err());
         sleep(SECOND).await;
 
+        let one = discarding(&one, "replicated(till)");
         for expected in [1, 2] {
             assert_eq!(sell(&reset(alone.clone()), &one, 1).await?, expected);
         }
-        assert_refused(&alone, &one, "stored in `replicated(till)[1]#2`").await;
+        assert_refused(&alone, &one, "uses: `fresh[1]`").await;
         Ok(())
     });
-    let call = r#"`.stored_as("replicated(till)[_]", "replicated(till)[_]#2")`"#;
+    let call = r#"`.stored_as("replicated(till)[_]", "NEW_NAME[_]")` and `discard = ["replicated(till)"]`"#;
     assert!(warnings.contains(call), "{warnings}");
 }
 
@@ -361,7 +399,6 @@ async fn hooks_run_before_the_log_is_opened() -> Result<()> {
         let directory = tempfile::tempdir()?;
         let cluster = deployment.loopback(0)?.data(directory.path());
         let log = format!("{}.wal", cluster.nodes[0].name);
-        fs::write(directory.path().join(format!("{log}.replicated")), [])?;
         fs::write(directory.path().join(log), [7; 100])?;
         deployment.start_all(&cluster).await?.shut_down().await?;
     }
@@ -393,46 +430,27 @@ fn the_variable_can_be_renamed_and_migrated() {
         .clone()
         .prepare(|node| Ok(node.wal()?.migrate("sum", 1, |sum: i64| Ok(100 * sum))?));
 
-    let warnings = warnings_of(async {
+    warnings_of(async {
         let cluster = original.loopback(7000)?;
         assert_eq!(sell(&original, &cluster, 2).await?, 2);
-        assert_eq!(sell(&renamed, &cluster, 0).await?, 0);
+        assert_refused(&renamed, &cluster, "no longer uses: `sum`").await;
         assert_eq!(sell(&migrated, &cluster, 1).await?, 201);
         assert_eq!(sell(&migrated, &cluster, 1).await?, 202);
         Ok(())
     });
-    assert!(
-        warnings.contains("replicated variables that no process uses: `sum`"),
-        "{warnings}"
-    );
 }
 
 #[test]
-fn a_variable_with_an_index_is_reported() {
+fn a_variable_with_an_index_is_refused() {
     let deployment = tills::deployment().bind_sold(|till| till.replicated(0_i64));
-    let warnings = warnings_of(async {
-        deployment.start_all(&deployment.loopback(7000)?).await?;
-        Ok(())
-    });
-    assert!(
-        warnings.contains("`sold` is `@durable`, but its replicas are only in memory"),
-        "{warnings}"
-    );
-}
-
-#[test]
-fn a_missing_marker_loses_no_value() {
     warnings_of(async {
-        let alone = deployment().constants(Constants { till_count: 1 });
-        let unmarked = alone.clone().prepare(|node| {
-            let marker = node.data().join(format!("{}.wal.replicated", node.name()));
-            Ok(mpcal_runtime::host::disk().remove(&marker)?)
-        });
-
-        let cluster = alone.loopback(7000)?;
-        sell(&alone, &cluster, 2).await?;
-        assert_refused(&unmarked, &cluster, "start the node again").await;
-        assert_eq!(sell(&alone, &cluster, 3).await?, 5);
+        let cluster = deployment.loopback(7000)?;
+        assert_refused(
+            &deployment,
+            &cluster,
+            "cannot store a variable with an index",
+        )
+        .await;
         Ok(())
     });
 }

@@ -1,4 +1,4 @@
-//! The warnings of nodes that lose state or messages, or that record only some of their steps.
+//! The warnings and errors of nodes that lose state or messages, or that record only some of their steps.
 
 use std::fs;
 use std::future::pending;
@@ -9,29 +9,93 @@ use mpcal_runtime::conformance::commit;
 use mpcal_runtime::deploy::{BindContext, Keyring};
 use mpcal_runtime::host::sleep;
 use mpcal_runtime::resource::{Durable, Shared, SigningKey};
+use mpcal_runtime::standard::RequestError;
 use mpcal_runtime::value::Str;
 use mpcal_runtime::wal::WalConfig;
 use mpcal_runtime::{MappingMacro, NodeConfig, StepLog};
 
-use crate::durable_replication::tills::{self, Constants};
+use crate::durable_replication::old::{self, Constants};
 use crate::durable_replication::{deployment, sell, warnings_of};
 use crate::links::post::{self, WriterHandle};
-use crate::warnings::Warnings;
+use crate::warnings::{Warnings, LIMIT};
+
+pub(crate) mod depot {
+    mpcal_runtime::include_model!("depot");
+}
 
 #[test]
-fn orphaned_state_is_reported_with_its_remedy() {
+fn an_undelivered_reliable_message_fails_the_exit_in_edition_2() {
+    warnings_of(async {
+        let deployment = depot::deployment();
+        let cluster = deployment.loopback(7000)?;
+        let send = || async {
+            let mut sender = deployment.start(&cluster, cluster.node_of(3)?).await?;
+            sender.run_until(pending()).await
+        };
+
+        let error = send().await.unwrap_err().to_string();
+        assert!(error.contains("to `net[0]` may be lost"), "{error}");
+
+        let _receiver = deployment.start(&cluster, "receiver").await?;
+        send().await?;
+        Ok(())
+    });
+}
+
+#[test]
+fn every_sender_gets_a_connection_in_edition_2() {
+    let warnings = warnings_of(async {
+        let deployment = depot::deployment().constants(depot::Constants { sender_count: 257 });
+        let cluster = deployment.loopback(7000)?.colocate("senders", 3..260);
+        let mut running = deployment.start_all(&cluster).await?;
+        running.take("senders")?.run_until(pending()).await?;
+        Ok(())
+    });
+    assert!(!warnings.contains("their own connections"), "{warnings}");
+}
+
+#[test]
+fn a_caller_learns_that_a_reply_was_dropped() {
+    let warnings = warnings_of(async {
+        let deployment = depot::deployment();
+        let node = deployment
+            .start(&deployment.loopback(7000)?, "pairs")
+            .await?;
+        let client = node.process::<depot::PairsHandle>(2)?.requests()?;
+
+        let (first, _) = tokio::join!(client.call(1, LIMIT), client.call(2, LIMIT));
+        assert_eq!(first, Err(RequestError::AmbiguousReply));
+
+        let alone = client.call(3, LIMIT).await;
+        assert!(
+            matches!(alone, Err(RequestError::Unanswered(_))),
+            "{alone:?}"
+        );
+        Ok(())
+    });
+    assert!(
+        warnings.contains("a reply that it could not pair"),
+        "{warnings}"
+    );
+}
+
+#[test]
+fn peers_report_a_wiped_directory() {
     let warnings = warnings_of(async {
         let mut cluster = deployment().loopback(7000)?;
-        sell(&deployment().stored_as("sold[_]", "sales[_]"), &cluster, 1).await?;
-        cluster.nodes[2].name = "renamed".to_owned();
-        sell(&deployment(), &cluster, 0).await.map(drop)
+        for directory in ["first", "first", "empty", "empty"] {
+            cluster.nodes[2].data = Some(directory.into());
+            let running = deployment().start_all(&cluster).await?;
+            sleep(Duration::from_secs(5)).await;
+            running.shut_down().await?;
+            sleep(Duration::from_secs(1)).await;
+        }
+        Ok(())
     });
-    for part in [
-        "uses: `sales[1]`;",
-        "`.stored_as(NEW, OLD)`",
-        "name it `till-3` again",
-    ] {
-        assert!(warnings.contains(part), "{warnings}");
+
+    // Each of the two peers warns once, and tells the node.
+    for part in ["has lost its durable state", "`till-3` has lost"] {
+        assert_eq!(warnings.matches(part).count(), 4, "{warnings}");
     }
 }
 
@@ -73,7 +137,7 @@ fn certificates_without_statements_are_reported() {
         till.certified::<_, i64, i64, bool>(&Keyring::new(keys, []), [], 2)?;
         Ok(Shared::new(0))
     };
-    let first = tills::deployment().bind_total(certify);
+    let first = old::deployment().bind_total(certify);
 
     let [unwritten, written] =
         [first.clone().bind_limit(certify), first.bind_sold(certify)].map(|deployment| {

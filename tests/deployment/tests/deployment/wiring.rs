@@ -321,6 +321,7 @@ async fn durable_state_keeps_its_stored_name() -> Result<()> {
         "{error}"
     );
     let merged = locks::deployment().stored_as("phase[_]", "state");
+    let cluster = cluster.data(data.path().join("merged"));
     let error = merged
         .start_all(&cluster.colocate("both", [1, 2]))
         .await

@@ -1,0 +1,131 @@
+//! The authentication of heartbeats between generated nodes.
+
+use std::future::pending;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use mpcal_runtime::conformance::commit;
+use mpcal_runtime::deploy::{Cluster, RunningNode};
+use mpcal_runtime::host::{sleep, Channels, Listener};
+use mpcal_runtime::resource::{
+    FailureDetector, FailureDetectorConfig, MailboxConfig, Monitor, Peers, Secret,
+};
+use mpcal_runtime::MappingMacro;
+
+use crate::clients::{self, desk};
+use crate::durable_replication::warnings_of;
+use crate::losses::depot::{deployment, Constants, WatcherHandle};
+use crate::network::tls::Authority;
+use crate::warnings::LIMIT;
+
+/// The channel of the heartbeats of release 0.1.3.
+const PLAIN: &str = "mpcal.heartbeats";
+
+/// The time within which a detector makes up its mind.
+const SETTLING: Duration = Duration::from_secs(3);
+
+fn with_secret(secret: &str) -> MailboxConfig {
+    MailboxConfig {
+        secret: Some(Secret::new(secret)),
+        ..MailboxConfig::default()
+    }
+}
+
+fn cluster(mailboxes: &MailboxConfig) -> Result<Cluster<Constants>> {
+    let mut cluster = deployment().loopback(7000)?;
+    cluster.settings.mailboxes = mailboxes.clone();
+    Ok(cluster)
+}
+
+async fn suspects_receiver(watcher: &RunningNode<Constants>) -> Result<bool> {
+    sleep(SETTLING).await;
+    Ok(watcher
+        .process::<WatcherHandle>(1)?
+        .asked()?
+        .call(0, LIMIT)
+        .await?)
+}
+
+#[test]
+fn a_detector_trusts_only_a_peer_with_its_credentials() {
+    let (_our_files, our_tls) = Authority::new().node();
+    let (_other_files, other_tls) = Authority::new().node();
+    for (ours, other) in [
+        (with_secret("sesame"), with_secret("barley")),
+        (our_tls, other_tls),
+    ] {
+        warnings_of(async {
+            let watcher = deployment().start(&cluster(&ours)?, "watcher").await?;
+            for (credentials, is_suspected) in [(&ours, false), (&other, true), (&ours, false)] {
+                let _receiver = deployment()
+                    .start(&cluster(credentials)?, "receiver")
+                    .await?;
+                assert_eq!(suspects_receiver(&watcher).await?, is_suspected);
+            }
+            Ok(())
+        });
+    }
+}
+
+#[test]
+fn plain_heartbeats_are_exchanged_only_if_a_peer_may_be_old() {
+    let (_files, tls) = Authority::new().node();
+    for credentials in [with_secret("sesame"), tls] {
+        for may_be_old in [false, true] {
+            let warnings = warnings_of(async {
+                let mut cluster = cluster(&credentials)?;
+                cluster.settings.accept_other_versions = may_be_old;
+                let watcher = deployment().start(&cluster, "watcher").await?;
+
+                // These stand in for the node `receiver` in release 0.1.3.
+                let config = FailureDetectorConfig::default();
+                let address = cluster.nodes[0]
+                    .address
+                    .socket_addr()
+                    .context("a host name")?;
+                let port = Channels::new(Listener::bind(address).await?);
+                let _monitor = Monitor::serve(port.listener(PLAIN), config);
+                let monitors = Peers::from_iter([(1_i64, watcher.address().channel(PLAIN))]);
+                let mut detector = FailureDetector::watch_peers(&monitors, config);
+
+                sleep(LIMIT).await;
+                assert_eq!(suspects_receiver(&watcher).await?, !may_be_old);
+                let suspects_watcher = commit(|section| detector.read(section, &1)).await.unwrap();
+                assert_eq!(suspects_watcher, !may_be_old);
+                Ok(())
+            });
+            assert_eq!(
+                warnings.contains("are not authenticated"),
+                may_be_old,
+                "{warnings}"
+            );
+        }
+    }
+}
+
+#[test]
+fn an_exit_is_announced_over_authenticated_heartbeats() {
+    let warnings = warnings_of(async {
+        let deployment = clients::deployment().serve_chatter(|chatter| async move {
+            loop {
+                chatter.news()?.receive().await;
+            }
+        });
+        let mut cluster = deployment.loopback(7000)?;
+        cluster.settings.mailboxes = with_secret("sesame");
+        let watcher = deployment.start(&cluster, "watcher").await?;
+        deployment
+            .start(&cluster, "chatter")
+            .await?
+            .run_until(pending())
+            .await?;
+
+        sleep(SETTLING).await;
+        let asked = watcher.process::<desk::WatcherHandle>(5)?.asked()?;
+        assert!(!asked.call(4, LIMIT).await?);
+        Ok(())
+    });
+    for part in ["not authenticated", "unreachable"] {
+        assert!(!warnings.contains(part), "{warnings}");
+    }
+}
