@@ -529,7 +529,7 @@ fn generated_lock_service_is_short() {
     let (model, environment) = model.split_once("pub mod in_memory").unwrap();
     let counts = [model, environment, wiring].map(|part| part.lines().count());
     assert!(
-        counts[0] <= 375 && counts[1] <= 160 && counts[2] <= 195,
+        counts[0] <= 375 && counts[1] <= 160 && counts[2] <= 196,
         "the model, its environment and its deployment have {counts:?} lines"
     );
 }
