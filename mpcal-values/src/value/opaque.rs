@@ -48,6 +48,7 @@ pub trait OpaqueSet<T>: 'static {
 /// encoding when it is sent or stored. In a human-readable format such as JSON, an element is serialized as its `T`.
 ///
 /// The process warns on standard error if it meets a value with several encodings, as a `HashMap` or an added field causes.
+/// It examines only the first fields and items of a large value.
 ///
 /// # Examples
 ///

@@ -39,7 +39,8 @@ pub trait Codec<T> {
         None
     }
 
-    /// Returns `true` if encoding `value` gives `encoded` again, from which it was decoded.
+    /// Returns `false` if the encoding of `value` differs from `encoded`, from which it was decoded. Every decoding
+    /// calls this, so it may compare only a part of a large value.
     #[doc(hidden)]
     fn is_canonical(_value: &T, _encoded: &[u8]) -> bool {
         true
@@ -140,8 +141,14 @@ impl<T: Serialize + DeserializeOwned> Codec<T> for MessagePack {
     }
 
     fn is_canonical(value: &T, encoded: &[u8]) -> bool {
-        let mut rest = ExpectedBytes(encoded);
-        rmp_serde::encode::write_named(&mut rest, value).is_ok() && rest.0.is_empty()
+        let mut expected = ExpectedBytes {
+            rest: encoded,
+            writes_left: MAX_COMPARED_WRITES,
+        };
+        match rmp_serde::encode::write_named(&mut expected, value) {
+            Ok(()) => expected.rest.is_empty(),
+            Err(_) => expected.writes_left == 0,
+        }
     }
 
     fn stand_in(name: &str) -> Option<T> {
@@ -170,16 +177,29 @@ impl<T: Serialize + DeserializeOwned> Codec<T> for MessagePack {
     }
 }
 
-/// A writer that fails unless it gets these bytes, which compares an encoding without allocating it.
-struct ExpectedBytes<'b>(&'b [u8]);
+/// The number of writes after which a comparison of encodings ends. A number or a string takes up to three.
+const MAX_COMPARED_WRITES: usize = 256;
+
+/// The number of bytes that are compared at the start of each write.
+const MAX_COMPARED_BYTES: usize = 256;
+
+/// A writer that compares an encoding without allocating it. It fails at a difference, or once it has no writes left.
+struct ExpectedBytes<'b> {
+    rest: &'b [u8],
+    writes_left: usize,
+}
 
 impl io::Write for ExpectedBytes<'_> {
     #[inline]
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.0 = self
-            .0
-            .strip_prefix(bytes)
-            .ok_or(io::ErrorKind::InvalidData)?;
+        let compared = &bytes[..bytes.len().min(MAX_COMPARED_BYTES)];
+        let is_expected = bytes.len() <= self.rest.len() && self.rest.starts_with(compared);
+        if self.writes_left == 0 || !is_expected {
+            return Err(io::ErrorKind::InvalidData.into());
+        }
+
+        self.rest = &self.rest[bytes.len()..];
+        self.writes_left -= 1;
         Ok(bytes.len())
     }
 

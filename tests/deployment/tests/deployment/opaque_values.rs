@@ -310,5 +310,14 @@ fn a_value_with_one_encoding_is_not_reported() {
     assert_encoding_warnings(0, || {
         let shapes = BTreeMap::from([(1, Shape::Point), (2, Shape::Circle { radius: None })]);
         drop(Thing::new(shapes));
+        drop(Thing::new(vec!["long".repeat(100); 1000]));
+    });
+}
+
+#[test]
+fn a_hash_map_after_a_long_string_is_reported() {
+    assert_encoding_warnings(1, || {
+        let table: HashMap<u8, u8> = (0..50).zip(0..).collect();
+        drop(Thing::new(("long".repeat(10_000), table)));
     });
 }
