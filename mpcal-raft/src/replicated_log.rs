@@ -87,8 +87,11 @@ impl<R: Data, W: Data> LibraryResource for ReplicatedLog<R, W> {
             let appended_count = appended_count.clone();
             let acknowledged = acknowledged.clone();
             let log = context.name();
+
+            // Acknowledgements start at 0 after a restart, but only committed entries have left the outbox.
+            let recovered = appended_count.load() - outbox.load().len() as i64;
             move || {
-                let count = appended_count.load() - acknowledged.borrow().committed;
+                let count = appended_count.load() - acknowledged.borrow().committed.max(recovered);
                 (count > 0).then(|| format!("appends to `{log}` that may be uncommitted ({count})"))
             }
         };
