@@ -24,12 +24,11 @@ use std::collections::BinaryHeap;
 use std::rc::Rc;
 
 use foldhash::HashMap;
-use imbl::Vector;
 
 use self::cut::{Cut, Ranking};
 use self::node_crashes::NodeAction;
 use self::successors::Successors;
-use self::undone::UndoneChecks;
+use self::undone::{Rollbacks, UndoneChecks};
 use super::causality::{Causality, Order};
 use super::contradiction::{self, Contradiction};
 use super::incarnations::CrashAnalysis;
@@ -307,8 +306,7 @@ struct PathSummary {
     undone: usize,
     /// The number of those steps for which the logs have no evidence that they were lost.
     guessed_undone: usize,
-    /// The first step of each run of undone steps.
-    rollbacks: Vector<Event>,
+    rollbacks: Rollbacks,
     /// The number of outages that have ended.
     restart_count: usize,
     /// The sum of the penalties for unlikely assumptions made on the way to this node, such as an assumed crash. A

@@ -41,9 +41,11 @@ pub(crate) struct Recovery {
     pub(crate) added: CrashState,
     /// The number of restarts of each process that has had any.
     pub(crate) restart_counts: OrdMap<usize, usize>,
-    /// For each recorded inbox and sender, the index of the recorded send that was read last.
-    pub(crate) last_reads: OrdMap<(u32, usize), usize>,
+    pub(crate) last_reads: LastReads,
 }
+
+/// For each recorded inbox and sender, the index of the recorded send that was read last.
+pub(crate) type LastReads = OrdMap<(u32, usize), usize>;
 
 impl TraceState {
     pub(crate) fn new(state: State, recovery: Rc<Recovery>) -> Self {

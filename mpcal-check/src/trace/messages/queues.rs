@@ -2,10 +2,10 @@
 //! the search need not try every choice.
 
 use foldhash::HashMap;
-use imbl::OrdMap;
 use mpcal_compiler::eval::{CutQueue, QueueFate};
 
 use super::{Messages, Transfer};
+use crate::engine::interpreted::trace_state::LastReads;
 use crate::model::fingerprint::Fingerprint;
 use crate::trace::schedule::Event;
 
@@ -16,7 +16,7 @@ type QueueId = (u32, usize);
 pub(in crate::trace) struct QueueProgress<'p> {
     pub(in crate::trace) is_taken: &'p dyn Fn(Event) -> bool,
     /// For each queue, the send that its receiver has read last since its start.
-    pub(in crate::trace) last_reads: &'p OrdMap<QueueId, usize>,
+    pub(in crate::trace) last_reads: &'p LastReads,
     /// For each send, the number of its reads that no crash has undone.
     pub(in crate::trace) read_counts: &'p [u32],
 }

@@ -13,6 +13,9 @@ use crate::trace::contradiction::isolated_step;
 use crate::trace::schedule::Event;
 use crate::trace::Step;
 
+/// The first step of each run of undone steps on a path.
+pub(super) type Rollbacks = imbl::Vector<Event>;
+
 /// The results of earlier checks, by the first undone step.
 #[derive(Default)]
 pub(super) struct UndoneChecks {
