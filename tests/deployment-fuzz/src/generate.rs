@@ -42,7 +42,7 @@ impl Generator {
         let processes: Vec<_> = (0..rng.usize(2..=3)).map(|_| Process::default()).collect();
         let crash_count = if rng.bool() { 2 } else { 0 };
 
-        // The first two links get a warning if nodes crash, which would excuse every difference.
+        // `BoundedLink` gets a warning if nodes crash, which would excuse every difference.
         let links = [
             "ReliableLink",
             if rng.bool() {
