@@ -91,3 +91,10 @@ fn only_a_capacity_gets_a_warning() {
         "may exceed its capacity",
     );
 }
+
+#[test]
+fn an_acknowledgement_is_no_vacuous_branch() {
+    let two_sends = model("BoundedLink(2)", "TRUE").replace("again: ", "");
+    let output = project(&two_sends, "").expect("verify --crashes 1 m.tla", 0, super::PASSED);
+    assert!(!output.contains("netUnacked"), "{output}");
+}

@@ -48,7 +48,7 @@ pub(super) fn add_tables(
             record_reads(builder, mapping, table, crashes_left, limit);
             if !is_proof {
                 let configured = scenario.capacities.get(&*name).copied();
-                acknowledge_when_full(builder, mapping, table, configured);
+                acknowledge_when_full(builder, mapping, table, crashes_left, configured);
             }
         }
     }
@@ -94,11 +94,7 @@ fn record_reads(
     let record = set_entry(builder, table, key, appended);
 
     // After the last crash, the table would only multiply the states.
-    let operands = vec![
-        builder.expr(ExprKind::Variable(crashes_left)),
-        number(builder, 0),
-    ];
-    let may_crash = builder.apply(Op::NotEqual, operands);
+    let may_crash = is_nonzero(builder, crashes_left);
     let read = &mut builder.macros[mapping.index()].read;
     read.insert(position + 1, Step::If(may_crash, vec![record], Vec::new()));
 }
@@ -109,6 +105,7 @@ fn acknowledge_when_full(
     builder: &mut Builder<'_>,
     (mapping, index_count): (MappingMacroId, usize),
     table: VariableId,
+    crashes_left: VariableId,
     configured: Option<usize>,
 ) {
     let steps = builder.macros[mapping.index()].write.iter().enumerate();
@@ -129,7 +126,11 @@ fn acknowledge_when_full(
         let lengths = [read.clone(), unread].map(|queue| builder.apply(Op::Len, vec![queue]));
         let total = builder.apply(Op::Plus, lengths.into());
         let has_room = builder.apply(Op::Less, vec![total, capacity]);
+
+        // The second test implies the first. Vacuity checks skip a branch whose test names an added variable, and a
+        // step's later writes see only a copy of the table.
         let tests = vec![
+            is_nonzero(builder, crashes_left),
             has_key(builder, &entries, &key),
             builder.apply(Op::Not, vec![has_room]),
         ];
@@ -198,6 +199,14 @@ fn or_empty(builder: &mut Builder<'_>, function: &Expr, key: &Expr, value: Expr)
     let is_known = has_key(builder, function, key);
     let empty = builder.expr(ExprKind::Tuple(Vec::new()));
     conditional(builder, is_known, value, empty)
+}
+
+fn is_nonzero(builder: &mut Builder<'_>, variable: VariableId) -> Expr {
+    let operands = vec![
+        builder.expr(ExprKind::Variable(variable)),
+        number(builder, 0),
+    ];
+    builder.apply(Op::NotEqual, operands)
 }
 
 fn has_key(builder: &mut Builder<'_>, function: &Expr, key: &Expr) -> Expr {
