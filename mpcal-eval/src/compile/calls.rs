@@ -342,7 +342,9 @@ impl<'s> Compiler<'s> {
         arguments: &'s [Term],
     ) -> Code {
         let plan = self.plan(t, callee, arguments, Level::Temporal);
-        let is_function = plan.callee.is_recursive && arguments.is_empty();
+        let is_function = plan.callee.is_recursive
+            && (arguments.is_empty()
+                || repeats_call(plan.callee.body.term, t.term, &plan.callee.parameters));
         let compile = |compiler: &mut Self, body: Scoped<'s>| match &body.term.kind {
             // The body may use the function as a whole, so its value must not need the body.
             TermKind::Function(binders, value) if is_function => {
@@ -474,6 +476,25 @@ impl<'s> Compiler<'s> {
             subroutine.call(m, &arguments, |m, body| body.run(m, resume))
         })
     }
+}
+
+/// Returns `true` if `body` calls the operator of `call` with its `parameters` unchanged. A recursive function does so in
+/// an instance with parameters.
+fn repeats_call(body: &Term, call: &Term, parameters: &[LocalId]) -> bool {
+    let is_forwarded = |(mut argument, parameter): (&Term, &LocalId)| {
+        if let TermKind::Lambda(_, applied) = &argument.kind {
+            argument = applied;
+        }
+        matches!(&argument.kind, TermKind::Local(id, _) if id == parameter)
+    };
+
+    let mut is_found = matches!(
+        (&body.kind, &call.kind),
+        (TermKind::Call(inner, arguments), TermKind::Call(outer, _))
+            if inner == outer && arguments.iter().zip(parameters).all(is_forwarded)
+    );
+    body.each_child(|child| is_found = is_found || repeats_call(child, call, parameters));
+    is_found
 }
 
 fn too_deep(t: Scoped<'_>) -> Code {
