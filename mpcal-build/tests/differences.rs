@@ -328,11 +328,8 @@ fn a_step_fails_where_the_generated_code_fails() {
         (r"x \in {0} \cup Head(q)", "non-empty sequence"),
         (r"{i : i \in {}, j \in Head(q)}", "non-empty sequence"),
         (r#"{"a"} \in SUBSET {x}"#, "cannot be compared"),
-        (
-            r"CHOOSE s \in SUBSET (x..25) : TRUE",
-            "too large to enumerate",
-        ),
-        (r"\E i \in x..100000000 : i = 1", "too large to enumerate"),
+        (r"{s : s \in SUBSET (x..25)}", "too large to enumerate"),
+        (r"{i : i \in x..100000000}", "too large to enumerate"),
     ] {
         let error = Model::with_step(&format!("x := {expression}")).report("")["error"].to_string();
         assert!(error.contains(message), "{expression}: {error}");

@@ -27,6 +27,7 @@ mod member;
 mod path;
 mod probes;
 mod scope;
+mod searches;
 mod selection;
 mod signature;
 mod solutions;

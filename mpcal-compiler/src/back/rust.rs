@@ -69,6 +69,7 @@ mod recursion;
 mod signature;
 mod slots;
 mod steps;
+mod streams;
 mod strictness;
 mod temporaries;
 mod text;

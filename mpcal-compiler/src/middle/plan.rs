@@ -200,6 +200,7 @@ impl Planner<'_> {
             self.expose_tail_calls(&mut body, id);
         }
         self.recognize_orders(&mut body);
+        self.expose_streams(&mut body);
         self.span.set(caller_span);
 
         let callee = Rc::new(Callee {
@@ -234,6 +235,7 @@ impl Planner<'_> {
     fn root(&self, root: &mut Expr) {
         self.budget.set(INLINING_BUDGET);
         let mut planned = root.clone();
+        self.expose_streams(&mut planned);
         self.simplify(&mut planned);
         self.hoist(&mut planned);
         self.lower(&mut planned);

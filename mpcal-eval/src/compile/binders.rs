@@ -13,6 +13,7 @@ use super::action::{Action, Mode};
 use super::analysis::Level;
 use super::bounds::Bounds;
 use super::scope::Scope;
+use super::searches::search;
 use super::{builtins, Compiler, Scoped};
 use crate::difference::Difference;
 use crate::machine::{Closure, Code, Eval, Laziness, Machine, Pattern, Site, Size};
@@ -55,7 +56,7 @@ impl<'s> Compiler<'s> {
     }
 
     /// Compiles the body of a loop. An expensive body has a memo table, because it often reads less than the whole loop.
-    fn loop_body(&mut self, body: Scoped<'s>) -> Code {
+    pub(super) fn loop_body(&mut self, body: Scoped<'s>) -> Code {
         let is_call = matches!(body.term.kind, TermKind::Call(..));
         if self.summary(body).has_loop && !is_call {
             self.memoized_body(body)
@@ -67,6 +68,11 @@ impl<'s> Compiler<'s> {
     pub(super) fn binding_form(&mut self, t: Scoped<'s>) -> Code {
         let location = t.term.location;
         match &t.term.kind {
+            TermKind::ForAll(binders, body) | TermKind::Exists(binders, body)
+                if binders.iter().any(|binder| self.is_unbuilt(binder)) =>
+            {
+                self.nested_search(t, binders, body)
+            }
             TermKind::ForAll(binders, body) | TermKind::Exists(binders, body) => {
                 let is_exists = matches!(t.term.kind, TermKind::Exists(..));
                 let (bounds, body) = self.bounds(t, binders, body);
@@ -112,6 +118,7 @@ impl<'s> Compiler<'s> {
         let location = t.term.location;
         let pattern = self.pattern(binder, &mut scope);
         let set = self.value(t.with(&binder.set));
+        let is_unbuilt = self.is_unbuilt(binder);
         let may_warn = self.machine.is_watching && !self.summary(t).is_impure;
         let body = self.loop_body(Scoped { term: body, scope });
         Code::at(location, move |m| {
@@ -119,7 +126,7 @@ impl<'s> Compiler<'s> {
             let mut chosen = ValueId::NONE;
             let holds =
                 |m: &mut Machine, element| pattern.bind(m, element).and_then(|()| body.truth(m));
-            let is_found = m.any_reclaiming(set, |m, element| {
+            let is_found = search(m, set, is_unbuilt, |m, element| {
                 chosen = element;
                 holds(m, element)
             })?;
@@ -130,7 +137,6 @@ impl<'s> Compiler<'s> {
                 )));
             }
 
-            m.check_filter(set)?;
             if may_warn {
                 m.watch_choice(order, [set, chosen], &holds)?;
             }

@@ -374,6 +374,40 @@ impl Machine {
                 "{text} is too large to enumerate: it has more than {limit} elements"
             )));
         }
+        self.stream_form(set, form, visit)
+    }
+
+    /// Enumerates like [`any_reclaiming`](Self::any_reclaiming), for a search in which the generated Rust does not build
+    /// the set. Its limit then applies to the elements that are tried.
+    pub(crate) fn search_unbuilt(&mut self, set: ValueId, visit: Visitor<'_>) -> Eval<bool> {
+        let set = self.as_set(set)?;
+        let size = self.size(set);
+        let is_streamed = size.is_large() && size != Size::Infinite;
+        let Some(form) = self.store.form(set).filter(|_| is_streamed) else {
+            return self.any_reclaiming(set, visit);
+        };
+
+        let mut region = Region::new(self);
+        let mut tried_count = 0;
+        self.stream_form(set, form, &mut |m, element| {
+            tried_count += 1;
+            if tried_count > MAX_RUST_ELEMENTS {
+                let text = m.excerpt(set);
+                return Err(m.fail(format!(
+                    "{text} is too large to enumerate: its first {MAX_RUST_ELEMENTS} elements do not decide the result"
+                )));
+            }
+
+            if visit(m, element)? {
+                return Ok(true);
+            }
+            region.end_iteration(m);
+            Ok(false)
+        })
+    }
+
+    /// Enumerates a finite, non-empty symbolic set of any size.
+    fn stream_form(&mut self, set: ValueId, form: Symbolic, visit: Visitor<'_>) -> Eval<bool> {
         let items = self.store.items(set).to_vec();
         match form {
             Symbolic::Interval => {

@@ -8,6 +8,7 @@ mod library;
 mod memo;
 mod recursion;
 mod scan;
+mod stream;
 
 pub use crate::persistent::visits::visit_count;
 pub use indices::*;
@@ -17,6 +18,7 @@ pub use memo::*;
 pub use recursion::*;
 pub use scan::*;
 pub use std::cmp::Reverse;
+pub use stream::*;
 
 use crate::Eval;
 

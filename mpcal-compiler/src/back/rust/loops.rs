@@ -172,6 +172,13 @@ impl Emitter<'_> {
         scope: &Scope,
     ) -> Rust {
         let function = ident(name);
+        if let Some(stream) = self.stream(name, bindings, scope) {
+            let mut inner = scope.clone();
+            let pattern = self.patterns(&bindings[0], &mut inner).remove(0);
+            let closure = closure(body, &inner, &pattern);
+            return rust!(#stream.#function(#closure)).tried();
+        }
+
         let needs_scan = |binding: &Binding| {
             let is_view = !self.unoptimized
                 && matches!(builtin(&binding.set), Some((Op::Domain | Op::Range, _)));

@@ -354,11 +354,6 @@ impl Emitter<'_> {
         s: &Scope,
     ) -> Code {
         let element = element_of(&ty);
-        let record_type = members(&element)
-            .iter()
-            .find(|t| matches!(t, Type::Record(_)))
-            .unwrap_or(&element);
-        let names: Vec<_> = fields.iter().map(|(n, _)| *n).collect();
         let items: Vec<_> = (1..=fields.len())
             .map(|n| self.temporaries.item(n))
             .collect();
@@ -376,22 +371,7 @@ impl Emitter<'_> {
             lets.push(rust!(let #name = #set;));
             types.push(t);
         }
-        let tag = |field: &Symbol| {
-            let (_, set) = fields.iter().find(|(name, _)| name == field)?;
-            let ExprKind::Set(items) = &set.kind else {
-                return None;
-            };
-            self.tag_of(items.first().filter(|_| items.len() == 1)?)
-        };
-        let record = self.record_of(&names, record_type, e, &tag, &|n, want| {
-            let item = &items[n];
-            self.coerce(
-                Code::new(rust!(#item), ValueCategory::Ref, types[n].clone()),
-                want,
-            )
-            .into_owned()
-        });
-        let record = self.coerce(record, &element).into_owned();
+        let record = self.record_in_set(fields, &types, &element, e).into_owned();
         let collected = &self.temporaries.all;
         let mut body = rust!(#collected.push(#record););
         for (item, set) in items.iter().zip(&sets).rev() {
@@ -406,5 +386,36 @@ impl Emitter<'_> {
             #collected.into_iter().collect::<rt::Set<#t>>()
         });
         Code::owned(all.at(Precedence::Block), Type::Set(Box::new(element)))
+    }
+
+    /// Generates an `element` of the record set `e`. The temporary items refer to its fields, which have `types`.
+    pub(super) fn record_in_set(
+        &self,
+        fields: &[(Symbol, Expr)],
+        types: &[Type],
+        element: &Type,
+        e: &Expr,
+    ) -> Code {
+        let record_type = members(element)
+            .iter()
+            .find(|t| matches!(t, Type::Record(_)))
+            .unwrap_or(element);
+        let names: Vec<_> = fields.iter().map(|(n, _)| *n).collect();
+        let tag = |field: &Symbol| {
+            let (_, set) = fields.iter().find(|(name, _)| name == field)?;
+            let ExprKind::Set(items) = &set.kind else {
+                return None;
+            };
+            self.tag_of(items.first().filter(|_| items.len() == 1)?)
+        };
+        let record = self.record_of(&names, record_type, e, &tag, &|n, want| {
+            let item = self.temporaries.item(n + 1);
+            self.coerce(
+                Code::new(rust!(#item), ValueCategory::Ref, types[n].clone()),
+                want,
+            )
+            .into_owned()
+        });
+        self.coerce(record, element)
     }
 }

@@ -7,8 +7,8 @@ use std::rc::Rc;
 
 use super::sets::is_composite;
 use super::terms::{
-    as_emptiness_test, as_filter, as_loop, builtin, children, is_name, is_path, mentions,
-    node_count,
+    as_emptiness_test, as_filter, as_loop, as_loop_mut, builtin, children, is_name, is_path,
+    is_streamed, mentions, node_count,
 };
 use super::unbuilt::is_infinite_function;
 use super::{Callee, Intrinsic, Planner};
@@ -238,6 +238,35 @@ impl Planner<'_> {
                 return;
             }
         }
+    }
+
+    /// Inlines each definition without parameters that names the [streamed](is_streamed) set of a search in `e`.
+    ///
+    /// This ignores the budget, because the checker accepts such a search even if the set is too large to build.
+    pub(super) fn expose_streams(&self, e: &mut Expr) {
+        e.each_child_mut(&mut |child| self.expose_streams(child));
+
+        let is_search = matches!(e.kind, ExprKind::Quantified(..) | ExprKind::Choose(..));
+        let Some((bindings, _)) = as_loop_mut(e).filter(|_| is_search) else {
+            return;
+        };
+        for binding in bindings {
+            if let Some(set) = self.named_stream(&binding.set) {
+                *binding.set = set;
+            }
+        }
+    }
+
+    fn named_stream(&self, name: &Expr) -> Option<Expr> {
+        if !matches!(&name.kind, ExprKind::Call(_, arguments) if arguments.is_empty()) {
+            return None;
+        }
+
+        let callee = self.inlinable(name)?;
+        if is_streamed(&callee.body) {
+            return Some(self.copy(&callee.body));
+        }
+        self.named_stream(&callee.body)
     }
 
     /// Inlines `call` if the call would build a set or convert a collection.

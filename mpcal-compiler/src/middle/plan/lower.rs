@@ -3,7 +3,9 @@
 use super::build::set_of;
 use super::membership::Mismatch;
 use super::sets::is_composite;
-use super::terms::{as_filter, as_image, as_loop_mut, as_simple_loop, builtin, is_path};
+use super::terms::{
+    as_filter, as_image, as_loop_mut, as_simple_loop, builtin, is_path, is_streamed,
+};
 use super::{Intrinsic, Planner};
 use crate::base::operators::Op;
 use crate::ir::resolved::{Expr, ExprKind};
@@ -135,6 +137,8 @@ impl Planner<'_> {
         let (name, set, predicate) = as_simple_loop(e)?;
         let deciding = match e.kind {
             ExprKind::Map(..) | ExprKind::Function(..) => return None,
+            // An index would build the set, which may be huge.
+            ExprKind::Quantified(..) | ExprKind::Choose(..) if is_streamed(set) => return None,
             ExprKind::Quantified(Quantifier::ForAll, ..) => self.not(predicate),
             _ => predicate.clone(),
         };

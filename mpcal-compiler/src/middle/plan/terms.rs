@@ -201,3 +201,9 @@ pub(super) fn is_same_under(a: &Expr, b: &Expr, renamed: &mut Vec<(BoundId, Boun
     renamed.truncate(outer_count);
     are_equal
 }
+
+/// Returns `true` if a quantifier or `CHOOSE` over `set` builds one element at a time.
+pub(crate) fn is_streamed(set: &Expr) -> bool {
+    matches!(set.kind, ExprKind::RecordSet(_) | ExprKind::FunctionSet(..))
+        || matches!(builtin(set), Some((Op::PowerSet | Op::Product, _)))
+}

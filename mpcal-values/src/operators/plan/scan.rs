@@ -200,11 +200,18 @@ macro_rules! loops {
     };
 }
 
-impl<K: Data, B: Borrow<K>, I: DoubleEndedIterator<Item = B>> Scan<K, I> {
+impl<K: Data, B: Borrow<K>, I: Iterator<Item = B>> Scan<K, I> {
     loops!(key => key);
 
+    pub(super) fn new(keys: I) -> Self {
+        Self(keys, PhantomData)
+    }
+
     /// Reverses the direction of the loop.
-    pub fn rev(self) -> Scan<K, Rev<I>> {
+    pub fn rev(self) -> Scan<K, Rev<I>>
+    where
+        I: DoubleEndedIterator,
+    {
         Scan(self.0.rev(), PhantomData)
     }
 
