@@ -831,6 +831,7 @@ fn parse(
             Some(block) => imports::link(&module, block, &mut modules, loader, sources, out),
             None => Libraries::default(),
         };
+        crate::front::load::load_published_extends(&mut modules, loader, sources);
 
         sources
             .files()

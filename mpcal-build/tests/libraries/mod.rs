@@ -395,3 +395,27 @@ fn a_standard_macro_can_be_renamed_and_imported_through_a_library() {
     with("import Clock from L;").expect("rust M.tla", 0, "standard::Timer as Clock");
     with("import hold as keep;").expect("check M.tla", 1, "cannot be renamed");
 }
+
+#[test]
+fn layers_of_libraries_cost_their_number() {
+    let block = "import a16 from La16; archetype A(ref x) { a: a16(x); assert x = 16; }";
+    let project = project(["", ""], ["", block]);
+
+    for side in ["a", "b"] {
+        for layer in 0..=16 {
+            let below = layer - 1;
+            let block = match layer {
+                0 => format!("macro {side}0(to) {{ to := 16; }}"),
+                _ => format!(
+                    "import a{below} from La{below}; import b{below} from Lb{below};
+                     macro {side}{layer}(to) {{ a{below}(to); }}
+                     macro other{side}{layer}(to) {{ b{below}(to); }}"
+                ),
+            };
+            let name = format!("L{side}{layer}");
+            let file = project.path(&format!("{name}.tla"));
+            std::fs::write(file, module(&name, "", &block)).unwrap();
+        }
+    }
+    project.expect("verify M.tla", 0, "no error was found");
+}

@@ -1,5 +1,6 @@
 //! Tests that a verdict is about the model that its author wrote and that the program runs.
 
+mod accepted;
 mod dependencies;
 mod overrides;
 mod renamings;

@@ -9,6 +9,7 @@
 //!
 //! `ir/terms.rs` maps the rows to the operators of `mpcal-eval`.
 
+mod checker_only;
 mod documentation;
 mod op;
 
@@ -16,6 +17,7 @@ use std::collections::HashMap;
 use std::fmt;
 use std::sync::OnceLock;
 
+pub(crate) use self::checker_only::CHECKER_ONLY;
 pub use self::op::Op;
 
 /// The syntactic form of an operator, with its precedence or arity. A higher precedence binds tighter.
@@ -131,11 +133,13 @@ const ACTION: Runtime =
 const USER: Runtime = NoRust("the module does not define this operator symbol");
 
 impl Op {
-    /// Returns the table row of this operator. Not meaningful for [`Op::User`], which many rows share.
+    /// Returns the table row of this operator. Not meaningful for [`Op::User`] and [`Op::CheckerOnly`], which many
+    /// rows share.
     #[must_use]
     pub fn row(self) -> &'static Operator {
         OPERATORS
             .iter()
+            .chain(CHECKER_ONLY)
             .find(|o| o.id == self)
             .expect("every operator has a row")
     }
@@ -1068,6 +1072,13 @@ pub(crate) static OPERATORS: &[Operator] = &[
     ),
 ];
 
+/// Returns a row by its index. The rows of [`CHECKER_ONLY`] follow those of [`OPERATORS`].
+pub(crate) fn row_at(index: usize) -> &'static Operator {
+    OPERATORS
+        .get(index)
+        .unwrap_or_else(|| &CHECKER_ONLY[index - OPERATORS.len()])
+}
+
 /// The reason why the operators of the module `Randomization` have no implementation in Rust.
 const SAMPLES: &str = "it draws a random sample for a model checker";
 
@@ -1119,6 +1130,20 @@ impl Operator {
             Prefix(..) | Postfix(_) => 1,
             Infix(..) => 2,
             Call(arity) => arity,
+        }
+    }
+
+    /// Returns the arity of each parameter, which is 0 unless the parameter is an operator.
+    pub(crate) fn parameters(&self) -> Vec<usize> {
+        match self.name {
+            "BagOfAll" => vec![1, 0],
+            "CausalOrder" => vec![0, 1, 1, 1],
+            "DotDiGraph" => vec![0, 1, 1],
+            "MapThenFoldBag" => vec![2, 0, 1, 1, 0],
+            "SelectSeq" => vec![0, 1],
+            "SortSeq" => vec![0, 2],
+            "TLCGetAndSet" => vec![0, 2, 0, 0],
+            _ => vec![0; self.arity()],
         }
     }
 

@@ -4,11 +4,9 @@
 //! TLC's Java implementation of an operator differs from its published definition, they follow the Java implementation,
 //! because published specifications were checked with it. A user's file of the same name takes precedence.
 
-#[cfg(feature = "interpret")]
 mod checker;
 
-#[cfg(feature = "interpret")]
-pub(crate) use self::checker::{library_module, library_names};
+pub(crate) use self::checker::{is_supplement, library_module, library_names, published_extends};
 
 /// The name and source text of each built-in module.
 const MODULES: &[(&str, &str)] = &[
@@ -27,12 +25,17 @@ pub(crate) fn module(name: &str) -> Option<(String, String)> {
     Some((format!("CommunityModules/{name}.tla"), (*text).to_owned()))
 }
 
-/// Returns the names of all built-in modules.
-pub(crate) fn names() -> impl Iterator<Item = &'static str> {
-    MODULES.iter().map(|(name, _)| *name)
+/// Returns the names that the module `name` defines, if it is one of [`MODULES`].
+pub(crate) fn defined_names(name: &str) -> impl Iterator<Item = &'static str> {
+    let module = MODULES.iter().find(|(known, _)| *known == name);
+    let lines = module.into_iter().flat_map(|(_, text)| text.lines());
+    lines
+        .filter(|line| line.contains("==") && !line.starts_with("LOCAL"))
+        .filter_map(|line| line.split(|c: char| !c.is_alphanumeric()).next())
+        .filter(|word| !word.is_empty())
 }
 
-/// Returns the module name of `file` if it is a built-in module, or `None` if it is a user's file.
+/// Returns the module name of `file` if it is one of [`MODULES`], or `None` for any other file.
 pub(crate) fn built_in_name(file: &crate::base::source::Source) -> Option<&'static str> {
     let name = file
         .path

@@ -6,7 +6,8 @@
 //! For each `import`, [`library`] reads the module, [`selection`] drops the parts that are not imported, and
 //! [`substitution`] binds the constants and renames whatever would clash with the [`importer`]. [`duplicates`] merges
 //! what several imports have in common, and [`text`] prints the
-//! copied definitions for the translations. [`bundled`] supplies the standard library.
+//! copied definitions for the translations. [`bundled`] supplies the standard library. [`sharing`] keeps deep layers of
+//! libraries from multiplying.
 
 mod bundled;
 mod clashes;
@@ -17,6 +18,7 @@ mod importer;
 mod library;
 mod occurrences;
 mod selection;
+mod sharing;
 mod substitution;
 mod text;
 
@@ -24,6 +26,7 @@ pub(crate) use self::hints::restore_parameter_names;
 use self::hints::Hints;
 use self::importer::Importer;
 use self::occurrences::{NameSet, Occurrences};
+use self::sharing::LinkedLibraries;
 use crate::base::diagnostic::Diagnostics;
 use crate::base::source::{Sources, Span};
 use crate::front::load::{self, ModuleReader};
@@ -50,6 +53,10 @@ struct Linker<'l> {
     libraries: Libraries,
     /// The standard library, once an `import` has needed it.
     standard: Option<(Module, Block)>,
+    /// The libraries that later imports reuse, or `None` if each import reads its own copy.
+    linked: Option<LinkedLibraries>,
+    /// `true` once an import has exceeded the limit on such copies.
+    has_too_many_copies: bool,
     out: &'l mut Diagnostics,
 }
 
@@ -66,16 +73,33 @@ pub(crate) fn link(
         return Libraries::default();
     }
 
-    let mut importer = Importer::of_model(model_module, block, modules);
+    let written = (block.clone(), sources.clone());
+    let reported_count = out.len();
+    let mut importer = Importer::of_model(model_module, block, modules, sources);
     let mut linker = Linker {
         reader,
         sources,
         chain: vec![importer.block.name.span],
         libraries: Libraries::default(),
         standard: None,
+        linked: None,
+        has_too_many_copies: false,
         out,
     };
     linker.link(&mut importer, "");
+
+    // Generated names and `MODEL_HASH` depend on the copies, so a model keeps them for as long as they fit.
+    if linker.has_too_many_copies {
+        (*block, *linker.sources) = written;
+        linker.out.truncate(reported_count);
+        linker.libraries = Libraries::default();
+        linker.standard = None;
+        linker.linked = Some(LinkedLibraries::new());
+
+        importer = Importer::of_model(model_module, block, modules, linker.sources);
+        linker.link(&mut importer, "");
+    }
+
     let globals = importer.scope(Span::default()).names.globals;
     linker.check_extensions(&mut importer);
 
@@ -120,6 +144,9 @@ impl Linker<'_> {
         }
 
         self.warn_unshared_modules(importer, first_file);
+        if self.linked.is_some() {
+            sharing::merge_copies(importer);
+        }
 
         let imports = &mut importer.block.imports;
         imports.retain_mut(|import| {
@@ -141,6 +168,10 @@ impl Linker<'_> {
         let from = &bundled::source_of(import);
         let mut library = self.read_library(from, package, &importer.extended)?;
         self.select_items(&mut library, import)?;
+        if self.linked.is_some() && sharing::is_too_large(&mut library) {
+            self.out.push(library::too_many_modules(&from.module));
+            return None;
+        }
         if bundled::is_standard(from) {
             bundled::adapt(&mut library.block, import, self.out);
         }

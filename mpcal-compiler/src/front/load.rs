@@ -52,6 +52,55 @@ pub(crate) fn load(
     dependencies(model_module, Rules::Lenient, loader, &mut parse, out)
 }
 
+/// Adds the modules that the published versions of the built-in `modules` extend, if the model may need their names.
+pub(crate) fn load_published_extends(
+    modules: &mut Vec<Module>,
+    loader: &ModuleReader<'_>,
+    sources: &mut Sources,
+) {
+    let name_of = |module: &Module| module.name.as_ref().map(|name| name.text);
+    let headers: Vec<_> = modules
+        .iter()
+        .filter_map(|module| module.name.clone())
+        .collect();
+
+    for Name { span, .. } in headers {
+        let built_in = community::built_in_name(sources.file(span));
+        for extended in built_in.into_iter().flat_map(community::published_extends) {
+            let text = Symbol::from(extended);
+            let is_loaded = modules.iter().any(|module| name_of(module) == Some(text));
+            if is_loaded || !mentions_definition_of(extended, sources) {
+                continue;
+            }
+
+            // The model does not name this module, so an unrelated file of the same name must not make it invalid.
+            let mut problems = Diagnostics::default();
+            let request = Module {
+                extends: vec![Name { text, span }],
+                ..Module::default()
+            };
+            for module in load(&request, loader, sources, &mut problems) {
+                let is_new = modules
+                    .iter()
+                    .all(|known| name_of(known) != name_of(&module));
+                if is_new && !problems.has_errors() {
+                    modules.push(module);
+                }
+            }
+        }
+    }
+}
+
+/// Returns `true` if a file that may rely on the built-in `module` contains the name of one of its definitions.
+fn mentions_definition_of(module: &str, sources: &Sources) -> bool {
+    let names: Vec<_> = community::defined_names(module).collect();
+    let files = sources
+        .files()
+        .filter(|file| community::built_in_name(file).is_none());
+    let mut words = files.flat_map(|file| file.text.split(|c: char| !c.is_alphanumeric()));
+    !names.is_empty() && words.any(|word| names.contains(&word))
+}
+
 /// Returns the modules that `root` depends on, directly or indirectly, each after those that it needs.
 pub(super) fn dependencies(
     root: &Module,
@@ -106,12 +155,9 @@ fn open(
             MAX_BYTES >> 20
         )
     };
-    let built_in = |name| {
-        #[cfg(feature = "interpret")]
-        if rules == Rules::Strict {
-            return community::library_module(name);
-        }
-        community::module(name)
+    let built_in = |name| match rules {
+        Rules::Strict => community::library_module(name),
+        Rules::Lenient => community::module(name).or_else(|| community::library_module(name)),
     };
 
     let parsed = match reader(&name.text) {
@@ -183,8 +229,7 @@ pub(super) fn cycle(name: &Name) -> Diagnostic {
 
 /// Returns the diagnostic for a module that does not exist.
 ///
-/// For a model it is a warning, because the block may use nothing from the module: half of the published algorithms
-/// extend the modules of a theorem prover.
+/// For a model it is a warning, because the block may use nothing from the module.
 pub(super) fn not_found(name: &Name, rules: Rules) -> Diagnostic {
     let Name { text, span } = *name;
     let message = format!("there is no module `{text}`");
@@ -192,16 +237,14 @@ pub(super) fn not_found(name: &Name, rules: Rules) -> Diagnostic {
         format!("it is not a standard module, and there is no file `{text}.tla` beside this one");
     let help = "if the file is in another directory, add that with `--include DIR`";
 
-    let known = STANDARD_MODULES.iter().copied().chain(community::names());
-    #[cfg(feature = "interpret")]
-    let known = known.chain(community::library_names().filter(|_| rules == Rules::Strict));
-
     let diagnostic = match rules {
         Rules::Strict => Diagnostic::error("module-not-found", span, message).help(help),
         Rules::Lenient => Diagnostic::warning("module-not-found", span, message)
             .help(format!("{help} or `Config::include`")),
     };
-    diagnostic.because(why).suggest(&text, known)
+    diagnostic
+        .because(why)
+        .suggest(&text, community::library_names())
 }
 
 /// Returns the names of the modules that `root` extends, directly or through `dependencies`, which are sorted.

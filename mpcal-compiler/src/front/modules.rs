@@ -19,6 +19,7 @@ pub(super) mod program;
 pub(super) mod reach;
 mod reference;
 mod selection;
+mod supplements;
 mod symbols;
 mod units;
 
@@ -86,7 +87,7 @@ impl<'a> Input<'a> {
         let natives = OPERATORS.iter().map(|op| Native {
             module: op.module,
             name: op.key(),
-            parameters: vec![0; op.arity()],
+            parameters: op.parameters(),
             is_override: false,
         });
         Self {
@@ -137,6 +138,8 @@ pub(super) struct Resolver<'a> {
     labels: LabelScope,
     /// The name of the module-level definition that is being resolved.
     defining: Symbol,
+    /// The expressions that stand where an operator may be passed.
+    operator_arguments: HashSet<Span>,
 }
 
 impl<'a> Resolver<'a> {
@@ -154,6 +157,7 @@ impl<'a> Resolver<'a> {
             old_value: None,
             labels: LabelScope::default(),
             defining: Symbol::default(),
+            operator_arguments: HashSet::new(),
         };
 
         resolver.files();
@@ -167,6 +171,11 @@ impl<'a> Resolver<'a> {
         let (resolved, problems) = self.deferring(|resolver| resolver.expr(e));
         out.append(&problems);
         resolved
+    }
+
+    /// Returns `true` if the expression at `span` may be an operator without its arguments.
+    pub(super) fn is_operator_argument(&self, span: Span) -> bool {
+        self.operator_arguments.contains(&span)
     }
 
     fn is_strict(&self) -> bool {

@@ -26,11 +26,13 @@ use crate::base::diagnostic::{count_of, Diagnostic, Diagnostics};
 use crate::base::operators;
 use crate::base::source::{Sources, Span};
 use crate::base::symbol::Symbol;
+use crate::front::community;
 use crate::front::configuration::Configuration;
 use crate::front::modules::contexts::{ContextId, Contexts, ROOT};
 use crate::front::modules::program::{EntityId, EntityKind, ModuleId, Program};
 use crate::front::modules::{self, Input};
 use crate::ir::overrides::Reach;
+use crate::ir::production;
 use crate::ir::resolved::{
     Archetype, ArchetypeId, Argument, BoundId, Constant, ConstantId, Expr, ExprKind, Initial,
     Model, OperatorId, Procedure, ProcedureId, Process, Variable, VariableId, VariableKind,
@@ -267,11 +269,11 @@ impl<'a> ModelBuilder<'a, '_> {
                 let mut e = self.expr(assumption);
                 let is_valid = self.out.len() == before;
 
-                if is_valid && module == root {
+                if is_valid && module == root && !self.uses_supplement(&e) {
                     self.model.assumes.push(e);
                 } else if is_valid {
                     self.model.extended_assumes.push(e);
-                } else if module != root || self.missing_module_here().is_some() {
+                } else if module != root || self.tolerates_unknown_names() {
                     // The block does not depend on this assumption, so its errors are discarded.
                     self.out.truncate(before);
                     let why = "it uses a name that cannot be resolved";
@@ -280,6 +282,26 @@ impl<'a> ModelBuilder<'a, '_> {
                 }
             }
         }
+    }
+
+    /// Returns `true` if `assumption` needs a [supplement](community::is_supplement) or an operator of the checker.
+    /// Nodes leave it to the checker, because it would change the types and the checks of a released program.
+    fn uses_supplement(&self, assumption: &Expr) -> bool {
+        let mut is_found = false;
+        production::walk(&self.model, vec![assumption], &mut |e, pending| {
+            is_found |= community::is_supplement(self.source.file(e.span))
+                || matches!(e.kind, ExprKind::Builtin(op, _) if op.id == operators::Op::CheckerOnly);
+            e.each_child(&mut |child| pending.push(child));
+        });
+        is_found
+    }
+
+    /// Returns `true` if an extended module may define further names: it is missing, or is a supplement, which may lack
+    /// parts of its published version.
+    fn tolerates_unknown_names(&self) -> bool {
+        let modules = &self.program().modules;
+        let mut extended = modules[self.module].extended.iter();
+        self.missing_module_here().is_some() || extended.any(|id| modules[*id].is_supplement)
     }
 
     fn block(&mut self, block: &'a Block) {

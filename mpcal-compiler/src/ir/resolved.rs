@@ -109,7 +109,8 @@ pub struct Model {
     /// The module's `ASSUME` statements, limited to those that mention only constants and operators.
     pub assumes: Vec<Expr>,
     /// The `ASSUME` statements that the model inherits through `EXTENDS`, which the model checker evaluates. A
-    /// statement is included only if it mentions nothing but constants and operators.
+    /// statement is included only if it mentions nothing but constants and operators. The module's own statements are
+    /// here too if they use a built-in module such as `Graphs` or `IOUtils`.
     pub extended_assumes: Vec<Expr>,
     /// The properties to check, or `None` if the model was resolved without properties.
     pub questions: Option<PropertySet>,

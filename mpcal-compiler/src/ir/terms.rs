@@ -232,11 +232,12 @@ pub(crate) trait Lower {
 
 #[cfg(test)]
 mod tests {
-    use crate::base::operators::OPERATORS;
+    use crate::base::operators::{CHECKER_ONLY, OPERATORS};
 
     #[test]
     fn the_evaluator_has_every_operator_of_a_standard_module() {
-        for op in OPERATORS.iter().filter(|op| !op.module.is_empty()) {
+        let rows = OPERATORS.iter().chain(CHECKER_ONLY);
+        for op in rows.filter(|op| !op.module.is_empty()) {
             let mut natives = mpcal_eval::library::operators();
             let native = natives.find(|one| one.module == op.module && one.name == op.key());
             let arity = native.map(|native| native.parameters.len());

@@ -208,7 +208,10 @@ impl ExprPrinter<'_> {
             ExprKind::MappedVariable => ExprText::atom("$variable"),
             ExprKind::MappedValue => ExprText::atom("$value"),
             ExprKind::OperatorRef(id) => ExprText::atom(self.model.operators[id.index()].name),
-            ExprKind::BuiltinRef(op) => ExprText::atom(op.name),
+            ExprKind::BuiltinRef(op) => match self.model.qualifiers.get(&e.id) {
+                Some(instance) => self.call(&format!("{instance}!{}", op.name), &[]),
+                None => ExprText::atom(op.key()),
+            },
             ExprKind::Opaque(text, _) if text.chars().all(|c| c.is_alphanumeric()) => {
                 ExprText::atom(*text)
             }
@@ -222,7 +225,7 @@ impl ExprPrinter<'_> {
             }
             ExprKind::CallBound(id, args) => self.operator(&self.bound(*id).text, args),
             ExprKind::CallConstant(id, args) => {
-                self.call(&self.model.constants[id.index()].name, args)
+                self.operator(&self.model.constants[id.index()].name, args)
             }
             ExprKind::Builtin(op, args) if self.model.qualifiers.contains_key(&e.id) => self.call(
                 &format!("{}!{}", self.model.qualifiers[&e.id], op.name),

@@ -89,6 +89,7 @@ impl Op {
             Op::Eventually => "`<>F`: \"eventually\". `F` is true now or at some later time.",
             Op::LeadsTo => "`F ~> G`: \"leads to\". Whenever `F` is true, `G` is true then or at some later time.",
             Op::Guarantees => "`F -+-> G`: `G` remains true for at least one step longer than `F` does.",
+            Op::CheckerOnly => "An operator that only the model checker implements.",
             Op::User => "An operator symbol with no built-in meaning, which a module can define.",
         }
     }

@@ -92,4 +92,6 @@ pub enum Op {
     User,
     RandomSubset,
     RandomSetOfSubsets,
+    /// Any operator of a built-in module that only the model checker implements, such as `ToJson`.
+    CheckerOnly,
 }

@@ -3,7 +3,9 @@
 //!
 //! The evaluator's native operators are added to a module's text, and replace its definitions of the same names.
 
-/// The name and source text of each module whose definitions are not also compiled to Rust.
+use crate::base::source::Source;
+
+/// The name and source text of each module that has definitions, apart from those of the parent module.
 const TEXTS: &[(&str, &str)] = &[
     ("Apalache", include_str!("checker/Apalache.tla")),
     ("BagsTheorems", include_str!("checker/BagsTheorems.tla")),
@@ -103,4 +105,18 @@ pub(crate) fn library_module(name: &str) -> Option<(String, String)> {
 /// Returns the names of all built-in modules.
 pub(crate) fn library_names() -> impl Iterator<Item = &'static str> {
     TEXTS.iter().chain(EXTENDS).map(|(name, _)| *name)
+}
+
+/// Returns the modules that the published version of `name` extends, if its text here does not list them.
+pub(crate) fn published_extends(name: &str) -> impl Iterator<Item = &'static str> {
+    let row = EXTENDS.iter().find(|(known, _)| *known == name);
+    row.into_iter()
+        .flat_map(|(_, list)| list.split_terminator(", "))
+}
+
+/// Returns `true` if `file` is a built-in module that the parent module lacks. Its names give way to all of a model's.
+pub(crate) fn is_supplement(file: &Source) -> bool {
+    let name = file.path.strip_prefix("StandardModules/");
+    name.and_then(|name| library_module(name.strip_suffix(".tla")?))
+        .is_some_and(|(_, text)| text == file.text)
 }

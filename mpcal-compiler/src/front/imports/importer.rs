@@ -7,8 +7,9 @@ use super::occurrences::{NameSet, Occurrences, Renaming, Tree};
 use crate::base::diagnostic::{Annotation, Diagnostic, Diagnostics};
 use crate::base::fresh_name::fresh_name;
 use crate::base::operators::extended_by;
-use crate::base::source::Span;
+use crate::base::source::{Sources, Span};
 use crate::base::symbol::Symbol;
+use crate::front::community;
 use crate::syntax::ast::{Block, Import, ImportedItem, Module, Name, Unit};
 
 /// A block that is being linked, with the module around it.
@@ -66,6 +67,7 @@ impl<'b> Importer<'b> {
         model_module: &Module,
         block: &'b mut Block,
         modules: &[Module],
+        sources: &Sources,
     ) -> Self {
         let units = model_module.units.iter().cloned();
         let (above, below) = units.partition(|unit| position(unit) < block.span.start);
@@ -81,6 +83,11 @@ impl<'b> Importer<'b> {
             let Some(header) = header.filter(|name| importer.visible.contains(&name.text)) else {
                 continue;
             };
+
+            // These names give way to a library's, which therefore need no prefix.
+            if community::is_supplement(sources.file(header.span)) {
+                continue;
+            }
 
             let is_extended = extended.contains(&header.text);
             if is_extended {

@@ -14,11 +14,11 @@ use crate::front::{community, durable, load};
 use crate::syntax;
 use crate::syntax::ast::{Block, ImportSource, Module, ModuleInstance, Name, Unit};
 
-/// The maximum number of files that the imports of one model read. Each import has its own copy of a library, so
-/// nested imports can multiply.
+/// The maximum number of files that the imports of one model read while each import has its own copy of a library.
 const MAX_FILES: usize = 256;
 
 /// A library whose own imports are linked.
+#[derive(Clone)]
 pub(super) struct Library {
     pub(super) name: Symbol,
     /// The constants, definitions and assumptions, in order. An unnamed instance stands for a built-in module.
@@ -55,11 +55,41 @@ impl Linker<'_> {
             Some(dependency) => format!("{package}{}::", dependency.text),
             None => package.to_owned(),
         };
-        let (mut module, mut block) = match bundled::is_standard(from) {
-            true => self.parse_standard(&from.module)?,
-            false => self.parse_file(&from.module, &package)?,
-        };
+        let name = &from.module;
+        if bundled::is_standard(from) {
+            let parsed = self.parse_standard(name)?;
+            return self.link_library(name.text, parsed, &package, extended);
+        }
 
+        let source = self.read(name, &package);
+        let source = source.map_err(|error| self.out.push(*error)).ok()?;
+
+        // A library depends on its importer only through the modules that both extend.
+        let reusable = source.as_ref().filter(|_| extended.is_empty());
+        let key = reusable.map(|source| (source.path.clone(), package.is_empty()));
+        let known = key.as_ref().and_then(|key| self.linked.as_ref()?.get(key));
+        if let Some((header, library)) = known {
+            self.libraries.references.push((name.span, *header));
+            return Some(library.clone());
+        }
+
+        let parsed = self.parse_file(name, source, &package)?;
+        let header = parsed.0.name.as_ref()?.span;
+        let library = self.link_library(name.text, parsed, &package, extended)?;
+        if let (Some(linked), Some(key)) = (&mut self.linked, key) {
+            linked.insert(key, (header, library.clone()));
+        }
+        Some(library)
+    }
+
+    /// Merges a library with the modules that it extends and imports. Returns `None` if an error was reported.
+    fn link_library(
+        &mut self,
+        name: Symbol,
+        (mut module, mut block): (Module, Block),
+        package: &str,
+        extended: &HashMap<Symbol, Span>,
+    ) -> Option<Library> {
         let file = self.sources.file(block.span);
         let markers = durable::annotate(&mut block, file, self.out);
         self.libraries.durable_markers.extend(markers);
@@ -67,7 +97,7 @@ impl Linker<'_> {
         let is_below = |unit: &mut Unit| position(unit) > block.span.start;
         let mut below: Vec<_> = module.units.extract_if(.., is_below).collect();
         let mut flattening = Flattening {
-            package: &package,
+            package,
             extended,
             visited: HashSet::new(),
             units: Vec::new(),
@@ -80,7 +110,7 @@ impl Linker<'_> {
         let above = [&flattening.shared[..], &flattening.units].concat();
         let mut importer = Importer::of_library(above, &mut block);
         self.chain.push(importer.block.name.span);
-        self.link(&mut importer, &package);
+        self.link(&mut importer, package);
         self.chain.pop();
 
         let mut units = flattening.units;
@@ -99,7 +129,7 @@ impl Linker<'_> {
         block.processes.clear();
 
         Some(Library {
-            name: from.module.text,
+            name,
             units,
             block,
             shared: Occurrences::of(&mut flattening.shared).globals,
@@ -108,10 +138,13 @@ impl Linker<'_> {
         })
     }
 
-    /// Reads and parses the file of the library `name`. Returns `None` if an error was reported.
-    fn parse_file(&mut self, name: &Name, package: &str) -> Option<(Module, Block)> {
-        let source = self.read(name, package);
-        let source = source.map_err(|error| self.out.push(*error)).ok()?;
+    /// Parses the file of the library `name`. Returns `None` if an error was reported.
+    fn parse_file(
+        &mut self,
+        name: &Name,
+        source: Option<Source>,
+        package: &str,
+    ) -> Option<(Module, Block)> {
         let (module, block) = self.parse(name, source, package)?;
         let Some(block) = block else {
             let message = format!("module `{}` has no MPCal block", name.text);
@@ -228,7 +261,8 @@ impl Linker<'_> {
             return None;
         }
 
-        let fits = self.libraries.files.len() < MAX_FILES && self.chain.len() < load::MAX_CHAIN;
+        self.has_too_many_copies = self.linked.is_none() && self.libraries.files.len() >= MAX_FILES;
+        let fits = !self.has_too_many_copies && self.chain.len() < load::MAX_CHAIN;
         let Some(source) = fits.then(|| self.sources.add(source)).flatten() else {
             self.out.push(too_many_modules(name));
             return None;
@@ -264,7 +298,7 @@ fn local_name(unit: &Unit) -> Option<Symbol> {
 }
 
 fn is_built_in(module: &str) -> bool {
-    STANDARD_MODULES.contains(&module) || community::names().any(|name| name == module)
+    community::library_names().any(|name| name == module)
 }
 
 fn not_found(name: &Name, package: &str) -> Diagnostic {

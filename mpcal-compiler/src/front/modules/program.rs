@@ -123,7 +123,8 @@ pub(crate) enum EntityKind {
     Pending,
     /// An operator, a function or a named statement.
     Defined(Rc<Definition>),
-    /// An operator that is implemented in Rust, as an index into [`Input::natives`](super::Input::natives).
+    /// An operator that is implemented in Rust, as an index into [`Input::natives`](super::Input::natives). Under the
+    /// lenient rules, it is an index for [`row_at`](crate::base::operators::row_at).
     Native(usize),
     Subscripted(Subscripted),
     /// A value from the configuration.
@@ -183,6 +184,8 @@ pub(crate) struct Module<'a> {
     pub lacks_text: bool,
     /// `true` for a built-in module whose names give way to a user's definitions.
     pub is_replaceable: bool,
+    /// `true` for a module whose importers get its names only after all others, under the lenient rules.
+    pub is_supplement: bool,
 }
 
 /// An entry of a module's symbol table.
@@ -193,6 +196,14 @@ pub(crate) struct Member {
 }
 
 impl Module<'_> {
+    /// Returns the exports that an importer gets at its `EXTENDS` or `INSTANCE`.
+    pub(super) fn immediate_exports(&self) -> Vec<(Symbol, EntityId)> {
+        if self.is_supplement {
+            return Vec::new();
+        }
+        self.exports()
+    }
+
     /// Returns the names that are not `LOCAL`, in a deterministic order.
     pub(crate) fn exports(&self) -> Vec<(Symbol, EntityId)> {
         let exported = self.names.iter().filter(|(_, member)| !member.is_local);

@@ -201,6 +201,10 @@ impl Resolver<'_> {
     /// Resolves an expression if `arity` is 0, and otherwise an operator with that many parameters.
     pub(super) fn argument(&mut self, e: &ast::Expr, arity: usize) -> Expr {
         let span = e.span;
+        if arity > 0 {
+            self.operator_arguments.insert(span);
+        }
+
         let is_lenient = !self.is_strict();
         let resolved = match &e.kind {
             A::Name(text) if self.is_block_name(*text) => {
@@ -297,10 +301,14 @@ impl Resolver<'_> {
         span: Span,
     ) -> Result<EntityId, Expr> {
         let member = self.program.member(instance, canonical(name.text));
+        let is_declared_there = member.is_some_and(|id| self.program.original(id).module == module);
         let module = &self.program.modules[module];
 
         // A translation can qualify a standard operator only as `I!Op(a)`, with an instance of the operator's module.
-        let is_printable = module.lacks_text && operators::call(&name.text).is_some();
+        let is_printable = match operators::named(&name.text) {
+            Some(_) => module.lacks_text && operators::call(&name.text).is_some(),
+            None => is_declared_there,
+        };
         match member {
             Some(member) if self.is_strict() || is_printable || !self.program.is_native(member) => {
                 Ok(member)

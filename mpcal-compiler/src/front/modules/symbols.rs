@@ -30,7 +30,7 @@ impl Resolver<'_> {
             ..Instance::default()
         });
 
-        for (name, mut entity) in self.program.modules[extended].exports() {
+        for (name, mut entity) in self.program.modules[extended].immediate_exports() {
             let is_shared = self.program.is_declaration(entity) || self.program.is_native(entity);
             if !self.is_strict() && !is_shared {
                 entity = self.program.import(extension, entity);
@@ -72,7 +72,7 @@ impl Resolver<'_> {
             return self.extend(module, span);
         }
 
-        for (name, inner) in self.program.modules[module].exports() {
+        for (name, inner) in self.program.modules[module].immediate_exports() {
             if self.program.is_declaration(inner) {
                 continue;
             }

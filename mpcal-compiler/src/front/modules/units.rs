@@ -30,6 +30,9 @@ impl<'a> Resolver<'a> {
         let block = self.input.block;
         let definitions = block.map_or(&[][..], |block| &block.definitions);
         self.program.root = self.module(self.input.root, definitions, None);
+        if !self.is_strict() {
+            self.add_supplements();
+        }
 
         for (module, unit) in std::mem::take(&mut self.postponed) {
             // In the other modules, a global variable of the block is a free name.
@@ -155,6 +158,8 @@ impl<'a> Resolver<'a> {
             name,
             parent,
             is_replaceable: is_built_in && community::is_replaceable(&name),
+            is_supplement: !self.is_strict()
+                && community::is_supplement(self.input.sources.file(span)),
             ..Module::default()
         });
         let outer = std::mem::replace(&mut self.site.module, id);

@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use super::overrides::EntryId;
 use super::{ModelBuilder, SavedScope, ScopeEntry};
-use crate::base::operators::{Operator, OPERATORS};
+use crate::base::operators::{row_at, Op, Operator};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::front::configuration::literal;
@@ -53,7 +53,7 @@ impl ModelBuilder<'_, '_> {
                 let id = self.use_definition(self.module, named, (call.context, entity), span);
                 self.call_definition(id, entity, call, span)
             }
-            EntityKind::Native(at) => self.builtin(named, &OPERATORS[*at], call.arguments, span),
+            EntityKind::Native(at) => self.builtin(named, row_at(*at), call.arguments, span),
             EntityKind::Value(value) => literal(value, span, &mut self.model).kind,
             // The error is reported elsewhere.
             EntityKind::Pending
@@ -74,15 +74,28 @@ impl ModelBuilder<'_, '_> {
         if arguments.len() >= operator.arity() {
             return ExprKind::Builtin(operator, arguments);
         }
-        if !is_exception {
+        if !is_exception && operator.id != Op::CheckerOnly {
             return ExprKind::BuiltinRef(operator);
         }
 
-        // An exception is found by the span of the call, so an operator that is passed on must be called here.
-        let names: Vec<_> = (1..=operator.arity())
+        // An exception is found by the span of the call, and a reference by an id that is unique, so this operator
+        // must be called here.
+        self.lambda(operator.arity(), span, |operands| {
+            ExprKind::Builtin(operator, operands)
+        })
+    }
+
+    /// Returns `LAMBDA item1, … : call(item1, …)`.
+    fn lambda(
+        &mut self,
+        arity: usize,
+        span: Span,
+        call: impl FnOnce(Vec<Expr>) -> ExprKind,
+    ) -> ExprKind {
+        let names: Vec<_> = (1..=arity)
             .map(|n| self.new_bound(format!("item{n}").into(), span, 0))
             .collect();
-        let call = ExprKind::Builtin(operator, self.operands(names.clone(), span));
+        let call = call(self.operands(names.clone(), span));
         ExprKind::Lambda(names, Box::new(self.node(call, span)))
     }
 
@@ -92,18 +105,22 @@ impl ModelBuilder<'_, '_> {
             return self.unknown_operator(name, span);
         };
 
-        // Generated code cannot pass a constant operator as an argument.
+        let replacement = self.overrides.stateful.get(&id).copied();
+        let call = |arguments: Vec<Expr>| match replacement {
+            Some(by) => ExprKind::Call(by, arguments),
+            None if arguments.is_empty() => ExprKind::Constant(id),
+            None => ExprKind::CallConstant(id, arguments),
+        };
+
         let arity = self.model.constants[id.index()].arity;
+        if arity > 0 && arguments.is_empty() && self.modules.is_operator_argument(span) {
+            return self.lambda(arity, span, call);
+        }
         if arity != arguments.len() {
             self.out
                 .push(wrong_arity(name, arity, arguments.len(), span));
         }
-
-        match self.overrides.stateful.get(&id) {
-            Some(by) => ExprKind::Call(*by, arguments),
-            None if arguments.is_empty() => ExprKind::Constant(id),
-            None => ExprKind::CallConstant(id, arguments),
-        }
+        call(arguments)
     }
 
     /// Returns a copy of the expression or operator that `substitution` supplies, applied to `arguments`.

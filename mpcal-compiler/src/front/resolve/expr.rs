@@ -151,9 +151,15 @@ impl ModelBuilder<'_, '_> {
 
         self.locals.truncate(outer);
         e.id = self.model.next_expr();
+
+        let qualified = if let ExprKind::Lambda(_, call) = &e.kind {
+            call.id
+        } else {
+            e.id
+        };
         self.model
             .qualifiers
-            .extend(qualifier.map(|name| (e.id, name)));
+            .extend(qualifier.map(|name| (qualified, name)));
     }
 
     fn adopt_binder(&mut self, bindings: &mut [Binding], body: &mut Expr) {

@@ -11,7 +11,7 @@ pub(crate) use self::compat::warn_specialized_values;
 use super::definitions::Occurrence;
 use super::ModelBuilder;
 use crate::base::diagnostic::{Diagnostic, Severity};
-use crate::base::operators::{Fixity, Op, Operator, OPERATORS};
+use crate::base::operators::{row_at, Fixity, Operator};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::front::configuration::{ConfiguredValue, Override};
@@ -34,7 +34,7 @@ pub(super) struct Overrides<'a> {
     /// For an entry without a module qualifier, the occurrence of its definition in the model's module.
     homes: HashMap<EntryId, Occurrence>,
     /// The entry that replaces a standard operator in the model's module.
-    builtins: HashMap<Op, EntryId>,
+    builtins: HashMap<&'static str, EntryId>,
     /// The entries that have not been applied yet. One with a home waits until the model uses that occurrence.
     pending: Vec<EntryId>,
     /// The operators other than homes whose bodies an entry has yet to replace.
@@ -152,7 +152,7 @@ impl<'a> ModelBuilder<'a, '_> {
             }
             Some(entity) if let EntityKind::Native(at) = self.program().original(entity).kind => {
                 if self.has_precedence(one.entry) {
-                    self.overrides.builtins.insert(OPERATORS[at].id, id);
+                    self.overrides.builtins.insert(row_at(at).key(), id);
                 }
             }
             Some(_) | None => {}
@@ -189,7 +189,7 @@ impl<'a> ModelBuilder<'a, '_> {
         operator: &Operator,
         span: Span,
     ) -> bool {
-        let usual = self.overrides.builtins.get(&operator.id).copied();
+        let usual = self.overrides.builtins.get(operator.key()).copied();
         let entry = self
             .overrides
             .table
@@ -263,7 +263,7 @@ impl<'a> ModelBuilder<'a, '_> {
     /// Reports the invalid overrides of definitions that the model never uses, because TLC rejects those too.
     pub(super) fn check_unused_overrides(&mut self) {
         // A missing module may define the replacement.
-        if self.missing_module_here().is_some() {
+        if self.tolerates_unknown_names() {
             return;
         }
 
@@ -302,7 +302,7 @@ impl<'a> ModelBuilder<'a, '_> {
         let arity = replaced.map_or(0, |entity| entity.parameters.len());
 
         if let Some(EntityKind::Native(at)) = replaced.map(|entity| &entity.kind) {
-            let op = &OPERATORS[*at];
+            let op = row_at(*at);
             if !matches!(op.fixity, Fixity::Call(_)) {
                 let why = "a model cannot replace a standard operator symbol";
                 return Err(Box::new(entry.refusal().because(why)));

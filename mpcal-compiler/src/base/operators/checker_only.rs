@@ -1,0 +1,83 @@
+//! The operators of built-in modules that only the model checker implements.
+//!
+//! They are outside the operator table, because their names are not reserved and need not be unique.
+
+use super::{op, Fixity, Op, Operator, Runtime};
+
+pub(crate) static CHECKER_ONLY: &[Operator] = &[
+    row("BagsExt", "MapThenFoldBag", 5),
+    row("CSV", "CSVRead", 3),
+    row("CSV", "CSVRecords", 1),
+    row("CSV", "CSVWrite", 3),
+    row("CSV", "CSVWriteRecord", 4),
+    row("Combinatorics", "choose", 2),
+    row("GraphViz", "DotDiGraph", 3),
+    row("Graphs", "AreConnectedIn", 3),
+    row("Graphs", "IsStronglyConnected", 1),
+    row("Graphs", "SimplePath", 1),
+    row("IOUtils", "Deserialize", 2),
+    row("IOUtils", "IODeserialize", 2),
+    row("IOUtils", "IOEnv", 0),
+    row("IOUtils", "IOEnvExec", 2),
+    row("IOUtils", "IOEnvExecTemplate", 3),
+    row("IOUtils", "IOExec", 1),
+    row("IOUtils", "IOExecTemplate", 2),
+    row("IOUtils", "IOSerialize", 3),
+    row("IOUtils", "Serialize", 3),
+    row("IOUtils", "atoi", 1),
+    row("IOUtils", "zeroPadN", 2),
+    row("Json", "JsonDeserialize", 1),
+    row("Json", "JsonSerialize", 2),
+    row("Json", "ToJson", 1),
+    row("Json", "ToJsonArray", 1),
+    row("Json", "ToJsonObject", 1),
+    row("Json", "ndJsonDeserialize", 1),
+    row("Json", "ndJsonSerialize", 2),
+    row("Randomization", "TestRandomSetOfSubsets", 3),
+    row("Reals", "Infinity", 0),
+    row("Reals", "Real", 0),
+    row("Relation", "TransitiveClosure", 2),
+    row("SVG", "NodeOfRingNetwork", 5),
+    row("SVG", "NodesOfDirectedMultiGraph", 3),
+    row("SVG", "PointOnLine", 3),
+    row("SVG", "SVGElemToString", 1),
+    row("SequencesExt", "AllSubSeqs", 1),
+    row("SequencesExt", "IndexFirstSubSeq", 2),
+    row("SequencesExt", "Interleave", 2),
+    row("SequencesExt", "ReplaceAllSubSeqs", 3),
+    row("SequencesExt", "ReplaceFirstSubSeq", 3),
+    row("SequencesExt", "ReplaceSubSeqAt", 4),
+    row("Statistics", "ChiSquare", 3),
+    row("TLCExt", "AssertError", 2),
+    row("TLCExt", "CounterExample", 0),
+    row("TLCExt", "PickSuccessor", 1),
+    row("TLCExt", "TLCDefer", 1),
+    row("TLCExt", "TLCEvalDefinition", 1),
+    row("TLCExt", "TLCFP", 1),
+    row("TLCExt", "TLCGetAndSet", 4),
+    row("TLCExt", "TLCGetOrDefault", 2),
+    row("TLCExt", "TLCModelValue", 1),
+    row("TLCExt", "ToTrace", 1),
+    row("TLCExt", "Trace", 0),
+    row("Toolbox", "_TEPosition", 0),
+    row("Toolbox", "_TETrace", 0),
+    row("UndirectedGraphs", "AreConnectedIn", 3),
+    row("UndirectedGraphs", "ConnectedComponents", 1),
+    row("UndirectedGraphs", "SimplePath", 1),
+    row("VectorClocks", "CausalOrder", 4),
+];
+
+const fn row(module: &'static str, name: &'static str, arity: usize) -> Operator {
+    let runtime = Runtime::None(
+        "only the model checker implements it: define it in the model, or declare it as a constant",
+    );
+    op(
+        Op::CheckerOnly,
+        name,
+        &[],
+        module,
+        Fixity::Call(arity),
+        "",
+        runtime,
+    )
+}
