@@ -9,6 +9,7 @@ pub(crate) mod limits;
 pub mod liveness;
 pub(crate) mod memory;
 pub(crate) mod pool;
+mod saving;
 #[cfg(test)]
 mod test_system;
 pub(crate) mod walks;
@@ -312,7 +313,7 @@ where
     let mut liveness = has_liveness
         .then(|| LivenessMonitor::new(system, properties, search.spill.as_ref()))
         .transpose()?;
-    let result = match way {
+    let mut result = match way {
         Strategy::BreadthFirst => monitored_breadth_first(
             system,
             search,
@@ -333,10 +334,26 @@ where
             }
         }
     };
-    conclude(system, result, liveness, search, deadline, on_progress)
+
+    if let Some(monitor) = &mut liveness {
+        check_liveness(system, monitor, &mut result, search, &deadline, on_progress)?;
+
+        let is_cut_short = result.incomplete && monitor.is_finished() && !monitor.has_outcome();
+        if let Some(file) = search.checkpoint_file(&deadline).filter(|_| is_cut_short) {
+            let saved = saving::save_complete(system, &file, &result, limits, &|write| {
+                monitor.graph.save(write)
+            });
+            let failure = saved
+                .err()
+                .map(|error| format!("{}: {error}", file.display()));
+            result.unkept = failure.or(result.unkept);
+        }
+    }
+    build_report(system, result, liveness, search, deadline)
 }
 
 /// Checks `liveness` if the search that produced `result` was complete and found no violation, and builds the report.
+#[cfg(any(feature = "distributed", feature = "interpret"))]
 pub(crate) fn conclude<S: System>(
     system: &S,
     mut result: SearchResult,
@@ -348,14 +365,23 @@ pub(crate) fn conclude<S: System>(
 where
     S::Worker: Send,
 {
-    if result.failure.is_some() {
-        deadline.watch.set();
-    } else if let Some(monitor) = liveness
-        .as_mut()
-        .filter(|monitor| !result.incomplete && !monitor.has_outcome())
-    {
+    if let Some(monitor) = &mut liveness {
         check_liveness(system, monitor, &mut result, search, &deadline, on_progress)?;
     }
+    build_report(system, result, liveness, search, deadline)
+}
+
+fn build_report<S: System>(
+    system: &S,
+    result: SearchResult,
+    liveness: Option<LivenessMonitor<'_, S>>,
+    search: &SearchOptions,
+    deadline: Deadline,
+) -> Result<(Report, Details), Error> {
+    if result.failure.is_some() {
+        deadline.watch.set();
+    }
+
     let worker = system.worker()?;
     let mut incomplete = result.incomplete;
     let mut standstill = Vec::new();
@@ -445,6 +471,10 @@ fn check_liveness<S: System>(
 where
     S::Worker: Send,
 {
+    if result.failure.is_some() || result.incomplete || monitor.has_outcome() {
+        return Ok(());
+    }
+
     let SearchResult {
         generated,
         distinct,

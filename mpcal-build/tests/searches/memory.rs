@@ -66,3 +66,24 @@ Inv == n < 20";
     project.expect("verify M.tla", 1, "n = 20");
     project.expect("verify --as-tla M.tla", 1, "n = 20");
 }
+
+#[test]
+fn the_final_liveness_check_ends_in_a_checkpoint_that_resumes() {
+    // Only the property needs much memory: its recursion keeps 700 long sequences.
+    let body = r"VARIABLE x Init == x = 0 Next == x < 3 /\ x' = x + 1
+        RECURSIVE Grow(_, _) Grow(s, n) == IF n = 0 THEN Len(s) ELSE Grow(Append(s, n), n - 1)
+        Blank == <>[](x < 3 \/ Grow([i \in 1..50000 |-> x], 700) = 0)";
+    let script = format!(
+        r#"{}; "$0" verify --threads 1 --checkpoint saved M.tla"#,
+        LIMITS[1]
+    );
+
+    let project = specification(body, "PROPERTY Blank");
+    expect_script(&project, &script, 2, "saved a checkpoint");
+    let output = project.expect(
+        "verify --checkpoint saved --resume M.tla",
+        1,
+        "Blank is violated",
+    );
+    assert!(output.contains(" 4 distinct, depth 4"), "{output}");
+}

@@ -31,7 +31,7 @@ use crate::search::limits::{
 use crate::search::liveness::monitor::LivenessMonitor;
 use crate::search::liveness::recorder::Recorder;
 use crate::search::pool::WorkerPool;
-use crate::search::{Checkpoint, Error, SearchOptions as Options};
+use crate::search::{saving, Checkpoint, Error, SearchOptions as Options};
 use crate::store::checkpoint::{self, SearchCounters};
 use crate::store::deduplicator::Deduplicator;
 use crate::store::frontier::{Frontier, MemoryBudget, BLOCK};
@@ -130,6 +130,8 @@ struct BreadthFirstSearch<'s, 'm, S: System> {
     due: AtomicU64,
     /// `true` if a checkpoint is due, which makes the threads pause.
     is_due: AtomicBool,
+    /// See [`SearchCounters::freed_count`].
+    freed_count: u64,
 }
 
 /// The bookkeeping for periodic progress reports: the time of the last report, and the depth that the search has
@@ -265,6 +267,7 @@ where
             u64::MAX
         }),
         is_due: AtomicBool::new(false),
+        freed_count: counts.freed_count,
     };
     let mut depth = counts.depth;
     let mut unkept = None;
@@ -664,25 +667,22 @@ where
             has_admitted: self.has_admitted.load(Ordering::Relaxed),
             deadlock: self.limits.deadlock,
             taken,
+            freed_count: self.freed_count,
         };
         if self.deadline.is_out_of_memory() {
             // The counts must survive even if saving exhausts the memory.
             (self.on_progress)(self.counts(depth.max(1), (level.len() + next.len()) as u64));
         }
-        let saved = match self.system.keep() {
-            Some(head) => {
-                let values = checkpoint::Values {
-                    head: &head,
-                    blocks: &|write| self.system.keep_blocks(write),
-                };
-                self.with_graph(|graph| {
-                    checkpoint::save(file, &counts, &values, [level, next], &self.visited, graph)
-                })
-            }
-            None => Err(io::Error::other(
-                "cannot write a checkpoint: only an `Interpreted` model can be resumed",
-            )),
-        };
+        let saved = self.with_graph(|graph| {
+            saving::save(
+                self.system,
+                file,
+                &counts,
+                [level, next],
+                &self.visited,
+                graph,
+            )
+        });
         let now = self.deadline.elapsed();
         let took = self.deadline.elapsed() - start;
         self.due.store(
@@ -697,7 +697,7 @@ where
     /// Returns the number of distinct states found so far. States that violate a constraint of the model are not
     /// counted.
     fn distinct(&self) -> u64 {
-        self.visited.len() - self.excluded.load(Ordering::Relaxed)
+        self.freed_count + self.visited.len() - self.excluded.load(Ordering::Relaxed)
     }
 
     fn exceeds_state_limit(&self) -> bool {

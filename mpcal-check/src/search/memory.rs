@@ -9,8 +9,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::OnceLock;
 use std::time::Duration;
 
-/// The interval between two measurements. Each one reads a few small files.
+/// The longest interval between two measurements. Each one reads a few small files.
 const INTERVAL: Duration = Duration::from_millis(25);
+
+/// An upper estimate of the rate at which a thread fills a table.
+const BYTES_PER_MILLISECOND: u64 = 8 << 20;
 
 /// The memory that a search always leaves unused, for the growth between two measurements and for its report.
 const MIN_RESERVE: u64 = 64 << 20;
@@ -24,6 +27,16 @@ const MIN_RESERVE: u64 = 64 << 20;
 #[must_use]
 pub fn available_memory() -> Option<u64> {
     room(&read("/proc/self/status"))
+}
+
+/// Returns `true` if the allocator grants `bytes` at once. Under `ulimit`, it may refuse, and `vec!` would then abort.
+pub(crate) fn can_allocate(bytes: usize) -> bool {
+    let mut probe = Vec::<u8>::new();
+    let is_granted = probe.try_reserve_exact(bytes).is_ok();
+
+    // The optimizer may assume that an unused allocation succeeds.
+    std::hint::black_box(&probe);
+    is_granted
 }
 
 /// Computes [`available_memory`]. `status` is the text of `/proc/self/status`.
@@ -175,6 +188,14 @@ impl MemoryWatch {
         // The tables outside the budget grow by doubling, and a checkpoint makes a copy of the values.
         let reserve =
             MIN_RESERVE + used.saturating_sub(self.budgeted_bytes.load(Ordering::Relaxed)) / 2;
+
+        // The tables of a liveness check could otherwise use up the reserve between two measurements.
+        let safe_millis = left.saturating_sub(reserve) / BYTES_PER_MILLISECOND;
+        self.due.fetch_min(
+            elapsed.as_millis() as u64 + safe_millis + 2,
+            Ordering::Relaxed,
+        );
+
         (left < reserve).then(|| {
             format!(
                 "memory is running out ({} MiB in use, {} MiB left): values, cached transitions and the tables of a \

@@ -6,7 +6,7 @@
 //! 2. The system's mapping from ids to values.
 //! 3. The frontier blocks of the current level, then those of the next level.
 //! 4. For each of the two levels, the frontier states that turned out to be duplicates.
-//! 5. The visited set.
+//! 5. The visited set, or a marker and its size if the search has freed it.
 //! 6. The system's further blocks of values, each after a marker.
 //! 7. If the search has recorded a graph for liveness checking, a marker and that graph.
 //!
@@ -39,6 +39,9 @@ const GRAPH_MARKER: &[u8] = b"graph";
 
 /// The block that precedes each block of values. No batch of visited states has this length.
 const VALUES_MARKER: &[u8] = b"values";
+
+/// The block that precedes [`SearchCounters::freed_count`]. No batch of visited states has this length.
+const FREED_MARKER: &[u8] = b"freed";
 
 /// A function that passes blocks of values to its argument.
 type ValueWriter<'v> = &'v dyn Fn(&mut dyn FnMut(&[u32]) -> io::Result<()>) -> io::Result<()>;
@@ -106,6 +109,9 @@ pub(crate) struct SearchCounters {
     /// `true` if the search treats a deadlock as a failure.
     pub(crate) deadlock: bool,
     pub(crate) taken: Vec<(String, String, u64)>,
+    /// The number of distinct states of a complete search that has freed its visited set, and otherwise 0.
+    #[serde(skip)]
+    pub(crate) freed_count: u64,
 }
 
 /// The header of a checkpoint file. Its elements are, in order:
@@ -176,6 +182,10 @@ fn write_file(
             .collect::<Vec<_>>()
     };
     visited.for_each_batch(|states| write(bytemuck::cast_slice(&numbers(states)), &mut out))?;
+    if counts.freed_count > 0 {
+        write(FREED_MARKER, &mut out)?;
+        write(&counts.freed_count.to_le_bytes(), &mut out)?;
+    }
     (values.blocks)(&mut |block| {
         write(VALUES_MARKER, &mut out)?;
         write(bytemuck::cast_slice(block), &mut out)
@@ -206,7 +216,7 @@ pub(crate) fn load(
 ) -> io::Result<(SearchCounters, Vec<u8>, Vec<u32>)> {
     let mut input = BlockReader::open(file)?;
     let head = input.block()?;
-    let (version, counts, blocks, state_count): CheckpointHeader<'_, SearchCounters> =
+    let (version, mut counts, blocks, state_count): CheckpointHeader<'_, SearchCounters> =
         postcard::from_bytes(&head).map_err(|_| corrupt())?;
     if version != VERSION {
         let message = format!(
@@ -235,6 +245,11 @@ pub(crate) fn load(
             on_values(&input.numbers()?);
             continue;
         }
+        if block == FREED_MARKER {
+            let count = input.block()?.try_into().map_err(|_| corrupt())?;
+            counts.freed_count = u64::from_le_bytes(count);
+            continue;
+        }
         if block == GRAPH_MARKER {
             graph(&mut || input.block(), &mut greatest)?;
             break;
@@ -252,7 +267,7 @@ pub(crate) fn load(
     // Checksums cannot reveal that a file ends early between two blocks, so compare with the header's count.
     let is_consistent = visited.len() == state_count
         && counts.excluded <= state_count
-        && counts.depth <= state_count;
+        && counts.depth <= state_count.max(counts.freed_count);
     is_consistent
         .then_some((counts, values, greatest))
         .ok_or_else(corrupt)

@@ -87,16 +87,23 @@ pub(super) struct CycleFinder<'a, W> {
     pub(super) is_touring_traps: bool,
 }
 
+/// Returns the size of the tables that [`CycleFinder::new`] allocates, with a byte per state for its sets.
+pub(super) fn table_bytes(state_count: u32, lists_traps: bool) -> usize {
+    let table_count = 2 + usize::from(lists_traps);
+    (state_count as usize).saturating_mul(table_count * size_of::<u32>() + 1)
+}
+
 impl<'a, W: Worker> CycleFinder<'a, W> {
     /// Finds the cycles among the expanded states of the graph that meet the acceptance condition `fairness`. All later
     /// searches look only at those. `lists_traps` must be `true` for [`switch_to_traps`](Self::switch_to_traps).
     pub(super) fn new(
         formulas: &'a mut Formulas,
-        evaluator: Evaluator<'a, W>,
+        mut evaluator: Evaluator<'a, W>,
         fairness: FormulaId,
         lists_traps: bool,
     ) -> Result<Self, Halt> {
         let graph = evaluator.graph;
+        let tarjan = Tarjan::new(&mut evaluator)?;
         let mut this = Self {
             fairness: formulas.operands(All, fairness),
             formulas,
@@ -107,7 +114,7 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
             on_cycle: HashMap::default(),
             has_cycle: HashMap::default(),
             inside: vec![0; graph.len().div_ceil(32) as usize],
-            tarjan: Tarjan::new(graph.len()),
+            tarjan,
             traps: Regions::new(if lists_traps { graph.len() } else { 0 }),
             is_touring_traps: false,
         };

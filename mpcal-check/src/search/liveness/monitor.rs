@@ -11,12 +11,14 @@ use mpcal_values::EvalError;
 
 use super::behaviours::reader::GraphReader;
 use super::behaviours::BehaviourGraph;
+use super::components::table_bytes;
 use super::paths::path_to;
 use super::recorder::Recorder;
 use super::{CutOff, Lasso, LivenessChecker, Property};
 use crate::model::system::{Failure, System};
 use crate::search::graph::{too_large, Path};
 use crate::search::limits::{Deadline, Phase, Progress, ProgressReporter};
+use crate::search::memory::can_allocate;
 use crate::search::pool::WorkerPool;
 use crate::search::Spill;
 
@@ -209,6 +211,19 @@ impl<'s, S: System> LivenessMonitor<'s, S> {
         }
         checker.finds_cut_offs = *is_finished && system.finds_cut_offs();
         let graph = GraphReader::new(graph, *is_finished);
+
+        let needed = table_bytes(graph.len(), checker.finds_cut_offs);
+        if !can_allocate(needed) {
+            deadline.reason.get_or_init(|| {
+                format!(
+                    "the liveness check cannot get {} MiB of memory for its tables: lower the memory budget for \
+                     states, or allow more memory",
+                    needed >> 20
+                )
+            });
+            return Ok(false);
+        }
+
         let outcome = checker.check(&graph, worker, &should_stop, &on_violation)?;
         if outcome.is_err() && deadline.is_abandoned(*system) {
             let without_states = |property| Lasso {

@@ -55,10 +55,17 @@ pub(super) struct Tarjan {
 }
 
 impl Tarjan {
-    pub(super) fn new(state_count: u32) -> Self {
-        Self {
-            times: vec![CLOSED; state_count as usize],
+    pub(super) fn new(evaluator: &mut Evaluator<'_, impl Worker>) -> Result<Self, Halt> {
+        const ENTRIES_PER_TICK: usize = 256;
+
+        // The table is filled gradually, so that the check stops before the operating system kills the process.
+        let state_count = evaluator.graph.len() as usize;
+        let mut times = Vec::with_capacity(state_count);
+        while times.len() < state_count {
+            evaluator.tick(1)?;
+            times.resize(state_count.min(times.len() + ENTRIES_PER_TICK), CLOSED);
         }
+        Ok(Self { times })
     }
 
     /// Partitions the subgraph that has `states`, and those edges between them on which all `filters` hold.

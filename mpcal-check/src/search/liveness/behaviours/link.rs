@@ -48,18 +48,19 @@ impl Index {
         (self.slot_count * size_of::<Slot>()) as u64
     }
 
-    fn with_bytes(bytes: u64) -> Self {
+    /// Returns `None` as soon as `should_stop` returns `true`, as it does before the table exhausts the memory.
+    fn with_bytes(bytes: u64, should_stop: &dyn Fn() -> bool) -> Option<Self> {
         let slot_count = bytes as usize / size_of::<Slot>();
         let chunk = |start: usize| {
-            (start..slot_count.min(start + CHUNK))
-                .map(|_| Slot::default())
-                .collect()
+            let slots = (start..slot_count.min(start + CHUNK)).map(|_| Slot::default());
+            (!should_stop()).then(|| slots.collect::<Vec<_>>())
         };
-        Self {
-            chunks: (0..slot_count).step_by(CHUNK).map(chunk).collect(),
+        let chunks = (0..slot_count).step_by(CHUNK).map(chunk);
+        Some(Self {
+            chunks: chunks.collect::<Option<_>>()?,
             slot_count,
             page_count: 0,
-        }
+        })
     }
 
     #[inline(always)]
@@ -159,7 +160,7 @@ impl BehaviourGraph {
     ) -> io::Result<bool> {
         let is_linked = self.update_index(!is_final, pool, should_stop)?
             && self.link_pending(true, pool, should_stop)?;
-        if is_final || self.index.bytes() > self.index_budget() {
+        if is_final || !is_linked || self.index.bytes() > self.index_budget() {
             self.index = Index::default();
         }
         Ok(is_linked)
@@ -185,7 +186,10 @@ impl BehaviourGraph {
             } else {
                 0
             };
-            self.index = Index::with_bytes(needed + spare);
+            let Some(index) = Index::with_bytes(needed + spare, should_stop) else {
+                return Ok(false);
+            };
+            self.index = index;
         }
         while self.index.page_count < self.pages.len() {
             if should_stop() {
