@@ -87,6 +87,8 @@ pub struct Request {
     pub rejected: Vec<u64>,
     /// `true` to skip the steps that change nothing.
     pub skips_stuttering: bool,
+    /// The index of a Boolean variable. The steps that change it are skipped.
+    pub frozen_flag: Option<u32>,
     /// `true` to compute all steps, in TLC's order. The guide must then be uniform.
     pub is_exhaustive: bool,
     /// `true` to record the arguments of each step's action.
@@ -106,6 +108,8 @@ pub struct Sample {
     pub is_exact_imitation: bool,
     /// The label and the path of the latest stuttering step that was skipped.
     pub stuttering: Option<(u32, ChoicePath)>,
+    /// `true` if a step was skipped because of [`Request::frozen_flag`].
+    pub has_frozen_step: bool,
 }
 
 /// The record of how often one entry of [`Bias::arms`] is enabled.

@@ -3,6 +3,7 @@
 mod caches;
 mod collisions;
 mod effects;
+mod faults;
 mod shrinking;
 
 use std::collections::BTreeSet;

@@ -125,6 +125,7 @@ impl Machine {
         sampler.sample.paths.clear();
         sampler.sample.arguments.clear();
         sampler.sample.stuttering = None;
+        sampler.sample.has_frozen_step = false;
         sampler.path.clear();
         sampler.cursor = Cursor::default();
         sampler.failures.resize(FAILURE_COUNT, Failure::default());
@@ -454,6 +455,13 @@ impl Machine {
         let is_changed =
             |slot: &&u32| values[2 * **slot as usize] != values[2 * **slot as usize + NEXT];
         self.sampler.change_count = self.state.trail.iter().filter(is_changed).count();
+
+        // A variable that is not split has the slot with its index.
+        let is_flipped = |flag| self.state.trail.contains(&flag) && is_changed(&&flag);
+        if request.frozen_flag.is_some_and(is_flipped) {
+            self.sampler.sample.has_frozen_step = true;
+            return false;
+        }
 
         // A step that stutters by chance may change the state next time.
         if request.skips_stuttering

@@ -1,13 +1,15 @@
 //! Guided walks. Each follows a random [policy], and begins in one of three ways: in an initial state, in a state of the
 //! [`Archive`], or by imitating an edited [script] of such a state. The last also finds shorter ways into known cells.
-//! A share of the steps goes to [rounds] instead.
+//! A share of the steps goes to [rounds] instead, and [liveness] properties get additional walks.
 
+mod liveness;
 mod rounds;
 
 use std::sync::Arc;
 
 use mpcal_eval::sampling::{ChoicePath, Guide};
 
+use self::liveness::LivenessWalks;
 use self::rounds::Rounds;
 use super::archive::Archive;
 use super::origin::Origin;
@@ -39,8 +41,8 @@ const DEEPENING_FACTOR: u64 = 8;
 /// The least length of a walk from the archive, and the least mean length of a phase. Both go up to eight times that.
 const FEW_STEPS: u64 = 16;
 
-/// The share of walks that use the archive, without and with liveness properties, which need whole walks.
-const ARCHIVE_PERCENT: [u8; 2] = [85, 50];
+/// The share of walks that use the archive.
+const ARCHIVE_PERCENT: u8 = 85;
 
 /// The share of those that edit a script.
 const EDIT_PERCENT: u8 = 50;
@@ -68,6 +70,7 @@ struct GuidedSearch<'l, 's> {
     lane: &'l mut Lane<'s>,
     archive: Archive<'s>,
     rounds: Rounds<'s>,
+    liveness: LivenessWalks,
     trails: TrailMeter,
     /// The number of walks that have not used the archive.
     fresh_count: u64,
@@ -84,6 +87,7 @@ impl<'l, 's> GuidedSearch<'l, 's> {
     fn new(lane: &'l mut Lane<'s>) -> Self {
         Self {
             archive: Archive::new(&lane.walker, &mut lane.rng),
+            liveness: LivenessWalks::new(lane.session.system),
             lane,
             rounds: Rounds::default(),
             trails: TrailMeter::default(),
@@ -93,7 +97,6 @@ impl<'l, 's> GuidedSearch<'l, 's> {
     }
 
     fn take_walks(&mut self, max_trail_bytes: usize) -> Option<Finding> {
-        let system = self.lane.session.system;
         let constant_bytes = self.lane.walker.constant_bytes;
         let mut epoch_end = FIRST_EPOCH;
 
@@ -112,37 +115,48 @@ impl<'l, 's> GuidedSearch<'l, 's> {
             }
 
             let has_rounds = self.are_rounds_due();
-            let mut run = if has_rounds {
+            let run = if has_rounds {
                 self.quiescent_run()
             } else {
                 self.archived_run().unwrap_or_else(|| self.fresh_run())
             };
-            let start = run.origin.clone();
 
-            for record in self.lane.walker.evaluator().arm_records() {
-                record.pending_count = 0;
-            }
-            let mut result = if has_rounds {
-                self.take_rounds(&mut run)
-            } else {
-                self.take_phases(&mut run)
-            };
-            if result.is_ok() && start.depth == 0 && system.has_deterministic_walks() {
-                // A fairness condition may be the first to evaluate a random operator.
-                let checked = lasso::check(&mut self.lane.walker, &mut run.walk);
-                if system.has_deterministic_walks() {
-                    result = checked;
-                }
-            }
+            self.lane.walker.frozen_flag = self.liveness.end_of_faults;
+            let finding = self.take_walk(run, has_rounds);
+            self.lane.walker.frozen_flag = None;
 
-            if let Err(fault) = result {
-                return Some(Finding {
-                    walk: self.complete(&start, run.walk),
-                    fault,
-                });
+            if let Some(finding) = finding.or_else(|| self.take_liveness_walk()) {
+                return Some(finding);
             }
         }
         None
+    }
+
+    fn take_walk(&mut self, mut run: Run<'s>, has_rounds: bool) -> Option<Finding> {
+        let system = self.lane.session.system;
+        let start = run.origin.clone();
+
+        for record in self.lane.walker.evaluator().arm_records() {
+            record.pending_count = 0;
+        }
+        let mut result = if has_rounds {
+            self.take_rounds(&mut run)
+        } else {
+            self.take_phases(&mut run)
+        };
+        if result.is_ok() && start.depth == 0 && system.has_deterministic_walks() {
+            // A fairness condition may be the first to evaluate a random operator.
+            let checked = lasso::check(&mut self.lane.walker, &mut run.walk);
+            if system.has_deterministic_walks() {
+                result = checked;
+            }
+        }
+
+        let fault = result.err()?;
+        Some(Finding {
+            walk: self.complete(&start, run.walk),
+            fault,
+        })
     }
 
     fn new_run(&self, state: Vec<u32>, origin: Origin<'s>, step_count: u64) -> Run<'s> {
@@ -182,10 +196,8 @@ impl<'l, 's> GuidedSearch<'l, 's> {
     }
 
     fn archived_run(&mut self) -> Option<Run<'s>> {
-        let has_liveness = !self.lane.session.system.properties().is_empty();
         let rng = &mut self.lane.rng;
-        if self.lane.walks_left == 0 || rng.u8(..100) >= ARCHIVE_PERCENT[usize::from(has_liveness)]
-        {
+        if self.lane.walks_left == 0 || rng.u8(..100) >= ARCHIVE_PERCENT {
             return None;
         }
 

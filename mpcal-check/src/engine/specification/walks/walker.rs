@@ -81,6 +81,8 @@ pub(super) struct Walker<'s> {
     pub(super) abstraction: Abstraction,
     /// The number of successors that have been checked since the owner last reset it.
     pub(super) generated: u64,
+    /// The index of a Boolean variable that a sampled step changes only if there is no other step.
+    pub(super) frozen_flag: Option<u32>,
     /// The evaluator for states with shared ids.
     public: Evaluator,
     imitations: Imitations,
@@ -194,6 +196,7 @@ impl<'s> Walker<'s> {
             live_bytes: worker.evaluator.value_bytes(),
             worker,
             generated: 0,
+            frozen_flag: None,
             public,
             imitations: Imitations::default(),
             has_drawn: false,
@@ -245,9 +248,17 @@ impl<'s> Walker<'s> {
                 Dependence::Effects => Guide::Uniform,
             },
             skips_stuttering: dependence == Dependence::Variables,
+            frozen_flag: self.frozen_flag,
             ..Request::default()
         };
-        let outcome = self.persist(walk, &mut request)?;
+        let mut outcome = self.persist(walk, &mut request)?;
+
+        // A state with a skipped step is no deadlock, but the state after that step may be one.
+        let is_stuck = outcome == Outcome::Disabled && !matches!(guide, Guide::Imitating(..));
+        if is_stuck && self.evaluator().sampled().has_frozen_step {
+            request.frozen_flag = None;
+            outcome = self.persist(walk, &mut request)?;
+        }
 
         let may_stutter = self.evaluator().sampled().stuttering.is_some();
         if outcome == Outcome::Disabled && !may_stutter && !matches!(guide, Guide::Imitating(..)) {
