@@ -157,7 +157,9 @@ macro_rules! __identity {
     };
     ($constants:ident($($constant:ident),*)) => {
         $crate::__identity!($constants as |constants, hash| {
-            ::std::vec::Vec::from([$($crate::generated::Identity::new(hash, &constants.$constant)),*])
+            ::std::vec::Vec::<$crate::generated::Identity>::from([
+                $($crate::generated::Identity::new(hash, &constants.$constant)),*
+            ])
         });
     };
     ($constants:ident as |$this:ident, $hash:ident| $hashed:expr) => {
