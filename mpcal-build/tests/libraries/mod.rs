@@ -398,7 +398,7 @@ fn a_standard_macro_can_be_renamed_and_imported_through_a_library() {
 
 #[test]
 fn layers_of_libraries_cost_their_number() {
-    let block = "import a16 from La16; archetype A(ref x) { a: a16(x); assert x = 16; }";
+    let block = "import a16 from La16; archetype A(ref x) { a: a16(x); await x = 16; }";
     let project = project(["", ""], ["", block]);
 
     for side in ["a", "b"] {

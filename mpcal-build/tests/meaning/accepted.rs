@@ -129,3 +129,9 @@ fn rust_does_not_build_a_named_set_for_a_search() {
     let project = project(head, r"\E group \in Groups : 2 \in group", "");
     project.expect("rust M.tla", 0, "rt::stream_subsets(");
 }
+
+#[test]
+fn untyped_rust_does_not_build_a_range_for_a_search() {
+    let project = project("EXTENDS Naturals", r"\E i \in 0..100000000 : i * i = 4", "");
+    project.expect("rust --untyped M.tla", 0, "rt::stream_range(");
+}

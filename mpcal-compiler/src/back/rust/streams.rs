@@ -22,8 +22,11 @@ impl Emitter<'_> {
         let set = &*binding.set;
         let is_too_wide =
             matches!(builtin(set), Some((Op::Product, factors)) if factors.len() > MAX_TUPLE);
-        if self.is_for_signatures || !LOOPS.contains(&name) || !is_streamed(set) || is_too_wide {
+        if self.is_for_signatures || !LOOPS.contains(&name) || is_too_wide {
             return None;
+        }
+        if !is_streamed(set) {
+            return self.range_stream(binding, scope);
         }
 
         let mut types = Vec::new();
@@ -55,6 +58,23 @@ impl Emitter<'_> {
         }
         let convert = converted.closure(&pattern, &self.rust_type(&wanted));
         Some(rust!(#stream.search(#convert)))
+    }
+
+    /// Generates the search of a range whose name is not an integer, as in untyped code. A scan cannot convert its keys.
+    fn range_stream(&self, binding: &Binding, scope: &Scope) -> Option<Rust> {
+        let wanted = self.element_type(binding);
+        let (Op::Range, [low, high]) = builtin(&binding.set).filter(|_| wanted != Type::Int)?
+        else {
+            return None;
+        };
+        let [low, high] = [low, high].map(|limit| self.owned(limit, &Type::Int, scope));
+
+        let item = self.temporaries.item(1);
+        let converted = self
+            .coerce(Code::owned(rust!(#item), Type::Int), &wanted)
+            .into_owned();
+        let convert = converted.closure(&rust!(#item), &self.rust_type(&wanted));
+        Some(rust!(rt::stream_range(#low, #high).search(#convert)))
     }
 
     /// Generates the stream of a product or record set, the pattern for its nested pairs, and the element for them.

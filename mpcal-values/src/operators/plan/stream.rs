@@ -14,6 +14,11 @@ pub struct Stream<I>(I);
 #[derive(Debug)]
 pub struct StreamSearch<I>(I);
 
+/// Returns the elements of `low..high`.
+pub fn stream_range(low: i64, high: i64) -> Stream<impl Iterator<Item = i64>> {
+    Stream(low..=high)
+}
+
 /// Returns the elements of `SUBSET base`.
 pub fn stream_subsets<T: Data>(base: &Set<T>) -> Stream<impl Iterator<Item = Set<T>>> {
     let elements: Vec<_> = base.iter().cloned().collect();
