@@ -86,6 +86,7 @@ fn a_node_leaves_an_assumption_with_such_an_operator_to_the_checker() {
     let rust = project.expect("rust M.tla", 0, "MODEL_HASH");
 
     assert!(!rust.contains("rt::assume"), "{rust}");
+    project.expect("verify M.tla", 1, "is false");
     project.expect("verify --as-tla M.tla", 1, "is false");
 }
 

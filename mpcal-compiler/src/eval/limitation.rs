@@ -59,6 +59,14 @@ impl Program {
                 .iter()
                 .filter(|e| !e.any(&mut |e| matches!(e.kind, ExprKind::Opaque(..)))),
         );
+
+        // Skipping one of these would pass a model that the translation refutes.
+        let is_checker_only =
+            |e: &Expr| matches!(&e.kind, ExprKind::Builtin(op, _) if op.id == Op::CheckerOnly);
+        let checker_only = Transitive::new(&self.model, |e| is_checker_only(e).then_some(()));
+        let extended = self.model.extended_assumes.iter();
+        roots.extend(extended.filter(|e| !checker_only.of(e).is_empty()));
+
         let properties = self
             .configured_properties()
             .iter()
