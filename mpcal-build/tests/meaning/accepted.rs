@@ -91,6 +91,14 @@ fn a_node_leaves_an_assumption_with_such_an_operator_to_the_checker() {
 }
 
 #[test]
+fn a_node_skips_every_assumption_whose_operator_has_no_rust() {
+    let head =
+        "EXTENDS Naturals, TLC\nOne == TLCGet(1)\nTwo == One + 1\nASSUME One = 1\nASSUME Two = 2";
+    let rust = project(head, "TRUE", "").expect("rust M.tla", 0, "MODEL_HASH");
+    assert!(!rust.contains("rt::assume"), "{rust}");
+}
+
+#[test]
 fn a_model_keeps_its_definition_of_a_built_in_name() {
     let project = project(
         "EXTENDS Combinatorics\nchoose(n, k) == n",

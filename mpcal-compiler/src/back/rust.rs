@@ -386,6 +386,10 @@ struct Emitter<'m> {
     temporaries: temporaries::TemporaryNames,
     /// The operators emitted so far. An operator is emitted on its first use.
     operators: RefCell<HashMap<OperatorId, EmittedOperator>>,
+    /// Those among them whose code has a placeholder for an unsupported expression, or calls such code.
+    failed_operators: RefCell<HashSet<OperatorId>>,
+    /// The number of times that a failed operator was reused, which does not repeat its diagnostic.
+    failed_reuse_count: Cell<usize>,
     /// The operators with parameters that are defined in a `LET`, recorded so that calls can be inlined.
     let_operators: RefCell<HashMap<BoundId, Rc<LetDefinition>>>,
     /// `true` while a call of a `LET` operator is being inlined.
@@ -427,6 +431,8 @@ impl<'m> Emitter<'m> {
             slots: slots::slots(model, normal, types),
             unmapped_refs: crate::middle::specialize::plain_parameters(model),
             operators: RefCell::default(),
+            failed_operators: RefCell::default(),
+            failed_reuse_count: Cell::default(),
             let_operators: RefCell::default(),
             is_in_let_operator: Cell::default(),
             strict_parameters: RefCell::default(),

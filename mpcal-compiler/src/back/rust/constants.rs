@@ -356,14 +356,19 @@ impl<'m> Emitter<'m> {
         for e in assumptions {
             let before = self.problems.borrow().len();
             let scope = Scope::of_constants(rust!(self));
+            let reuse_count = self.failed_reuse_count.get();
             let test = self.owned(e, &Type::Bool, &scope);
+            let reuses_failure = self.failed_reuse_count.get() > reuse_count;
+
             // An assumption that cannot be compiled is skipped without a diagnostic and left to TLC, unless it
             // is about an open set, whose real ids no check has seen.
             let can_run = self.problems.borrow().len() == before;
-            if !self.mentions_open_set(e) {
+            let is_optional = !self.mentions_open_set(e);
+            let is_skipped = is_optional && reuses_failure;
+            if is_optional {
                 self.problems.borrow_mut().truncate(before);
             }
-            if can_run {
+            if can_run && !is_skipped {
                 let message = format!(
                     "ASSUME {} ({})",
                     self.source.slice(e.span),

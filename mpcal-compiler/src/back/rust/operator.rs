@@ -109,11 +109,26 @@ impl Emitter<'_> {
         Code::owned(Rust::block(&lets, body), ty)
     }
 
+    /// Returns a count that grows whenever generated code depends on an unsupported expression.
+    fn failure_count(&self) -> usize {
+        let problems = self.problems.borrow();
+        let unsupported = problems
+            .iter()
+            .filter(|problem| problem.code == "rust-unsupported");
+        unsupported.count() + self.failed_reuse_count.get()
+    }
+
     /// Returns the Rust item for an operator, generating it on first use.
     pub(super) fn operator(&self, id: OperatorId) -> EmittedOperator {
         if let Some(cached) = self.operators.borrow().get(&id) {
+            if self.failed_operators.borrow().contains(&id) {
+                self.failed_reuse_count
+                    .set(self.failed_reuse_count.get() + 1);
+            }
             return cached.clone();
         }
+
+        let failure_count = self.failure_count();
         self.operators
             .borrow_mut()
             .insert(id, EmittedOperator::InProgress);
@@ -200,6 +215,10 @@ impl Emitter<'_> {
             };
             EmittedOperator::Method(tokens, fails)
         };
+
+        if self.failure_count() > failure_count {
+            self.failed_operators.borrow_mut().insert(id);
+        }
         self.operators.borrow_mut().insert(id, emitted.clone());
         emitted
     }
