@@ -30,6 +30,15 @@ LogAdvance(queues, reader) == [queues EXCEPT ![reader].unread = Tail(@)]
   \* Write: appends an entry, which is committed after an arbitrary delay.
   \* Guarantee: each append is committed at most once, and after the earlier appends of its writer. A crash loses
   \* neither an append nor the reader's position, so the state that a replica derives from the log must be durable.
+  \* @contract
+  \*   indices: 0;
+  \*   initial: self \in DOMAIN $variable /\ $variable = EmptyLog(DOMAIN $variable);
+  \*   write: deferred;
+  \*   placement: fixed, separate;
+  \*   crash: keeps;
+  \*   exit: drain, stay;
+  \*   assumes: no replica lags by more than the `capacity` of the log;
+  \*   assumes: a majority of the replicas keep running or return;
   \* @resource: mpcal_raft::ReplicatedLog<_, _>;
   mapping macro ReplicatedLog {
     read {

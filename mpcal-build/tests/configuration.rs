@@ -2,6 +2,7 @@
 //! specifications. The expected values are those of TLC.
 #![cfg(feature = "cli")]
 
+mod contracts;
 mod crashes;
 mod libraries;
 mod meaning;

@@ -16,6 +16,8 @@
 //!    `self.network.read(section, &self.id)?`.
 
 mod crash_assumptions;
+#[cfg(feature = "interpret")]
+mod contracts;
 mod environment;
 #[cfg(feature = "interpret")]
 mod inputs;
@@ -140,6 +142,8 @@ pub struct Compilation {
     tla: OnceLock<QueryResult<MappedText>>,
     rewritten_tla: OnceLock<QueryResult<String>>,
     separation_check: OnceLock<QueryResult<()>>,
+    contract_check: OnceLock<QueryResult<()>>,
+    reply_check: OnceLock<QueryResult<Vec<String>>>,
     origins: OnceLock<QueryResult<Origins>>,
     renamings: OnceLock<QueryResult<Vec<TranslatedItem>>>,
     checkable: OnceLock<QueryResult<CheckableModel>>,
@@ -253,6 +257,8 @@ impl Compilation {
             tla: OnceLock::new(),
             rewritten_tla: OnceLock::new(),
             separation_check: OnceLock::new(),
+            contract_check: OnceLock::new(),
+            reply_check: OnceLock::new(),
             origins: OnceLock::new(),
             renamings: OnceLock::new(),
             checkable: OnceLock::new(),
@@ -286,6 +292,8 @@ impl Compilation {
             self.tla.get().map(|a| &a.diagnostics),
             self.rewritten_tla.get().map(|a| &a.diagnostics),
             self.separation_check.get().map(|a| &a.diagnostics),
+            self.contract_check.get().map(|a| &a.diagnostics),
+            self.reply_check.get().map(|a| &a.diagnostics),
             self.origins.get().map(|a| &a.diagnostics),
             self.renamings.get().map(|a| &a.diagnostics),
             self.checkable.get().map(|a| &a.diagnostics),
@@ -378,6 +386,8 @@ impl Compilation {
             crate::front::check::warn_computed_inboxes(&model, &normal, out);
             crate::front::check::check_requests(&self.sources, &model, &normal, out);
             crate::front::check::check_open_sets(&model, &normal, self.configuration()?, out);
+            crate::front::check::warn_unchecked_members(&self.sources, &model, &normal, out);
+            crate::front::check::warn_early_exits(&model, &normal, out);
             crate::front::check::warn_old_values(&model, &normal, out);
             crate::middle::environment::warn_answers_in_one_step(
                 &self.sources,

@@ -5,6 +5,7 @@
 //! * `regions`: the statement, branch and macro call from which each step of the normal form comes.
 //! * `scenario`: the crashes, layout and link capacities that a translation adds.
 //! * `storage`: the node on which each variable lives, and what a crash loses.
+//! * `contract`: the facts that mapping macros declare about their resources.
 //! * `environment`: the choices that mapping macros leave to the environment.
 //! * `observed`: the local variables and labels that mapping macros read.
 //! * `overrides`: the entries of the configuration that passes after name resolution apply.
@@ -21,6 +22,7 @@
 //! Names are interned and nodes refer to each other by index, so every tree can be sent to another thread.
 
 pub(crate) mod alpha_rename;
+pub(crate) mod contract;
 pub(crate) mod environment;
 pub(crate) mod layout;
 pub(crate) mod normal;

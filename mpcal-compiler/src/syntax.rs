@@ -11,6 +11,7 @@ pub(crate) mod ast;
 pub(crate) mod block;
 mod brackets;
 pub(crate) mod comments;
+pub(crate) mod contract;
 pub(crate) mod expand;
 mod expr;
 pub(crate) mod header;

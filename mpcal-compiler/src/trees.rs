@@ -15,3 +15,4 @@ pub use crate::middle::infer::{
     MappingUse, OperatorType, RefType, TypedLocation, TypedModel, Types,
 };
 pub use crate::syntax::ast::{Fairness, Quantifier, SeamEnd};
+pub use crate::syntax::contract::Contract;

@@ -504,7 +504,7 @@ mod model {
     /// Guarantee: each append is committed at most once, and after the earlier appends of its writer. A crash loses
     /// neither an append nor the reader's position, so the state that a replica derives from the log must be durable.
     ///
-    /// Mapping macro `ReplicatedLog`, ReplicatedLog.tla:34. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `ReplicatedLog`, ReplicatedLog.tla:43. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `ReplicatedLog`",
         label = "the parameter is mapped via `ReplicatedLog`",

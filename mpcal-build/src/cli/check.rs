@@ -96,6 +96,10 @@ impl Check {
             None => compilation.is_translatable(),
         };
         let rust = self.only == Some(BackEnd::Pluscal) || compilation.rust().is_some();
+
+        if self.only.is_none() {
+            compilation.check_contracts();
+        }
         pluscal && rust
     }
 }

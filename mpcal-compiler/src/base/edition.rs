@@ -10,9 +10,11 @@ const MARKER: &str = "@edition:";
 /// The warnings that the group `strict` includes only in edition 2, so that they fail no released build.
 const STRICT_SINCE_EDITION_2: &[&str] = &[
     "costly-step",
+    "early-exit",
     "narrowed-request",
     "override-reach",
     "renamed-name",
+    "unchecked-member",
 ];
 
 /// The set of rules by which a model is compiled.
@@ -40,8 +42,12 @@ impl Edition {
         }
     }
 
-    /// Returns `true` if the codes and groups in `denied` make the warning `code` an error.
+    /// Returns `true` if the edition, or the codes and groups in `denied`, make the warning `code` an error.
     pub(crate) fn denies(self, denied: &[String], code: &str) -> bool {
+        if self >= Self::Second && code == "contract-violation" {
+            return true;
+        }
+
         let is_strict = self >= Self::Second && STRICT_SINCE_EDITION_2.contains(&code);
         denied
             .iter()

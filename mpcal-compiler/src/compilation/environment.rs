@@ -79,6 +79,8 @@ impl Compilation {
         if !self.has_environment_steps() {
             return None;
         }
+        let environment = &self.normal_with_environment()?.model.environment;
+        if environment.variables().next().is_none() && environment.guarded_reads.is_empty() {
 
         let find = |out: &mut Diagnostics| {
             let operators = self.configuration()?.checked_operators(out);
@@ -116,7 +118,13 @@ impl Compilation {
         let mut scenario = self.scenario.clone();
         scenario.has_endless_faults &= !may_check_liveness;
 
-        crate::middle::environment::add_steps(model, normal, &scenario, &self.free_names()?);
+        crate::middle::environment::add_steps(
+            &self.sources,
+            model,
+            normal,
+            &scenario,
+            &self.free_names()?,
+        );
         Some(())
     }
 

@@ -12,6 +12,11 @@ impl Compilation {
     #[must_use]
     pub fn verdict_warnings(&self) -> Vec<Diagnostic> {
         let _ = self.checkable_model();
+        #[cfg(feature = "interpret")]
+        {
+            self.check_contracts();
+            self.check_replies();
+        }
 
         // An invariant that generated code cannot assert must not fail a check.
         if self.options.invariants.is_empty() {
@@ -22,7 +27,14 @@ impl Compilation {
         warnings.retain(|warning| {
             matches!(
                 warning.code,
-                "impossible-label" | "override-reach" | "renamed-name"
+                "ambiguous-reply"
+                    | "contract-annotation"
+                    | "contract-violation"
+                    | "early-exit"
+                    | "unchecked-member"
+                    | "impossible-label"
+                    | "override-reach"
+                    | "renamed-name"
             )
         });
         warnings

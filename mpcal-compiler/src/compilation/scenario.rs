@@ -46,6 +46,10 @@ impl Compilation {
     /// Warns of the crashes that a check of the model leaves out.
     pub(super) fn check_crashes(&self, model: &Model, normal: &Normal, out: &mut Diagnostics) {
         let annotated = self.annotated_crashes(out);
+        if matches!(self.scenario.crashes.or(annotated), Some(1..)) {
+            crate::front::check::warn_volatile_resources(model, out);
+        }
+
         match self.scenario.crashes.or(annotated) {
             None => {
                 self.warn_library_crashes(out);

@@ -102,6 +102,8 @@ pub struct PathAccess {
     pub is_mapped: bool,
     /// `true` if that is the standard macro `Crash`.
     pub is_crash: bool,
+    /// The macro, if it is a standard one.
+    pub(super) standard: Option<Standard>,
     /// The index of the global variable behind the parameter, and its value right after the access.
     pub global: Option<(usize, Value)>,
 }
@@ -529,7 +531,8 @@ impl<'r> EvalContext<'r> {
             VariableLocation::Local | VariableLocation::Observed(_) => None,
         };
         let is_mapped = target.mapping.is_some();
-        let is_crash = self.standard(&target) == Some(Standard::Crash);
+        let standard = self.standard(&target);
+        let is_crash = standard == Some(Standard::Crash);
         let parameter = self.program.model.variable(parameter).name.to_string();
         if let Some(log) = self.path.as_mut().filter(|_| is_mapped || global.is_some()) {
             log.accesses.push(PathAccess {
@@ -539,6 +542,7 @@ impl<'r> EvalContext<'r> {
                 value,
                 is_mapped,
                 is_crash,
+                standard,
                 global,
             });
         }

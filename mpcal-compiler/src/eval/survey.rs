@@ -106,7 +106,7 @@ impl Survey {
         enforced
     }
 
-    fn of_program(program: &Program) -> Eval<Self> {
+    pub(super) fn of_program(program: &Program) -> Eval<Self> {
         let model = &program.model;
         let all = ProcessStorage::of_instances(model, &program.normal);
         let state = program

@@ -16,6 +16,13 @@
   \* Guarantee: messages from one sender arrive in order, and different senders are not ordered. This holds only while
   \* both ends run: if a process restarts, use `DurableLink` or `LossyLink`. A real write blocks while the mailbox is
   \* full, which `BoundedLink` models.
+  \* @contract
+  \*   indices: 1;
+  \*   initial: $variable = <<>>;
+  \*   delivery: reliable;
+  \*   placement: fixed;
+  \*   crash: loses;
+  \*   exit: drain;
   mapping macro ReliableLink {
     read {
       with (sender \in DOMAIN $variable; queue = $variable[sender]) {
@@ -38,6 +45,13 @@
   \* Read: waits for a message, and takes the oldest message of any one sender.
   \* Write: waits until fewer than `Capacity` messages of this sender are in transit to the receiver, and sends a message.
   \* Guarantee: that of `ReliableLink`. The checker also finds processes that deadlock while they send to each other.
+  \* @contract
+  \*   indices: 1;
+  \*   initial: $variable = <<>>;
+  \*   delivery: reliable;
+  \*   placement: fixed;
+  \*   crash: loses;
+  \*   exit: drain;
   mapping macro BoundedLink(Capacity) {
     read {
       with (sender \in DOMAIN $variable; queue = $variable[sender]) {
@@ -62,6 +76,11 @@
   \* Write: sends a message, or loses it and takes 1 from `budget`. It never blocks.
   \* Guarantee: the messages from one sender that arrive do so in order, and different senders are not ordered. A message
   \* that a full mailbox drops, or that is in transit when either end crashes, counts as a loss.
+  \* @contract
+  \*   indices: 1;
+  \*   initial: $variable = <<>>;
+  \*   delivery: lossy;
+  \*   crash: loses;
   mapping macro LossyLink(ref budget) {
     read {
       with (sender \in DOMAIN $variable; queue = $variable[sender]) {
@@ -92,6 +111,11 @@
   \* It may instead take a later message of that sender, and take 1 from `budget`.
   \* Write: sends a message. It may instead lose or duplicate the message, and take 1 from `budget`. It never blocks.
   \* Guarantee: each message that arrives was sent to this receiver. A crash of either end counts as losses.
+  \* @contract
+  \*   indices: 1;
+  \*   initial: $variable = <<>>;
+  \*   delivery: lossy;
+  \*   crash: loses;
   mapping macro ReorderingLink(ref budget) {
     read {
       with (sender \in DOMAIN $variable; queue = $variable[sender]; position \in 1..Len(queue)) {
@@ -135,6 +159,13 @@
   \* Write: sends a message.
   \* Guarantee: messages from one sender arrive in order, and different senders are not ordered. A crash of either end
   \* neither loses nor duplicates a message, provided that the node keeps its disk.
+  \* @contract
+  \*   indices: 1;
+  \*   initial: $variable = <<>>;
+  \*   delivery: reliable;
+  \*   placement: fixed;
+  \*   crash: keeps;
+  \*   exit: drain;
   mapping macro DurableLink {
     read {
       with (sender \in DOMAIN $variable; queue = $variable[sender]) {
@@ -156,6 +187,12 @@
   \* Read: not allowed. Receivers read the link.
   \* Write: takes a function from receivers to messages, such as `[n \in Peers |-> message]`, and sends each message.
   \* Guarantee: that of the link, for each message. Receivers may see the broadcasts of two senders in different orders.
+  \* @contract
+  \*   indices: 0;
+  \*   initial: \A receiver \in DOMAIN $variable : $variable[receiver] = <<>>;
+  \*   delivery: reliable;
+  \*   placement: fixed;
+  \*   exit: drain;
   mapping macro Broadcast {
     read {
       assert FALSE;
@@ -179,6 +216,11 @@
   \* Write: takes a function from receivers to messages, such as `[n \in Peers |-> message]`, and sends each message. It
   \* may instead lose any number of these messages, and take 1 from `budget`. It never blocks.
   \* Guarantee: that of `LossyLink`, for each message.
+  \* @contract
+  \*   indices: 0;
+  \*   initial: \A receiver \in DOMAIN $variable : $variable[receiver] = <<>>;
+  \*   delivery: lossy;
+  \*   crash: loses;
   mapping macro LossyBroadcast(ref budget) {
     read {
       assert FALSE;
@@ -209,6 +251,11 @@
   \* Read: yields `TRUE` if the timer has fired, and then restarts it. Wait for the timer with `await`.
   \* Write: `TRUE` restarts the timer. There is no way to stop it, because a timer that no step reads has no effect.
   \* Guarantee: the timer fires again and again. Its duration cannot affect a property that holds with this macro.
+  \* @contract
+  \*   indices: 0, 1;
+  \*   initial: $variable \in BOOLEAN;
+  \*   write: restart;
+  \*   crash: keeps;
   mapping macro Timer {
     read {
       either {
@@ -234,6 +281,11 @@
   \* Wait for the timer with `await`.
   \* Write: `TRUE` restarts the timer. There is no way to stop it, because a timer that no step reads has no effect.
   \* Guarantee: the timer fires again and again. Liveness assumes that its duration is eventually long enough.
+  \* @contract
+  \*   indices: 0, 1;
+  \*   initial: $variable \in BOOLEAN;
+  \*   write: restart;
+  \*   crash: keeps;
   mapping macro Timeout(ref budget, IsDue) {
     read {
       either {
@@ -261,6 +313,10 @@
   \* process that runs, and may not yet suspect one that has crashed.
   \* Write: not allowed.
   \* Guarantee: a process that stays down is eventually suspected. No single answer can be trusted.
+  \* @contract
+  \*   indices: 1;
+  \*   initial: $variable = FALSE;
+  \*   placement: fixed;
   mapping macro FailureDetector(ref budget) {
     read {
       either {
@@ -288,6 +344,11 @@
   \* Write: `TRUE` restarts the timer, after which earlier grants no longer count. `FALSE` ends it.
   \* Guarantee: a holder's timer that starts before a grantor's timer also ends before it. This assumes that no clock
   \* runs faster than another by more than the configured drift, and that no clock stops, as in a suspended machine.
+  \* @contract
+  \*   indices: 0, 1;
+  \*   initial: $variable = <<>>;
+  \*   reread: same;
+  \*   crash: resets;
   mapping macro Lease(ref budget) {
     read {
       either {
@@ -318,6 +379,11 @@
   \* Write: `TRUE` restarts the timer.
   \* Guarantee: a holder's timer that starts before a grantor's timer also ends before it. This assumes that no clock
   \* runs faster than another by more than the configured drift, and that no clock stops, as in a suspended machine.
+  \* @contract
+  \*   indices: 0, 1;
+  \*   initial: $variable = <<>>;
+  \*   write: restart;
+  \*   reread: same;
   mapping macro LeaseGrant(ref budget, IsDue) {
     read {
       either {
@@ -347,6 +413,9 @@
   \* An optional second argument is the set of accepted requests. A node refuses all others.
   \* Write: not allowed.
   \* Guarantee: each request is read at most once. A crash loses the requests that no step has read.
+  \* @contract
+  \*   indices: 0, 1;
+  \*   initial: $variable >= 0;
   mapping macro Requests(Choices) {
     read {
       await $variable > 0;
@@ -370,6 +439,9 @@
   \* Read: not allowed.
   \* Write: sends a reply.
   \* Guarantee: a client sees a reply at most once, and only after the step that wrote it is durable.
+  \* @contract
+  \*   indices: 0, 1;
+  \*   initial: $variable = {};
   mapping macro Replies {
     read {
       assert FALSE;
@@ -389,6 +461,10 @@
   \* It may instead yield `[status |-> "failed"]` or `[status |-> "timeout"]`, and take 1 from `budget`.
   \* Guarantee: the service is called at most once for each write, and only after the step is durable. After "ok" it was
   \* called exactly once. After "failed" or "timeout" the call may or may not have taken effect, and may still do so.
+  \* @contract
+  \*   indices: 0, 1;
+  \*   initial: $variable = <<>>;
+  \*   write: call;
   mapping macro Call(ref budget, Results) {
     read {
       await self \in DOMAIN $variable;
@@ -427,6 +503,9 @@
   \* Write: `FALSE` tells failure detectors that the process has recovered.
   \* Guarantee: in production a read always yields `FALSE` and a write does nothing, because real crashes come from
   \* outside the program.
+  \* @contract
+  \*   indices: 0, 1;
+  \*   initial: $variable \in BOOLEAN;
   mapping macro Crash(ref budget) {
     read {
       either {

@@ -1,11 +1,10 @@
 //! The standard library: the mapping macros and the statements that a model can `import`.
 //!
 //! The library is the bundled module `Standard.tla`, which [`imports`](super::imports) links like any other. This module
-//! states what each macro requires of the variable that it maps, and extracts the documentation for editors.
-
-use std::ops::RangeInclusive;
+//! finds its items, and extracts their documentation for editors.
 
 use crate::ir::resolved::Standard;
+use crate::syntax::contract;
 
 /// The name of the library's module.
 pub(crate) const MODULE: &str = "Standard";
@@ -16,52 +15,12 @@ pub(crate) const TEXT: &str = include_str!("Standard.tla");
 /// The name of the parameter through which a standard macro counts its faults.
 pub(crate) const BUDGET: &str = "budget";
 
-/// The kind of value that a standard macro expects in `$variable`.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Contents {
-    Bool,
-    Int,
-    Set,
-    /// A function from processes, which starts as `<<>>`.
-    Empty,
-    /// A function from senders to sequences of messages, which starts as `<<>>`.
-    Mailbox,
-    /// A function from receivers to empty mailboxes.
-    Mailboxes,
-}
-
-/// The requirements of a standard macro on the variable that it maps.
-pub(crate) struct Requirements {
-    /// The allowed numbers of `[_]` in the `mapping` clause.
-    pub(crate) indices: RangeInclusive<usize>,
-    /// The initial value of `$variable`.
-    pub(crate) contents: Contents,
-}
-
 /// Returns the standard mapping macro with this name.
 pub(crate) fn find(name: &str) -> Option<Standard> {
     Standard::ALL
         .iter()
         .copied()
         .find(|standard| standard.name() == name)
-}
-
-/// Returns the requirements of a macro on the variable that it maps.
-pub(crate) fn requirements(standard: Standard) -> Requirements {
-    let (indices, contents) = match standard {
-        Standard::ReliableLink
-        | Standard::BoundedLink
-        | Standard::LossyLink
-        | Standard::ReorderingLink
-        | Standard::DurableLink => (1..=1, Contents::Mailbox),
-        Standard::Broadcast | Standard::LossyBroadcast => (0..=0, Contents::Mailboxes),
-        Standard::Timer | Standard::Timeout | Standard::Crash => (0..=1, Contents::Bool),
-        Standard::FailureDetector => (1..=1, Contents::Bool),
-        Standard::Lease | Standard::LeaseGrant | Standard::Call => (0..=1, Contents::Empty),
-        Standard::Requests => (0..=1, Contents::Int),
-        Standard::Replies => (0..=1, Contents::Set),
-    };
-    Requirements { indices, contents }
 }
 
 /// An item that a model can `import`, with its documentation.
@@ -113,7 +72,7 @@ impl Importable {
         self.header
     }
 
-    /// Returns the comment above the item's declaration, without the comment markers.
+    /// Returns the comment above the item's declaration, without the comment markers and the contract.
     #[must_use]
     pub fn documentation(self) -> String {
         let above: Vec<_> = TEXT.lines().take(self.line).map(str::trim).collect();
@@ -123,7 +82,8 @@ impl Importable {
             .unwrap_or_default();
         let lines = comment
             .iter()
-            .map(|line| line.trim_start_matches("\\*").trim_start());
+            .map(|line| line.trim_start_matches("\\*").trim_start())
+            .take_while(|line| *line != contract::MARKER);
         lines.collect::<Vec<_>>().join("\n")
     }
 }

@@ -6,8 +6,9 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use crate::base::source::Span;
+use crate::ir::contract::WriteEffect;
 use crate::ir::normal::{Block, MappingBody, Normal, Step};
-use crate::ir::resolved::{BoundId, ExprId, MappingMacroId, Model, VariableId};
+use crate::ir::resolved::{BoundId, Expr, ExprId, ExprKind, MappingMacroId, Model, VariableId};
 
 /// A statement that marks a choice of the environment. In the trees it has the form `await TRUE`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,6 +57,8 @@ pub(crate) struct Environment {
     pub(crate) departable: Vec<VariableId>,
     /// The names that the last read of each added step binds.
     pub(crate) hold_reads: HashSet<BoundId>,
+    /// The reads for which an added step fails if their section has written at the same index.
+    pub(crate) guarded_reads: HashSet<Span>,
 }
 
 impl Environment {
@@ -116,15 +119,26 @@ impl Environment {
     )]
     pub(crate) fn is_added(&self, arms: &[Block]) -> bool {
         let last = arms.last().and_then(|arm| arm.steps.last());
+
+        // The guard in `await x[i]` has the span of its read too, but is only a name.
+        let is_failure = |e: &Expr| {
+            self.guarded_reads.contains(&e.span) && !matches!(e.kind, ExprKind::Bound(_))
+        };
         matches!(last, Some(Step::Read { bound, .. }) if self.hold_reads.contains(bound))
+            || matches!(last, Some(Step::Await(guard)) if is_failure(guard))
             || matches!(last, Some(Step::Assign { variable, .. }) if self.variables().any(|added| added == *variable))
     }
 }
 
 impl Model {
-    /// Returns `true` if the model has a marker or an open set.
+    /// Returns `true` if the model has a marker, an open set, or a macro that hides a write from its step.
     pub(crate) fn may_have_environment_steps(&self) -> bool {
-        !self.environment.marked.is_empty() || !self.open_sets.is_empty()
+        !self.environment.marked.is_empty()
+            || !self.open_sets.is_empty()
+            || self
+                .contracts
+                .iter()
+                .any(|contract| contract.write != WriteEffect::Immediate)
     }
 
     /// Returns the substitute for the read that binds `bound`, if that read reaches `variable` through `mapping`.

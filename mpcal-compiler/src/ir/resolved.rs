@@ -131,6 +131,8 @@ pub struct Model {
     pub(crate) regions: super::regions::Regions,
     /// The choices that mapping macros leave to the environment.
     pub(crate) environment: super::environment::Environment,
+    /// The contract of each declared or imported mapping macro.
+    pub(crate) contracts: Vec<super::contract::Contract>,
     /// The constants that are annotated with `@open`.
     pub(crate) open_sets: Vec<ConstantId>,
     /// The state of processes that mapping macros read.

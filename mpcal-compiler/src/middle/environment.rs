@@ -10,7 +10,7 @@
 //! or { await ~faultsEnded; faultsEnded := TRUE }                            fault() blocks from now on
 //! ```
 //!
-//! The members of an open set also get steps for their [`departures`].
+//! The members of an open set also get steps for their [`departures`], and [`equal_indices`] adds steps that only fail.
 //!
 //! In: a model in normal form. Out: the model that the checker and both translations use. It has every behaviour of the
 //! original, and needs no new process and no new fairness condition, so `pcal.trans` can translate it. An answer is held
@@ -20,6 +20,7 @@
 
 mod builder;
 mod departures;
+mod equal_indices;
 mod faults;
 mod held;
 mod one_step;
@@ -40,12 +41,14 @@ use std::collections::BTreeSet;
 use self::builder::Builder;
 use self::held::HeldAnswers;
 use self::resources::Resources;
+use crate::base::source::Sources;
 use crate::ir::normal::{Block, Body, End, Jump, Normal, Section, Step};
 use crate::ir::resolved::{Model, VariableId};
 use crate::ir::scenario::Scenario;
 
 /// Adds the environment steps to a model. `is_free` accepts the names that the surrounding module leaves to variables.
 pub(crate) fn add_steps(
+    sources: &Sources,
     model: &mut Model,
     normal: &mut Normal,
     scenario: &Scenario,
@@ -81,7 +84,14 @@ pub(crate) fn add_steps(
     let mut held = HeldAnswers::new(&resources);
     for (body, departable) in bodies.iter_mut().zip(&departable) {
         for section in &mut body.sections {
-            add_to_section(&mut builder, &mut held, &resources, departable, section);
+            add_to_section(
+                sources,
+                &mut builder,
+                &mut held,
+                &resources,
+                departable,
+                section,
+            );
         }
     }
 
@@ -102,6 +112,7 @@ fn sections(normal: &Normal) -> impl Iterator<Item = &Section> {
 }
 
 fn add_to_section(
+    sources: &Sources,
     builder: &mut Builder<'_>,
     held: &mut HeldAnswers<'_>,
     resources: &Resources,
@@ -112,6 +123,9 @@ fn add_to_section(
     let span = section.span;
     let mut extend = |block: &mut Block| {
         let mut added = held.hold_steps(builder, block, label);
+        added.extend(equal_indices::failing_steps(
+            sources, builder, resources, block, label,
+        ));
         builder.span = span;
         added.extend(faults::end_step(builder, resources, block));
         if added.is_empty() && departable.is_empty() {

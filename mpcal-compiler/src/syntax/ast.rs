@@ -461,6 +461,8 @@ pub(crate) struct MappingMacro {
     pub seam: Option<SeamEnd>,
     /// The macro's name in the standard library, if it comes from there. Its body then sees no name of the importer.
     pub standard: Option<Symbol>,
+    /// The `@contract` above the macro.
+    pub contract: super::contract::Contract,
     /// The statements that implement a read of the mapped variable.
     pub read: Vec<Stmt>,
     /// The statements that implement a write to the mapped variable.

@@ -9,6 +9,7 @@ use nom::multi::{separated_list0, separated_list1};
 use nom::sequence::{delimited, preceded, terminated};
 use nom::Parser;
 
+use super::contract::{self, Contract};
 use super::expr::expr;
 use super::header::{self, Dialect};
 use super::lex::{LexerOutput, Token, TokenKind};
@@ -513,11 +514,22 @@ fn mapping_macro(start: Tokens<'_>) -> Res<'_, MappingMacro> {
             parameters,
             seam: None,
             standard: None,
+            contract: contract_above(start),
             read,
             write,
             whole: start.span_to(i),
         },
     ))
+}
+
+/// Parses the contract of the mapping macro that begins at `start`.
+fn contract_above(start: Tokens<'_>) -> Contract {
+    let mut problems = Diagnostics::default();
+    let contract = contract::parse(start.cx.source, start.here(), &mut problems);
+    for problem in problems.sorted() {
+        start.cx.report(problem);
+    }
+    contract
 }
 
 /// Parses the `read { … }` or `write { … }` clause of a mapping macro.
@@ -576,6 +588,7 @@ fn write_first<'a>(
             parameters,
             seam: None,
             standard: None,
+            contract: contract_above(start),
             read,
             write,
             whole: start.span_to(i),

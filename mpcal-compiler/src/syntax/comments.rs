@@ -1,5 +1,6 @@
 //! The comments that describe a declaration, a statement or a branch, for the back ends to quote.
 
+use super::contract;
 use crate::base::source::{Sources, Span};
 
 /// Returns the lines of the comments directly above the code at `span`, without their markers.
@@ -71,6 +72,7 @@ pub(crate) fn of_branch(sources: &Sources, span: Span) -> Vec<String> {
 fn prose<'t>(comments: impl Iterator<Item = &'t str>) -> Vec<String> {
     let mut lines = Vec::new();
     let mut in_annotation = false;
+    let mut in_contract = false;
     for line in comments.flat_map(str::lines).map(str::trim) {
         let line = line
             .strip_prefix("\\*")
@@ -81,6 +83,12 @@ fn prose<'t>(comments: impl Iterator<Item = &'t str>) -> Vec<String> {
             .unwrap_or(line)
             .trim_matches('*')
             .trim();
+
+        in_contract = line == contract::MARKER || (in_contract && !contract::ends_clauses(line));
+        if in_contract {
+            continue;
+        }
+
         if line.starts_with('@') || in_annotation {
             in_annotation = (in_annotation || line.starts_with("@type")) && !line.contains(';');
         } else if line.contains(char::is_alphanumeric) {

@@ -3,6 +3,7 @@
 //! White space and comments produce no tokens. The spans of comments are recorded separately.
 
 use std::collections::HashMap;
+use std::ops::Range;
 use std::sync::OnceLock;
 
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
@@ -153,13 +154,27 @@ pub(crate) fn lex(
     until: LexerStop,
     out: &mut Diagnostics,
 ) -> LexerOutput {
+    lex_within(source, start..source.text.len(), until, out)
+}
+
+/// Splits the given bytes of `source` into tokens.
+pub(super) fn lex_range(source: &Source, bytes: Range<usize>, out: &mut Diagnostics) -> Vec<Token> {
+    lex_within(source, bytes, LexerStop::TextEnd, out).tokens
+}
+
+fn lex_within(
+    source: &Source,
+    Range { start, end }: Range<usize>,
+    until: LexerStop,
+    out: &mut Diagnostics,
+) -> LexerOutput {
     let column = source.text[..start]
         .rfind('\n')
         .map_or(start, |n| start - n - 1) as u32
         + 1;
     let mut lexer = Lexer {
         source,
-        text: &source.text,
+        text: &source.text[..end],
         at: start,
         column,
         out,

@@ -39,11 +39,9 @@ pub(super) struct Scope<'s> {
 /// Returns the assumptions of a search. A model without generated nodes has only its constraints.
 pub(super) fn find(compilation: &Compilation, scope: &Scope<'_>) -> Vec<Assumption> {
     let is_deployed = |model: &&Model| {
-        model
-            .mapping_macros
-            .iter()
-            .any(|mapping| mapping.standard.is_some())
-            || model.variables.iter().any(|variable| variable.is_durable)
+        model.mapping_macros.iter().any(|mapping| {
+            mapping.standard.is_some() || !model.contract(mapping).assumptions().is_empty()
+        }) || model.variables.iter().any(|variable| variable.is_durable)
             || model
                 .archetypes
                 .iter()
@@ -80,6 +78,8 @@ pub(super) fn find(compilation: &Compilation, scope: &Scope<'_>) -> Vec<Assumpti
     finder.timing();
     finder.members();
     finder.user_code();
+    finder.contracts();
+    finder.replies();
     finder.absent_processes();
     finder.found
 }
@@ -281,6 +281,30 @@ impl<'m> Finder<'m> {
             self.add(
                 "resource",
                 format!("the bound resources behave like {custom_macros}"),
+            );
+        }
+    }
+
+    fn contracts(&mut self) {
+        for (mapping, _) in self.mappings.clone() {
+            let contract = self.model.contract(mapping);
+            for text in contract.assumptions() {
+                self.add("contract", format!("{}: {text}", mapping.name));
+            }
+
+            // The runtime itself drains the standard resources.
+            if contract.must_drain() && mapping.standard.is_none() {
+                let text = "the resource delays a node's exit for its pending writes";
+                self.add("contract", format!("{}: {text}", mapping.name));
+            }
+        }
+    }
+
+    fn replies(&mut self) {
+        for name in self.compilation.check_replies() {
+            self.add(
+                "requests",
+                format!("`{name}` answers each call before it reads the next (no `requestId`)"),
             );
         }
     }

@@ -1,4 +1,4 @@
-//! The lint `call-in-one-step`: a step reads the result of a standard `Call` that the same step starts.
+//! The lint `call-in-one-step`: a step reads the result of a call that the same step starts.
 //!
 //! The mapping macro cannot tell steps apart, so the checker would accept the read. A real call starts only after the
 //! commit, so the real step fails.
@@ -9,7 +9,8 @@ use super::eager_read::{expressions, mapped};
 use super::{bodies, inner};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
-use crate::ir::resolved::{Expr, ExprKind, Model, Standard, Stmt, StmtKind, Target, VariableId};
+use crate::ir::contract::WriteEffect;
+use crate::ir::resolved::{Expr, ExprKind, Model, Stmt, StmtKind, Target, VariableId};
 
 /// The calls that the current step may have started: the parameter, its indices and the location of the write.
 type Started<'m> = Vec<(VariableId, &'m [Expr], Span)>;
@@ -19,7 +20,7 @@ pub(super) fn check(model: &Model, out: &mut Diagnostics) {
     calls.retain(|_, macros| {
         macros
             .iter()
-            .any(|m| model.mapping_macros[m.index()].standard == Some(Standard::Call))
+            .any(|m| model.contract_of(*m).write == WriteEffect::Call)
     });
     let mut lint = Lint {
         model,
@@ -33,7 +34,7 @@ pub(super) fn check(model: &Model, out: &mut Diagnostics) {
 
 struct Lint<'m> {
     model: &'m Model,
-    /// The parameters that are mapped via `Call`.
+    /// The parameters whose contract says `write: call`.
     calls: BTreeSet<VariableId>,
     out: &'m mut Diagnostics,
 }
@@ -85,7 +86,11 @@ impl<'m> Lint<'m> {
         let ExprKind::Read(id, indices) = &e.kind else {
             return;
         };
-        let is_same_call = |at: &[Expr]| at.iter().zip(indices).all(|(a, b)| is_same_index(a, b));
+        let is_same_call = |at: &[Expr]| {
+            at.iter()
+                .zip(indices)
+                .all(|(a, b)| is_same_call_index(a, b))
+        };
         let Some((.., write)) = started
             .iter()
             .find(|(call, at, _)| call == id && is_same_call(at))
@@ -107,7 +112,7 @@ impl<'m> Lint<'m> {
 }
 
 /// Returns `true` if the syntax alone shows that two indices are equal within one step.
-fn is_same_index(a: &Expr, b: &Expr) -> bool {
+pub(crate) fn is_same_call_index(a: &Expr, b: &Expr) -> bool {
     match (&a.kind, &b.kind) {
         (ExprKind::SelfId, ExprKind::SelfId) => true,
         (ExprKind::Int(a), ExprKind::Int(b)) => a == b,

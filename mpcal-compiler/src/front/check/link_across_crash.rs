@@ -5,9 +5,10 @@
 use super::each_stmt;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
+use crate::ir::contract::CrashRule;
 use crate::ir::normal::Normal;
-use crate::ir::resolved::{Model, Process, Standard, Stmt, StmtKind};
 use crate::ir::storage::{Backing, ProcessStorage};
+use crate::ir::resolved::{Model, Process, Stmt, StmtKind};
 use crate::syntax::ast::RESTART;
 
 /// Warns of each reliable link of a process that calls `restart()`, for a check without node crashes.
@@ -25,10 +26,8 @@ pub(crate) fn warn_restarted_links(model: &Model, out: &mut Diagnostics) {
             .flatten()
             .map(|m| &model.mapping_macros[m.index()])
         {
-            if matches!(
-                m.standard,
-                Some(Standard::ReliableLink | Standard::BoundedLink)
-            ) {
+            let contract = model.contract(m);
+            if contract.crash == Some(CrashRule::Loses) && !contract.holds_across_crashes() {
                 out.push(
                     Diagnostic::warning(
                         "link-across-crash",

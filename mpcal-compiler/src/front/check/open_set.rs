@@ -8,13 +8,14 @@ use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::operators::Op;
 use crate::base::source::Span;
 use crate::front::configuration::{configure, Configuration};
+use crate::ir::contract::{violation, PlacementRule};
 use crate::ir::normal::Normal;
 use crate::ir::production;
 use crate::ir::resolved::{
-    Argument, ConstantId, Expr, ExprId, ExprKind, Initial, Literal, Model, Standard, VariableId,
+    Argument, ConstantId, Expr, ExprId, ExprKind, Initial, Literal, Model, VariableId,
 };
 use crate::ir::storage::uses::Access;
-use crate::ir::storage::{Backing, Delivery, ParameterStorage, ProcessStorage};
+use crate::ir::storage::{Backing, ParameterStorage, ProcessStorage};
 
 const CODE: &str = "open-set";
 
@@ -49,11 +50,11 @@ pub(crate) fn check_open_sets(
     let mut globals: BTreeMap<VariableId, Vec<Use<'_>>> = BTreeMap::new();
     for usage in instances.iter().flat_map(|instance| uses(model, instance)) {
         match (usage.parameter.backing, usage.parameter.global) {
-            (Backing::Standard(standard), _) => check_resource(model, &usage, standard, out),
+            (Backing::Standard(_) | Backing::Custom, _) => check_resource(model, &usage, out),
             (Backing::Memory | Backing::Log, Some(global)) => {
                 globals.entry(global).or_default().push(usage);
             }
-            (Backing::Memory | Backing::Log, None) | (Backing::Custom, _) => {}
+            (Backing::Memory | Backing::Log, None) => {}
         }
     }
 
@@ -187,32 +188,37 @@ fn check_declaration(
     }
 }
 
-fn check_resource(model: &Model, usage: &Use<'_>, standard: Standard, out: &mut Diagnostics) {
+fn check_resource(model: &Model, usage: &Use<'_>, out: &mut Diagnostics) {
     if !usage.is_member && mentions(model, Vec::from_iter(usage.initial)).is_empty() {
         return;
     }
-    let delivery = Delivery::of(standard);
-    let is_lossless = standard == Standard::Broadcast
-        || delivery.is_some_and(|delivery| delivery != Delivery::Relaxed);
+    let Some(mapping) = usage
+        .parameter
+        .mapping
+        .map(|id| &model.mapping_macros[id.index()])
+    else {
+        return;
+    };
 
-    if standard == Standard::FailureDetector {
-        out.push(
-            Diagnostic::error(
-                CODE,
-                usage.span,
-                "an open set cannot use `FailureDetector`",
-            )
-            .because("a detector and the processes that it watches must know each other when they start")
-            .help("give each member a `Lease`, or use a `Timeout`"),
-        );
-    } else if is_lossless {
-        let message = format!("an open set cannot use `{}`", standard.name());
-        out.push(
-            Diagnostic::error(CODE, usage.span, message)
+    let contract = model.contract(mapping);
+    if contract.placement.contains(&PlacementRule::Fixed) {
+        // Edition 1 has always refused a standard macro here, and no other.
+        let message = format!("an open set cannot use `{}`", mapping.name);
+        let problem = match mapping.standard {
+            Some(_) => Diagnostic::error(CODE, usage.span, message),
+            None => violation(usage.span, message),
+        };
+
+        out.push(if contract.is_lossy == Some(false) {
+            problem
                 .because("the messages to and from a departed member are dropped")
-                .help("use `LossyLink`, `ReorderingLink` or `LossyBroadcast`, and retransmit"),
-        );
-    } else if delivery.is_some() {
+                .help("use `LossyLink`, `ReorderingLink` or `LossyBroadcast`, and retransmit")
+        } else {
+            problem
+                .because("the processes that share this resource must know each other when they start")
+                .help("reach the members over a `LossyLink`, and notice a departure with a `Lease` or a `Timeout`")
+        });
+    } else if usage.parameter.delivery().is_some() {
         if let Some(index) = usage.foreign_inbox() {
             out.push(
                 Diagnostic::error(CODE, index.span, "this inbox may be on another node")
@@ -302,7 +308,7 @@ fn check_enumeration(
 }
 
 /// Returns each mention of an open set in `exprs`, in the operators that they use, and in the configuration's overrides.
-fn mentions<'m>(model: &'m Model, exprs: Vec<&'m Expr>) -> Vec<(ConstantId, Span)> {
+pub(super) fn mentions<'m>(model: &'m Model, exprs: Vec<&'m Expr>) -> Vec<(ConstantId, Span)> {
     let mut found = Vec::new();
     let mut overrides = HashSet::new();
     production::walk(model, exprs, &mut |e, pending| {

@@ -1,20 +1,32 @@
-//! The check `standard-mapping`: a standard macro gets a variable with the indices and the initial value that it needs.
+//! The check `standard-mapping`: a macro gets a variable with the indices and the initial value of its contract.
 //!
 //! All macros over one link must agree on whether it loses messages and on whether it is durable, because they share
 //! its mailboxes in production.
 //!
-//! An initial value is judged by its syntax. One that is not a literal or a constructor is accepted.
+//! A build has no interpreter, so this check refuses only an initial value whose syntax shows that it has the wrong type.
+//! `eval::contracts` evaluates the others.
 
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::operators::Op;
 use crate::base::source::Span;
-use crate::front::standard::{requirements, Contents, Requirements};
+use crate::ir::contract::{violation, CrashRule};
 use crate::ir::resolved::{
-    Argument, Expr, ExprKind, Initial, MappingMacro, Model, Standard, VariableId, VariableKind,
+    Argument, Expr, ExprKind, Initial, MappingMacro, Model, VariableId, VariableKind,
 };
+use crate::syntax::ast;
 
 /// The maximum number of operator definitions that the check follows from an initial value.
 const MAX_DEFINITIONS: usize = 16;
+
+/// The kind of value that a contract expects.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Contents {
+    Bool,
+    Int,
+    Set,
+    /// The empty function, `<<>>`.
+    Empty,
+}
 
 pub(super) fn check(model: &Model, out: &mut Diagnostics) {
     for process in &model.processes {
@@ -51,12 +63,12 @@ fn check_links(model: &Model, out: &mut Diagnostics) {
         };
         let m = &model.mapping_macros[mapping.index()];
         let variable = model.variable(*global);
-        let Some(is_lossy) = m.standard.and_then(loses_messages) else {
+        let Some(is_lossy) = model.contract(m).is_lossy else {
             continue;
         };
         if links
             .iter()
-            .any(|(known, other, _)| known == global && other.standard == m.standard)
+            .any(|(known, other, _)| known == global && other.declaration == m.declaration)
         {
             continue;
         }
@@ -75,17 +87,13 @@ fn check_links(model: &Model, out: &mut Diagnostics) {
                     .help("pair `LossyBroadcast` with a lossy link, and `Broadcast` with any other link"),
             );
         }
+        let crash = model.contract(m).crash;
         let differs = |other: &MappingMacro| {
-            matches!(
-                (m.standard, other.standard),
-                (
-                    Some(Standard::DurableLink),
-                    Some(Standard::ReliableLink | Standard::BoundedLink)
-                ) | (
-                    Some(Standard::ReliableLink | Standard::BoundedLink),
-                    Some(Standard::DurableLink)
-                )
-            )
+            let other = model.contract(other);
+            other.is_lossy == Some(is_lossy)
+                && crash
+                    .zip(other.crash)
+                    .is_some_and(|(one, other)| one != other)
         };
         if let Some((_, other, _)) = links
             .iter()
@@ -102,12 +110,7 @@ fn check_links(model: &Model, out: &mut Diagnostics) {
                     .help("use `DurableLink` in every instance, or give each link its own variable"),
             );
         }
-        if variable.is_durable
-            && !matches!(
-                m.standard,
-                Some(Standard::DurableLink | Standard::Broadcast)
-            )
-        {
+        if variable.is_durable && crash == Some(CrashRule::Loses) {
             let message = format!(
                 "`{}` is `@durable`, but a crash loses the messages of `{}`",
                 variable.name, m.name
@@ -122,21 +125,30 @@ fn check_links(model: &Model, out: &mut Diagnostics) {
     }
 }
 
-/// Returns whether a link or a broadcast may lose messages, or `None` for any other macro.
-fn loses_messages(standard: Standard) -> Option<bool> {
-    match standard {
-        Standard::ReliableLink
-        | Standard::BoundedLink
-        | Standard::DurableLink
-        | Standard::Broadcast => Some(false),
-        Standard::LossyLink | Standard::ReorderingLink | Standard::LossyBroadcast => Some(true),
-        Standard::Timer | Standard::Timeout | Standard::Lease | Standard::LeaseGrant => None,
-        Standard::FailureDetector
-        | Standard::Crash
-        | Standard::Requests
-        | Standard::Replies
-        | Standard::Call => None,
+/// Returns the number of nested functions and the kind of their values, if `predicate` compares each with a literal.
+fn expected_shape(predicate: &ast::Expr) -> Option<(usize, Contents)> {
+    use ast::ExprKind::{Index, Infix, Name, Number, Quantified, Set, Tuple};
+
+    if let Quantified(_, _, body) = &predicate.kind {
+        return expected_shape(body);
     }
+    let Infix(operator, subject, literal) = &predicate.kind else {
+        return None;
+    };
+
+    let (depth, variable) = if let Index(function, _) = &subject.kind {
+        (1, function)
+    } else {
+        (0, subject)
+    };
+    let contents = match (*operator, &literal.kind) {
+        (_, Name(name)) if matches!(&**name, "FALSE" | "BOOLEAN") => Contents::Bool,
+        (_, Number(_)) => Contents::Int,
+        ("=", Set(_)) => Contents::Set,
+        ("=", Tuple(items)) if items.is_empty() => Contents::Empty,
+        _ => return None,
+    };
+    matches!(variable.kind, Name(name) if name == "$variable").then_some((depth, contents))
 }
 
 fn check_use(
@@ -147,14 +159,30 @@ fn check_use(
     out: &mut Diagnostics,
 ) {
     let parameter = model.variable(parameter);
-    let (Some(standard), VariableKind::Ref(count)) = (m.standard, parameter.kind) else {
+    let VariableKind::Ref(count) = parameter.kind else {
         return;
     };
-    let Requirements { indices, contents } = requirements(standard);
-    let error = |message: String| Diagnostic::error("standard-mapping", m.span, message);
-    if !indices.contains(&count) {
+
+    // Edition 1 has always refused a standard macro here, and no other.
+    let error = |message: String| match (m.standard, argument) {
+        (Some(_), _) => Diagnostic::error("standard-mapping", m.span, message),
+        (None, Argument::Ref(_, _, span)) => violation(*span, message),
+        (None, Argument::Value(value)) => violation(value.span, message),
+    };
+
+    let contract = model.contract(m);
+    if let Some(indices) = contract
+        .indices
+        .as_ref()
+        .filter(|allowed| !allowed.contains(&count))
+    {
         let form = |count: usize| format!("`{}{}`", parameter.name, "[_]".repeat(count));
-        let allowed = indices.map(form).collect::<Vec<_>>().join(" or ");
+        let allowed = indices
+            .iter()
+            .copied()
+            .map(form)
+            .collect::<Vec<_>>()
+            .join(" or ");
         out.push(
             error(format!("`{}` cannot map {}", m.name, form(count)))
                 .and(parameter.span, "the parameter is declared here")
@@ -164,11 +192,13 @@ fn check_use(
         );
         return;
     }
-    let (depth, leaf) = match contents {
-        Contents::Mailboxes => (1, Contents::Empty),
-        Contents::Mailbox => (count, Contents::Empty),
-        Contents::Bool | Contents::Int | Contents::Set | Contents::Empty => (count, contents),
+
+    // An error here keeps a wrong type out of type inference, which has rules of its own for a standard macro.
+    let predicate = m.standard.and(contract.initial.as_ref());
+    let Some((inner_depth, leaf)) = predicate.and_then(expected_shape) else {
+        return;
     };
+    let depth = count + inner_depth;
     let wrong = match argument {
         Argument::Ref(global, ..) => wrong_initial(model, *global, depth, leaf),
         Argument::Value(e) => (!may_fit(model, e, depth, leaf)).then_some(e.span),
@@ -178,7 +208,7 @@ fn check_use(
             Contents::Bool => "FALSE",
             Contents::Int => "2",
             Contents::Set => "{}",
-            Contents::Empty | Contents::Mailbox | Contents::Mailboxes => "<<>>",
+            Contents::Empty => "<<>>",
         };
         let example = if depth == 0 {
             value.to_owned()

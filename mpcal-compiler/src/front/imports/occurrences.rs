@@ -333,6 +333,9 @@ impl Tree for MappingMacro {
             self.parameters.visit(visitor);
             self.read.visit(visitor);
             self.write.visit(visitor);
+            if let Some(predicate) = &mut self.contract.initial {
+                predicate.visit(visitor);
+            }
         }
     }
 }

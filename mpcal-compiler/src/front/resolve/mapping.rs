@@ -92,6 +92,7 @@ impl ModelBuilder<'_, '_> {
             read,
             write,
         });
+        self.model.contracts.push(m.contract.clone());
         self.macros.declarations.push(Rc::new(m));
     }
 

@@ -1,4 +1,4 @@
-//! A taint analysis that finds where an unvalidated request indexes a function with a fixed domain.
+//! A taint analysis that finds where an unvalidated request, or a member's id, indexes a function with a fixed domain.
 //!
 //! It follows plain copies of a request and of its fields through variables, records, queues and links, whatever the
 //! order of the steps. A part of the request that any condition mentions counts as validated.
@@ -10,7 +10,10 @@ use crate::base::operators::Op;
 use crate::base::source::{Sources, Span};
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{End, Normal, Step};
-use crate::ir::resolved::{BoundId, Expr, ExprKind, Initial, MappingMacroId, Model, VariableId};
+use crate::ir::resolved::{
+    BoundId, ConstantId, Expr, ExprId, ExprKind, Initial, MappingMacroId, Model, PathStep,
+    VariableId,
+};
 use crate::ir::storage::{Backing, ProcessStorage};
 
 /// The number of nested record fields that the analysis follows.
@@ -36,7 +39,7 @@ pub(crate) fn find(
         flow.add_process(
             &storage,
             &ProcessCode::new(model, normal, storage.process),
-            mapping,
+            Some(mapping),
         );
     }
     flow.propagate();
@@ -63,6 +66,63 @@ pub(crate) fn find(
             needs_choices: taint.part.is_empty() && is_same_set && is_constant,
         })
     })
+}
+
+/// Returns each index that may be the id of a member of the open `set`, with the fixed domain of its function.
+///
+/// The id takes the place of the request. Only a test of membership or order, in the process that uses the index,
+/// validates it.
+pub(crate) fn member_lookups<'m>(
+    model: &'m Model,
+    normal: &'m Normal,
+    set: ConstantId,
+) -> Vec<(&'m Expr, &'m Expr)> {
+    let mut flow = Flow::default();
+    let mut processes = Vec::new();
+    for storage in ProcessStorage::of_instances(model, normal) {
+        let code = ProcessCode::new(model, normal, storage.process);
+        flow.add_process(&storage, &code, None);
+        flow.add_updates(&storage, &code);
+        processes.push((
+            std::mem::take(&mut flow.conditions),
+            std::mem::take(&mut flow.lookups),
+        ));
+
+        if model.open_set_of(storage.process) == Some(set) {
+            for step in code.steps() {
+                step.each_expr(&mut |e| flow.add_member_ids(e));
+            }
+        }
+    }
+    flow.propagate();
+
+    let is_id = |e: &Expr| flow.taints(e).iter().any(|taint| taint.at.is_empty());
+    let mut is_test = |e: &Expr| {
+        let ExprKind::Builtin(operator, operands) = &e.kind else {
+            return false;
+        };
+        let tests = [
+            Op::In,
+            Op::NotIn,
+            Op::Less,
+            Op::LessEqual,
+            Op::Greater,
+            Op::GreaterEqual,
+        ];
+        tests.contains(&operator.id) && operands.iter().any(is_id)
+    };
+    processes.retain(|(conditions, _)| {
+        !conditions
+            .iter()
+            .any(|condition| condition.any(&mut is_test))
+    });
+
+    // The check `open-set` covers a member's entry at `self`.
+    let lookups = processes.into_iter().flat_map(|(_, lookups)| lookups);
+    lookups
+        .filter(|(_, index)| is_id(index) && !matches!(index.kind, ExprKind::SelfId))
+        .filter_map(|(function, index)| Some((index, flow.fixed_domain(model, function)?)))
+        .collect()
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -93,6 +153,8 @@ struct Taint {
 #[derive(Default)]
 struct Flow<'m> {
     tainted: BTreeMap<Location, BTreeSet<Taint>>,
+    /// The occurrences of `self` that are tainted.
+    member_ids: BTreeSet<ExprId>,
     assignments: Vec<(Location, &'m Expr)>,
     /// The variable behind each read of a link or of a whole plain variable.
     reads: BTreeMap<BoundId, VariableId>,
@@ -106,7 +168,7 @@ impl<'m> Flow<'m> {
         &mut self,
         storage: &ProcessStorage<'_>,
         code: &ProcessCode<'m>,
-        mapping: MappingMacroId,
+        mapping: Option<MappingMacroId>,
     ) {
         for step in code.steps() {
             step.each_expr(&mut |e| self.add_lookups(e));
@@ -138,7 +200,9 @@ impl<'m> Flow<'m> {
                     let is_copy = stored.delivery().is_some() || (is_plain && indices.is_empty());
 
                     match step {
-                        Step::Read { bound, .. } if stored.mapping == Some(mapping) => {
+                        Step::Read { bound, .. }
+                            if mapping.is_some() && stored.mapping == mapping =>
+                        {
                             self.tainted
                                 .entry(Location::Bound(*bound))
                                 .or_default()
@@ -166,6 +230,34 @@ impl<'m> Flow<'m> {
                 self.conditions.push(condition);
             }
         }
+    }
+
+    /// Adds the assignments `f[i] := v` as lookups, because a node fails at a missing key.
+    fn add_updates(&mut self, storage: &ProcessStorage<'_>, code: &ProcessCode<'m>) {
+        for step in code.steps() {
+            if let Step::Assign { variable, path, .. } = step {
+                if let Some(PathStep::Index(index)) = path.first() {
+                    self.lookups.push((Location::Variable(*variable), index));
+                }
+            } else if let Step::Write {
+                parameter, indices, ..
+            } = step
+            {
+                let stored = storage.parameter(code.referent(*parameter));
+                let global = stored
+                    .filter(|stored| stored.mapping.is_none())
+                    .and_then(|stored| stored.global);
+                self.lookups
+                    .extend(global.map(Location::Variable).zip(indices.first()));
+            }
+        }
+    }
+
+    fn add_member_ids(&mut self, e: &Expr) {
+        if matches!(e.kind, ExprKind::SelfId) {
+            self.member_ids.insert(e.id);
+        }
+        e.each_child(&mut |child| self.add_member_ids(child));
     }
 
     fn add_lookups(&mut self, e: &'m Expr) {
@@ -211,6 +303,7 @@ impl<'m> Flow<'m> {
     fn taints(&self, e: &Expr) -> Vec<Taint> {
         let mut found = Vec::new();
         match &e.kind {
+            ExprKind::SelfId if self.member_ids.contains(&e.id) => found.push(Taint::default()),
             ExprKind::Field(record, field) => {
                 for mut taint in self.taints(record) {
                     match taint.at.pop() {

@@ -26,6 +26,21 @@ pub(crate) fn find(
     normal: &Normal,
     storage: &ProcessStorage<'_>,
 ) -> Option<LateReply> {
+    search(model, normal, storage, true)
+}
+
+/// Returns `true` if some path has a late reply, whatever its conditions. Only a run can tell if that path is taken.
+#[cfg(feature = "interpret")]
+pub(crate) fn is_possible(model: &Model, normal: &Normal, storage: &ProcessStorage<'_>) -> bool {
+    search(model, normal, storage, false).is_some()
+}
+
+fn search(
+    model: &Model,
+    normal: &Normal,
+    storage: &ProcessStorage<'_>,
+    is_optimistic: bool,
+) -> Option<LateReply> {
     let [requests] = storage.mapped_via(Standard::Requests)[..] else {
         return None;
     };
@@ -57,6 +72,7 @@ pub(crate) fn find(
     let mut search = PathSearch {
         dependencies: Dependencies::new(storage, &code, requests.parameter),
         code: &code,
+        is_optimistic,
         requests: requests.parameter,
         replies: replies.parameter,
         pending: vec![(None, 0, Progress::default())],
@@ -272,6 +288,8 @@ struct Progress {
 
 struct PathSearch<'a> {
     code: &'a ProcessCode<'a>,
+    /// `true` to trust flags, and to take an abandoned request for one that needs no reply.
+    is_optimistic: bool,
     dependencies: Dependencies,
     requests: VariableId,
     replies: VariableId,
@@ -344,7 +362,7 @@ impl PathSearch<'_> {
     }
 
     fn guard(&self, condition: &Expr, paths: BTreeSet<Progress>) -> BTreeSet<Progress> {
-        let is_flag = self.dependencies.is_flag(condition);
+        let is_flag = self.is_optimistic && self.dependencies.is_flag(condition);
         paths
             .into_iter()
             .map(|path| Progress {
@@ -401,7 +419,8 @@ impl PathSearch<'_> {
         let is_certain = uses_only_earlier
             || serves_waiter
             || (is_surplus && origins.contains(&Origin::Element));
-        if is_certain || (is_surplus && !path.is_abandoned) {
+        let is_excused = self.is_optimistic && path.is_abandoned;
+        if is_certain || (is_surplus && !is_excused) {
             self.found.push(LateReply { span, is_certain });
         }
         Progress {

@@ -9,10 +9,12 @@ use crate::base::source::{Source, Sources, Span};
 use crate::front::imports::Libraries;
 use crate::ir::resolved::Model;
 use crate::syntax::ast::{Block, Unit};
+use crate::syntax::contract;
 use crate::syntax::region::{find_region, PLUSCAL, TLA};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Keyword {
+    Contract,
     Crashes,
     Default,
     Durable,
@@ -35,7 +37,13 @@ struct Form {
     place: &'static str,
 }
 
-static FORMS: [Form; 11] = [
+static FORMS: [Form; 12] = [
+    Form {
+        keyword: Keyword::Contract,
+        name: "contract",
+        value: "",
+        place: "directly above a mapping macro",
+    },
     Form {
         keyword: Keyword::Crashes,
         name: "crashes",
@@ -156,7 +164,12 @@ pub(crate) fn warn(
                 other.form.keyword == mention.form.keyword
                     && (*other_target == target || !context.in_block(&mention))
             });
-            if !mention.is_prose(describes_another) {
+
+            // Words such as `@contact` and `@controller` are common, so only one above a macro attempts a contract.
+            let is_unrelated = mention.form.keyword == Keyword::Contract
+                && !(mention.is_spelt_correctly() && mention.after.trim().is_empty())
+                && !target.is_some_and(|next| starts_mapping_macro(file, next));
+            if !is_unrelated && !mention.is_prose(describes_another) {
                 out.push(context.warning(&mention));
             }
         }
@@ -202,6 +215,11 @@ fn mentions(file: &Source) -> Vec<(Mention<'_>, Option<Span>)> {
         }
     }
     in_comments
+}
+
+fn starts_mapping_macro(file: &Source, token: Span) -> bool {
+    let words = file.text[file.range(token).start..].split_whitespace();
+    words.take(2).eq(["mapping", "macro"])
 }
 
 /// Returns the annotation that `word` spells or misspells.
@@ -426,14 +444,13 @@ impl Context<'_> {
             Keyword::Crashes => self.is_model(file) || !file.path.ends_with(".tla"),
             Keyword::Default => after.starts_with(':') && mention.follows_comment_marker(),
             Keyword::Durable => self.durable_markers.contains(&mention.span),
+            Keyword::Contract => target.is_some_and(|next| {
+                starts_mapping_macro(file, next)
+                    && contract::marker_above(file, next) == Some(mention.span)
+            }),
             Keyword::Resource => {
                 mention.is_first_word()
-                    && annotated.is_some_and(|next| {
-                        file.text[file.range(next).start..]
-                            .split_whitespace()
-                            .take(2)
-                            .eq(["mapping", "macro"])
-                    })
+                    && annotated.is_some_and(|next| starts_mapping_macro(file, next))
             }
             Keyword::Open => self.model.constants.iter().any(|constant| {
                 open::marker_above(self.sources, constant.span) == Some(mention.span)

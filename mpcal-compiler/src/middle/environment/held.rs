@@ -245,7 +245,7 @@ impl<'r> HeldAnswers<'r> {
 }
 
 /// Binds each index to a name, which a substitute can use although it cannot see the process's variables.
-fn bind_indices(
+pub(super) fn bind_indices(
     builder: &mut Builder<'_>,
     indices: &[Expr],
     steps: &mut Vec<Step>,

@@ -3,13 +3,19 @@
 //! The environment moves only between steps, and holds one answer. A mapping macro chooses again at each read, so the
 //! checker would miss the hang.
 
-use super::rejection::{held_answers, read_sites, ReadSite};
+use super::rejection::{held_answers, read_sites_of, ReadSite};
 use super::resources::{Resource, Resources};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Sources, Span};
 use crate::base::symbol::Symbol;
+use crate::front::check::is_same_call_index;
+use crate::ir::contract::{violation, WriteEffect};
 use crate::ir::normal::{Normal, Step};
-use crate::ir::resolved::{Expr, ExprKind, Model, Standard};
+use crate::ir::resolved::{Expr, ExprKind, Model, VariableId};
+
+/// The reason against a read after a deferred write. It has the code of a violated contract, because `deny("strict")`
+/// in a released program must not start to fail.
+const DEFERRED: &str = "a real write takes effect only after the step, so this read cannot see it";
 
 pub(crate) fn warn_answers_in_one_step(
     sources: &Sources,
@@ -17,13 +23,17 @@ pub(crate) fn warn_answers_in_one_step(
     normal: &Normal,
     out: &mut Diagnostics,
 ) {
-    if model.environment.marked.is_empty() {
+    if !model.may_have_environment_steps() {
         return;
     }
 
     let resources = Resources::of(model, normal);
+    let is_relevant = |resource: Resource| {
+        resource.contract(model).write != WriteEffect::Immediate
+            || !held_answers(model, resource).is_empty()
+    };
     for section in super::sections(normal) {
-        let sites = read_sites(model, &resources, &section.block);
+        let sites = read_sites_of(&resources, &section.block, &is_relevant);
         let lint = Lint {
             sources,
             model,
@@ -43,14 +53,33 @@ pub(crate) fn warn_answers_in_one_step(
                 "this step needs a new answer from `{}`",
                 model.variable(site.parameter).name
             );
-            out.push(
+            let warning = if reason == DEFERRED {
+                violation(site.span, message)
+            } else {
                 Diagnostic::warning("answer-in-one-step", site.span, message)
+            };
+            out.push(
+                warning
                     .because(reason)
                     .and(earlier, "the same step accesses it here")
                     .help("put a label between the two accesses"),
             );
         }
     }
+}
+
+/// Returns `true` if two indices have the same text, and use none of the variables that are `assigned` between them.
+pub(super) fn is_same_index(
+    sources: &Sources,
+    one: &Expr,
+    other: &Expr,
+    assigned: &[VariableId],
+) -> bool {
+    // A simultaneous assignment replaces its index by a name with the same text, so either index may hide a variable.
+    let mut is_assigned =
+        |e: &Expr| matches!(e.kind, ExprKind::Variable(v) if assigned.contains(&v));
+    let has_changed = one.any(&mut is_assigned) || other.any(&mut is_assigned);
+    !has_changed && sources.slice(one.span) == sources.slice(other.span)
 }
 
 /// The lint's view of one critical section.
@@ -91,28 +120,24 @@ impl Lint<'_> {
                 continue;
             };
 
-            let is_same = |other: &Resource| other.id(self.model) == resource.id(self.model);
             let is_alias = *parameter == site.parameter
-                || self.resources.mapped(*parameter).iter().all(is_same);
-            let is_same_index = |(one, other): (&Expr, &Expr)| {
-                let has_changed = one
-                    .any(&mut |e| matches!(e.kind, ExprKind::Variable(v) if assigned.contains(&v)));
-                !has_changed && self.sources.slice(one.span) == self.sources.slice(other.span)
-            };
-            if !is_alias
-                || self.resources.mapped(*parameter).is_empty()
-                || !indices.iter().zip(site.indices).all(is_same_index)
-            {
+                || self
+                    .resources
+                    .always_names(self.model, *parameter, resource);
+            let is_same = |(one, other)| is_same_index(self.sources, one, other, &assigned);
+            if !is_alias || !indices.iter().zip(site.indices).all(is_same) {
                 continue;
             }
 
             let reason = if let Step::Read { bound, .. } = step {
                 let first = self.sites.iter().find(|first| first.bound == *bound);
                 first.and_then(|first| self.after_read(first, site, resource))
-            } else if resource.standard(self.model) == Some(Standard::Call) {
-                // The lint `call-in-one-step` covers a single parameter.
-                (*parameter != site.parameter)
-                    .then_some("a real call has no result yet, because it starts after the step")
+            } else if resource.contract(self.model).write == WriteEffect::Call {
+                let mut pairs = indices.iter().zip(site.indices);
+                let has_other_lint = *parameter == site.parameter
+                    && pairs.all(|(one, other)| is_same_call_index(one, other));
+                self.after_write(site, resource, is_certain)
+                    .filter(|_| !has_other_lint)
             } else {
                 self.after_write(site, resource, is_certain)
             };
@@ -129,11 +154,7 @@ impl Lint<'_> {
         second: &ReadSite<'_>,
         resource: Resource,
     ) -> Option<&'static str> {
-        // These two give the same answer again.
-        if matches!(
-            resource.standard(self.model),
-            Some(Standard::Lease | Standard::LeaseGrant)
-        ) {
+        if resource.contract(self.model).repeats_answer {
             return None;
         }
 
@@ -156,19 +177,23 @@ impl Lint<'_> {
         resource: Resource,
         is_certain: bool,
     ) -> Option<&'static str> {
-        if resource.standard(self.model).is_none() {
-            let is_rejected = site.may_reject(self.model, self.resources, resource, self.label);
-            return is_rejected.then_some(
-                "the write discards the held answer, so the guard would choose a new one",
-            );
+        let contract = resource.contract(self.model);
+        match contract.write {
+            WriteEffect::Immediate => {
+                let is_rejected = site.may_reject(self.model, self.resources, resource, self.label);
+                (is_rejected && !contract.repeats_answer).then_some(
+                    "the write discards the held answer, so the guard would choose a new one",
+                )
+            }
+            WriteEffect::Deferred => Some(DEFERRED),
+            WriteEffect::Restart => {
+                let unfired = site.outcome(self.model, self.resources, Some(false));
+                (is_certain || unfired.rejects)
+                    .then_some("a real timer never fires in the step that restarts it")
+            }
+            WriteEffect::Call => {
+                Some("a real call has no result yet, because it starts after the step")
+            }
         }
-
-        let is_timer = resource.is_timer(self.model)
-            || resource.standard(self.model) == Some(Standard::LeaseGrant);
-        let is_awaited = site
-            .outcome(self.model, self.resources, Some(false))
-            .rejects;
-        (is_timer && (is_certain || is_awaited))
-            .then_some("a real timer never fires in the step that restarts it")
     }
 }

@@ -11,11 +11,12 @@ use super::split::{split_block, split_steps, Split};
 use crate::base::operators::Op;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
+use crate::ir::contract::WriteEffect;
 use crate::ir::environment::Marker;
 use crate::ir::normal::{Block, End, Jump, Step};
-use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, Standard, VariableId};
+use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, VariableId};
 
-/// A read through a mapping macro that has a `hold()`.
+/// A read through a mapping macro.
 pub(super) struct ReadSite<'s> {
     pub(super) bound: BoundId,
     pub(super) parameter: VariableId,
@@ -69,7 +70,16 @@ pub(super) fn read_sites<'s>(
     block: &'s Block,
 ) -> Vec<ReadSite<'s>> {
     let can_hold = |resource: Resource| !hold_points(model, resource).is_empty();
-    let is_wanted = |step: &Step| matches!(step, Step::Read { parameter, .. } if resources.mapped(*parameter).into_iter().any(can_hold));
+    read_sites_of(resources, block, &can_hold)
+}
+
+/// Returns the reads of `block` that may reach a resource which `is_relevant` accepts.
+pub(super) fn read_sites_of<'s>(
+    resources: &Resources,
+    block: &'s Block,
+    is_relevant: &dyn Fn(Resource) -> bool,
+) -> Vec<ReadSite<'s>> {
+    let is_wanted = |step: &Step| matches!(step, Step::Read { parameter, .. } if resources.mapped(*parameter).into_iter().any(is_relevant));
 
     let site = |(split, end): (Split<'s>, &'s End)| {
         let Step::Read {
@@ -106,7 +116,8 @@ impl ReadSite<'_> {
         label: Symbol,
     ) -> bool {
         // A read does not consume a grantor's expiry, so a section that polls for its absence is stuck too.
-        let is_permanent = resource.standard(model) == Some(Standard::LeaseGrant);
+        let contract = resource.contract(model);
+        let is_permanent = contract.write == WriteEffect::Restart && contract.repeats_answer;
 
         held_answers(model, resource).into_iter().any(|answer| {
             let held = self.outcome(model, resources, answer);
@@ -300,9 +311,7 @@ pub(super) fn may_postpone(
             .iter()
             .any(|other| other.id(model) == timer.id(model))
     };
-    let is_timer = |resource: &Resource| {
-        resource.is_timer(model) || resource.standard(model) == Some(Standard::LeaseGrant)
-    };
+    let is_timer = |resource: &Resource| resource.contract(model).write == WriteEffect::Restart;
     let has_effect = |step: &Step| match step {
         Step::Read { parameter, .. } => {
             is_own(*parameter) || !resources.blocking(*parameter, false).is_empty()

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
+use crate::ir::contract::Contract;
 use crate::ir::normal::{End, MappingBody, Normal, Step};
 use crate::ir::resolved::{Argument, ExprKind, MappingMacroId, Model, Standard, VariableId};
 
@@ -19,6 +20,10 @@ pub(super) type ResourceId = (VariableId, Option<MappingMacroId>);
 impl Resource {
     pub(super) fn standard(self, model: &Model) -> Option<Standard> {
         model.mapping_macros[self.mapping.index()].standard
+    }
+
+    pub(super) fn contract(self, model: &Model) -> &Contract {
+        model.contract_of(self.mapping)
     }
 
     pub(super) fn is_timer(self, model: &Model) -> bool {
@@ -124,6 +129,26 @@ impl Resources {
                 })
             })
             .collect()
+    }
+
+    /// Returns `true` if no process passes a plain variable to `parameter`.
+    pub(super) fn is_always_mapped(&self, parameter: VariableId) -> bool {
+        let mut arguments = self.arguments.get(&parameter).into_iter().flatten();
+        arguments.all(|(_, mapping)| mapping.is_some())
+    }
+
+    /// Returns `true` if `parameter` is mapped, and never to another real resource than that of `resource`.
+    pub(super) fn always_names(
+        &self,
+        model: &Model,
+        parameter: VariableId,
+        resource: Resource,
+    ) -> bool {
+        let mapped = self.mapped(parameter);
+        !mapped.is_empty()
+            && mapped
+                .iter()
+                .all(|other| other.id(model) == resource.id(model))
     }
 
     /// Returns `parameter` and the variables that it can stand for, mapped or not.

@@ -5,8 +5,40 @@
 
 use super::generate::{Generator, RefTypeVars};
 use super::solve::{Term, TypeId};
-use crate::front::standard::{requirements, Contents};
-use crate::ir::resolved::{Argument, Model};
+use crate::ir::resolved::{Argument, Model, Standard};
+
+/// The kind of value that a standard macro keeps in `$variable`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Contents {
+    /// A value whose type inference finds by itself.
+    Plain,
+    /// A function from processes.
+    PerProcess,
+    /// A function from senders to sequences of messages.
+    Mailbox,
+    /// A function from receivers to mailboxes.
+    Mailboxes,
+}
+
+impl Contents {
+    fn of(standard: Standard) -> Self {
+        match standard {
+            Standard::ReliableLink
+            | Standard::BoundedLink
+            | Standard::LossyLink
+            | Standard::ReorderingLink
+            | Standard::DurableLink => Self::Mailbox,
+            Standard::Broadcast | Standard::LossyBroadcast => Self::Mailboxes,
+            Standard::Lease | Standard::LeaseGrant | Standard::Call => Self::PerProcess,
+            Standard::Timer
+            | Standard::Timeout
+            | Standard::Crash
+            | Standard::FailureDetector
+            | Standard::Requests
+            | Standard::Replies => Self::Plain,
+        }
+    }
+}
 
 impl Generator<'_> {
     /// Generates the constraints that the standard macros imply. It must run before any initial value is visited.
@@ -23,7 +55,7 @@ impl Generator<'_> {
                     (standard, argument, self.refs.get(parameter).cloned())
                 {
                     self.constrain_contents(
-                        requirements(standard).contents,
+                        Contents::of(standard),
                         self.variables[global.index()],
                         &types,
                     );
@@ -41,8 +73,8 @@ impl Generator<'_> {
     ) {
         let [process, receiver, value] = [(); 3].map(|()| self.solver.fresh());
         let mut stored = match contents {
-            Contents::Bool | Contents::Int | Contents::Set => value,
-            Contents::Empty => self.solver.term(Term::Function(process, value)),
+            Contents::Plain => value,
+            Contents::PerProcess => self.solver.term(Term::Function(process, value)),
             Contents::Mailbox | Contents::Mailboxes => {
                 let queue = self.solver.term(Term::Seq(value));
                 self.solver.term(Term::Function(process, queue))

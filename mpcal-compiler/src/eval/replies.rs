@@ -1,0 +1,198 @@
+//! The search for a reply that a node would drop, because it cannot tell which waiting caller the reply is for.
+//!
+//! The lint `ambiguous-reply` guesses from a process's text. Where it is unsure, this search runs the model with the
+//! runtime's rules for pairing replies. It is apart from the main search, whose states must not grow by this history.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BinaryHeap, HashSet};
+use std::rc::Rc;
+
+use mpcal_values::Value;
+
+use super::paths::{PathAccess, PathFinder};
+use super::program::{Program, State};
+use crate::base::diagnostic::Diagnostic;
+use crate::base::source::Span;
+use crate::compilation::Compilation;
+use crate::ir::requests::overlap;
+use crate::ir::resolved::Standard;
+use crate::ir::storage::ProcessStorage;
+use crate::ir::trees::Trees;
+
+/// The number of transitions after which the search gives up.
+const MAX_TRANSITION_COUNT: usize = 2_000;
+
+impl Compilation {
+    /// Searches for ambiguous replies, and adds them to the diagnostics. Returns the names of the process declarations
+    /// about which the search is undecided.
+    #[doc(hidden)]
+    pub fn check_replies(&self) -> &[String] {
+        self.memoize_reply_check(|out| {
+            let trees = self.normal()?;
+            let mut suspects = suspects(trees);
+            if suspects.is_empty() {
+                return None;
+            }
+
+            let mut found = Vec::new();
+            let program = Program::of(self).ok();
+            let end = program.and_then(|program| search(&program, &mut suspects, &mut found));
+            for label in found {
+                out.push(ambiguous_reply(label));
+            }
+
+            let name = |declaration: &usize| trees.model.processes[*declaration].name.to_string();
+            end.is_none().then(|| suspects.keys().map(name).collect())
+        })
+    }
+}
+
+/// The rule by which a generated node finds the caller for a reply without a `requestId`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Pairing {
+    /// A reply answers the request that was read last.
+    Sequential,
+    /// A reply answers the request of its own step, or else the only open call.
+    Overlapping,
+}
+
+/// Returns the pairing of each process declaration that the lint neither reports nor clears.
+fn suspects(Trees { model, normal }: &Trees) -> BTreeMap<usize, Pairing> {
+    let mut suspects = BTreeMap::new();
+    for (declaration, process) in model.processes.iter().enumerate() {
+        let storage = ProcessStorage::new(model, normal, process);
+        let pairing = match overlap::find(model, normal, &storage) {
+            Some(reply) => (!reply.is_certain).then_some(Pairing::Overlapping),
+            None => overlap::is_possible(model, normal, &storage).then_some(Pairing::Sequential),
+        };
+        suspects.extend(pairing.map(|pairing| (declaration, pairing)));
+    }
+    suspects
+}
+
+/// The callers that wait for one process.
+#[derive(Clone, Copy, Default, PartialEq, Eq, Hash)]
+struct Callers {
+    count: usize,
+    /// `true` if the node knows whose the next reply is.
+    is_next_known: bool,
+}
+
+impl Callers {
+    /// Returns the callers after a step with these `accesses`, or `None` if the node drops a reply while a caller waits.
+    ///
+    /// This must agree with `standard/client/pairing.rs` in the runtime.
+    fn after(mut self, pairing: Pairing, accesses: &[PathAccess]) -> Option<Self> {
+        let mut before_reads = self;
+        for access in accesses {
+            if access.standard == Some(Standard::Requests) {
+                self.is_next_known = pairing == Pairing::Sequential || self.count == 0;
+                self.count += 1;
+            }
+            if access.standard != Some(Standard::Replies) || self.count == 0 {
+                continue;
+            }
+
+            if pairing == Pairing::Overlapping && self.count == before_reads.count + 1 {
+                self = before_reads;
+            } else if std::mem::take(&mut self.is_next_known) {
+                self.count -= 1;
+            } else {
+                return None;
+            }
+            before_reads = self;
+        }
+        Some(self)
+    }
+}
+
+/// A state of the model, with the callers of each process.
+type Node = (State, Vec<Callers>);
+
+/// The nodes found so far. Those with the most callers are expanded first, and among them the oldest.
+#[derive(Default)]
+struct Frontier {
+    nodes: Vec<Rc<Node>>,
+    visited: HashSet<Rc<Node>>,
+    queue: BinaryHeap<(usize, Reverse<usize>)>,
+}
+
+impl Frontier {
+    fn push(&mut self, state: State, callers: Vec<Callers>) {
+        let caller_count = callers.iter().map(|callers| callers.count).sum();
+        let node = Rc::new((state, callers));
+        if self.visited.insert(Rc::clone(&node)) {
+            self.queue.push((caller_count, Reverse(self.nodes.len())));
+            self.nodes.push(node);
+        }
+    }
+
+    fn pop(&mut self) -> Option<Rc<Node>> {
+        let (_, Reverse(position)) = self.queue.pop()?;
+        Some(Rc::clone(&self.nodes[position]))
+    }
+}
+
+/// Removes each of the `suspects` that has an ambiguous reply, and adds the label of that step to `found`. Returns `None`
+/// if the search is incomplete.
+fn search(
+    program: &Program,
+    suspects: &mut BTreeMap<usize, Pairing>,
+    found: &mut Vec<Span>,
+) -> Option<()> {
+    let (_, initial_count) = program.sample_initial().ok()?;
+    let mut remaining = MAX_TRANSITION_COUNT.checked_sub(initial_count.try_into().ok()?)?;
+
+    let mut frontier = Frontier::default();
+    for state in program.initial().ok()? {
+        let callers = vec![Callers::default(); state.processes.len()];
+        frontier.push(state, callers);
+    }
+
+    let finder = PathFinder::new(program);
+    while let Some(node) = frontier.pop().filter(|_| !suspects.is_empty()) {
+        let (state, callers) = &*node;
+        for (position, process) in state.processes.iter().enumerate() {
+            for path in finder.paths(&state.globals, process, None) {
+                // A node never takes a crash branch.
+                if path.accesses.iter().any(is_crash) {
+                    continue;
+                }
+                remaining = remaining.checked_sub(1)?;
+
+                // The main search reports a step that fails.
+                let Ok(transition) = path.result else {
+                    continue;
+                };
+
+                let mut callers = callers.clone();
+                if let Some(&pairing) = suspects.get(&process.declaration) {
+                    if let Some(after) = callers[position].after(pairing, &path.accesses) {
+                        callers[position] = after;
+                    } else {
+                        suspects.remove(&process.declaration);
+                        found.push(program.section(process)?.span);
+                    }
+                }
+
+                let mut next = state.clone();
+                next.processes[position] = transition.process;
+                for (global, value) in transition.globals {
+                    next.globals[usize::from(global)] = value;
+                }
+                frontier.push(next, callers);
+            }
+        }
+    }
+    Some(())
+}
+
+fn is_crash(access: &PathAccess) -> bool {
+    access.is_crash && !access.is_write && access.value == Value::Bool(true)
+}
+
+fn ambiguous_reply(label: Span) -> Diagnostic {
+    Diagnostic::warning("ambiguous-reply", label, "a reply of this step does not say which request it answers")
+        .because("in a run of the model, requests overlap, so the reply reaches no caller")
+        .help("give each request a field `requestId`, and copy it to the reply; or answer each request at once")
+}
