@@ -62,6 +62,7 @@ pub struct RefinementTest<M: Model, T: MappingMacro> {
     cases: u64,
     is_never_full: bool,
     has_guards: bool,
+    reads_after_writes: bool,
     max_accesses: usize,
     faults: Faults,
     auxiliary_nodes: Vec<AuxiliaryNode>,
@@ -121,6 +122,7 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
             cases: DEFAULT_CASE_COUNT,
             is_never_full: false,
             has_guards: false,
+            reads_after_writes: true,
             max_accesses: case::MAX_ACCESSES,
             faults,
             auxiliary_nodes: Vec::new(),
@@ -212,6 +214,38 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
     pub fn with_guards(mut self) -> Self {
         self.has_guards = true;
         self
+    }
+
+    /// Tests the resource against the `@contract` of the mapping macro `name` in `compilation`.
+    ///
+    /// The test injects crashes if the contract says that the macro holds across them. A critical section reads after its
+    /// own write unless the contract excludes that.
+    ///
+    /// # Panics
+    /// If the model has no such macro.
+    #[cfg(feature = "interpret")]
+    #[must_use]
+    pub fn with_contract(mut self, compilation: &mpcal_compiler::Compilation, name: &str) -> Self {
+        let contract = compilation.model().and_then(|model| {
+            let mapping = model
+                .mapping_macros
+                .iter()
+                .find(|mapping| *mapping.name == *name)?;
+            Some(model.contract(mapping))
+        });
+        let Some(contract) = contract else {
+            panic!(
+                "the model has no mapping macro `{name}`\n{}",
+                compilation.report(false)
+            );
+        };
+
+        self.reads_after_writes = contract.allows_read_after_write();
+        if contract.holds_across_crashes() {
+            self.with_crashes()
+        } else {
+            self
+        }
     }
 
     /// Sets the number of random test cases. The default is 200.
@@ -332,6 +366,9 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
                 self.is_never_full,
                 self.max_accesses,
             );
+            if !self.reads_after_writes {
+                case.move_reads_first();
+            }
             if self.has_guards {
                 case.add_guards();
             }

@@ -134,6 +134,15 @@ impl<T: MappingMacro> Case<T> {
         }
     }
 
+    /// Moves the reads of each critical section before its writes.
+    pub(super) fn move_reads_first(&mut self) {
+        for (_, section) in &mut self.sections {
+            section
+                .accesses
+                .sort_by_key(|access| matches!(access, Access::Write(..)));
+        }
+    }
+
     /// Puts a guard on the reads of each critical section that waits.
     pub(super) fn add_guards(&mut self) {
         let mut rng = Rng::with_seed(self.seed);

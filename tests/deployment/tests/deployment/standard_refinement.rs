@@ -9,6 +9,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use mpcal_check::kit::{RefinementSummary, RefinementTest, RefinementViolation};
+use mpcal_compiler::{Compilation, Options, Source};
 use mpcal_runtime::host::{self, Listener};
 use mpcal_runtime::resource::{
     Delivery, Dummy, FailureDetector, FailureDetectorConfig, MailboxConfig, Mailboxes, Monitor,
@@ -44,6 +45,16 @@ fn test<T: MappingMacro>(budget: i64) -> RefinementTest<Variables, T> {
             12
         },
     )
+}
+
+/// Returns a test of `T` against the contract of the standard macro `name`.
+fn contract_test<T: MappingMacro>(budget: i64, name: &str) -> RefinementTest<Variables, T> {
+    let source = Source::new(
+        "standard_macros.tla",
+        include_str!("../../models/standard_macros.tla"),
+    );
+    let compilation = Compilation::new(source, &|_| None, Options::default());
+    test(budget).with_contract(&compilation, name)
 }
 
 #[track_caller]
@@ -145,18 +156,13 @@ fn reliable_mailboxes_refine_bounded_link_until_it_is_full() {
 
 #[test]
 fn durable_mailboxes_refine_durable_link_across_crashes() {
-    assert_passes(
-        test::<DurableLinkOverDurable>(0)
-            .with_crashes()
-            .check_nodes(durable),
-    );
+    assert_passes(contract_test::<DurableLinkOverDurable>(0, "DurableLink").check_nodes(durable));
 }
 
 #[test]
 fn reliable_mailboxes_do_not_refine_durable_link_across_crashes() {
     assert_fails(
-        test::<DurableLinkOverDurable>(0)
-            .with_crashes()
+        contract_test::<DurableLinkOverDurable>(0, "DurableLink")
             .cases(300)
             .try_nodes(reliable),
         "does not refine",
@@ -165,11 +171,7 @@ fn reliable_mailboxes_do_not_refine_durable_link_across_crashes() {
 
 #[test]
 fn lossy_mailboxes_refine_lossy_link_across_crashes() {
-    assert_passes(
-        test::<LossyLinkOverLossy>(AMPLE)
-            .with_crashes()
-            .check_nodes(lossy),
-    );
+    assert_passes(contract_test::<LossyLinkOverLossy>(AMPLE, "LossyLink").check_nodes(lossy));
 }
 
 #[test]
@@ -205,9 +207,7 @@ fn lossy_mailboxes_do_not_refine_reliable_link() {
 fn a_countdown_refines_the_timers_and_may_fire_early() {
     let countdown = || Countdown::new(Duration::from_millis(100));
     assert_passes(
-        test::<TimerOverTimer>(0)
-            .with_crashes()
-            .check_nodes(move |_: i64| opened(countdown())),
+        contract_test::<TimerOverTimer>(0, "Timer").check_nodes(move |_: i64| opened(countdown())),
     );
     let open = move |id: i64| opened(Own::new(id, countdown()));
     assert_passes(test::<TimeoutOverTimeout>(AMPLE).check_nodes(open));
@@ -304,11 +304,7 @@ fn multiplier(factor: i64) -> Service<i64> {
 
 #[test]
 fn a_service_refines_call() {
-    let calls = |budget| {
-        test::<CallOverService>(budget)
-            .one_access_per_step()
-            .cases(30)
-    };
+    let calls = |budget| contract_test::<CallOverService>(budget, "Call").cases(30);
     assert_passes(calls(AMPLE).check_nodes(|_: i64| opened(multiplier(2).caller())));
     assert_fails(
         calls(0).try_nodes(|_: i64| opened(multiplier(2).caller())),
