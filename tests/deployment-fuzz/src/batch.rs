@@ -42,7 +42,8 @@ impl BatchRunner {
     /// Compiles the `modules`, each given by its seed and its Rust. Returns the path of the program.
     pub(crate) fn compile(&mut self, modules: &[(u64, String)]) -> Result<PathBuf> {
         let mut text = format!(
-            "extern crate self as mpcal_runtime;\nuse {LIBRARY}::{{generated, run_batch, wire}};\n"
+            "extern crate self as mpcal_runtime;\nextern crate self as mpcal_raft;\n\
+             use {LIBRARY}::{{generated, run_batch, wire, ReplicatedLog}};\n"
         );
         if self.has_first {
             text += "extern crate first;\n";

@@ -14,7 +14,16 @@ use crate::tally::{
 const MODELS_PER_BATCH: usize = 10;
 
 /// The warnings that report a difference between a model and its nodes. No other warning excuses one.
-const REPORTS: [&str; 3] = ["answer-in-one-step", "computed-inbox", "link-across-crash"];
+const REPORTS: [&str; 5] = [
+    "answer-in-one-step",
+    "computed-inbox",
+    "contract-violation",
+    "early-exit",
+    "link-across-crash",
+];
+
+/// A part of the message with which the checker fails a step that reads its own write.
+const EQUAL_INDICES: &str = "at the same index";
 
 /// Runs the fuzzer, and returns the number of deployments with an unreported difference.
 ///
@@ -70,6 +79,7 @@ fn test_batch(seeds: &[u64], runner: &mut BatchRunner, tally: &mut Tally) -> Res
         };
         modules.push((seed, rust.to_owned()));
 
+        compilation.check_contracts();
         let codes: BTreeSet<_> = compilation
             .diagnostics()
             .iter()
@@ -104,6 +114,7 @@ fn test_batch(seeds: &[u64], runner: &mut BatchRunner, tally: &mut Tally) -> Res
                 &format!("{name}, {}", warning_status(warned.contains(&seed))),
             ),
             DIFFERENCES if reported.contains(&seed) => tally.add(REPORTED, name),
+            ERRORS if detail.contains(EQUAL_INDICES) => tally.add(REPORTED, "failed step"),
             DIFFERENCES | ERRORS => {
                 println!("seed {seed}: {name}: {detail}");
                 tally.add(group, name);

@@ -3,11 +3,12 @@
 //! A model is a few `patterns`, each of which appends matching steps to some processes. Independent random steps would
 //! nearly always block at the first label. Guards, aliases, swaps and alternatives then disturb the patterns.
 
+mod contracts;
 mod patterns;
 
 use fastrand::Rng;
 
-use crate::model::{Model, Parameter, Process, BUDGET, JOB_COUNT, LOCALS, MEMBER};
+use crate::model::{Model, Parameter, Process, BUDGET, JOB_COUNT, LOCALS, LOG, MEMBER};
 
 struct Generator {
     rng: Rng,
@@ -21,6 +22,13 @@ struct Generator {
 pub(crate) fn generate(seed: u64) -> Model {
     let mut generator = Generator::new(seed);
 
+    // These come first, because a process is often stuck before its last pattern.
+    match seed % 8 {
+        3 => contracts::replicated_log(&mut generator),
+        7 => contracts::two_indices(&mut generator),
+        _ => {}
+    }
+
     let mut patterns = patterns::ALL;
     generator.rng.shuffle(&mut patterns);
     for pattern in &patterns[..generator.rng.usize(2..=3)] {
@@ -31,6 +39,7 @@ pub(crate) fn generate(seed: u64) -> Model {
         generator.disturb(process);
         generator.choose_durability(process);
     }
+    contracts::keep_replicas_running(&mut generator);
     generator.limit_link();
     generator.choose_member();
     generator.model
@@ -273,7 +282,10 @@ impl Generator {
 
     /// Makes a process the member of an open set, in half of the models that allow it.
     fn choose_member(&mut self) {
-        if self.rng.bool() && !self.model.macros().contains("FailureDetector") {
+        let needs_fixed_ids = ["FailureDetector", LOG]
+            .iter()
+            .any(|name| self.model.macros().contains(name));
+        if self.rng.bool() && !needs_fixed_ids {
             self.model.processes[MEMBER - 1].is_member = true;
             let is_allowed = self.model.compile(JOB_COUNT).normal().is_some();
             self.model.processes[MEMBER - 1].is_member = is_allowed;

@@ -61,6 +61,12 @@ impl Recorder {
 
     fn record(&mut self, node: &str, event: Event) {
         let unflushed = std::mem::take(&mut self.unflushed);
+
+        // A replicated log runs Raft's archetypes, which are not in the model and never fall quiet.
+        if matches!(&event, Event::Start(state) | Event::Step(state) if !is_generated(state)) {
+            return;
+        }
+
         self.entries.lock().push(Entry {
             node: node.to_owned(),
             event,
@@ -112,6 +118,12 @@ impl Observe for Recorder {
             !undone.contains(state.name)
         });
     }
+}
+
+/// Returns `true` for the archetypes of a generated model, which are `A1`, `A2` and so on.
+fn is_generated(archetype: &Inspection) -> bool {
+    let number = archetype.name.strip_prefix('A');
+    number.is_some_and(|number| number.parse::<u8>().is_ok())
 }
 
 /// Returns `true` if every process that has started is at `Done` after `events`.

@@ -19,6 +19,7 @@ mod simulate;
 mod tally;
 mod trial;
 
+pub use mpcal_raft::ReplicatedLog;
 pub use mpcal_runtime::generated;
 
 pub use self::campaign::fuzz;

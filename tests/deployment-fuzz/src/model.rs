@@ -10,6 +10,9 @@ use mpcal_compiler::{Compilation, Options, Source};
 /// The budget that all faults share. No run exhausts it.
 pub(crate) const BUDGET: &str = "faults";
 
+/// The mapping macro that comes from a library.
+pub(crate) const LOG: &str = "ReplicatedLog";
+
 /// The number of values of a computed index.
 pub(crate) const JOB_COUNT: usize = 3;
 
@@ -54,7 +57,7 @@ pub(crate) struct Parameter {
 }
 
 impl Model {
-    /// Returns the names of the standard macros that the model uses.
+    /// Returns the names of the macros that the model uses.
     pub(crate) fn macros(&self) -> BTreeSet<&str> {
         let parameters = self
             .processes
@@ -75,7 +78,8 @@ impl Model {
             configuration: Some(configuration),
             ..Options::default()
         };
-        Compilation::new(self.source(), &|_| None, options).with_deployment(true)
+        Compilation::with_reader(self.source(), &|name| Ok(library(name)), options)
+            .with_deployment(true)
     }
 
     pub(crate) fn text(&self) -> String {
@@ -89,7 +93,11 @@ impl Model {
         }
         text += "CONSTANT Members\n(*\n--mpcal Fuzzed {\n";
 
-        let imports = Vec::from_iter(self.macros());
+        let mut imports = self.macros();
+        if imports.remove(LOG) {
+            text += &format!("  import {LOG} from mpcal_raft::{LOG};\n");
+        }
+        let imports = Vec::from_iter(imports);
         if !imports.is_empty() {
             text += &format!("  import {};\n", imports.join(", "));
         }
@@ -191,6 +199,13 @@ impl Parameter {
             ""
         }
     }
+}
+
+/// Returns the module that a model imports as `name`.
+pub(crate) fn library(name: &str) -> Option<Source> {
+    let text = include_str!("../../../mpcal-raft/ReplicatedLog.tla");
+    name.ends_with(LOG)
+        .then(|| Source::new(format!("{LOG}.tla"), text))
 }
 
 fn declaration(name: &str, initial: &str, is_durable: bool) -> String {

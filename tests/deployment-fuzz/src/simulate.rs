@@ -15,7 +15,7 @@ use tokio::time::sleep;
 
 use crate::erased::{AnyModel, FirstProcess, Wire};
 use crate::history::{has_terminated, Event, Recorder};
-use crate::model::Model;
+use crate::model::{Model, LOG};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -31,14 +31,14 @@ pub(crate) struct Schedule {
     pub(crate) quiet_seconds: u32,
 }
 
-/// Returns the default layout of a model and, unless that has one node, a layout in which two nodes are merged.
+/// Returns the default layout of a model and, unless that has one node or replicas, a layout with two nodes merged.
 pub(crate) fn layouts(model: &Model, wire: Wire) -> Result<Vec<Cluster<Wire>>> {
     let mut rng = Rng::with_seed(model.seed);
     let mut cluster = deployment(model, wire, 0).loopback(7000)?;
     for (name, capacity) in &model.capacities {
         cluster = cluster.resource(name, |settings| settings.capacity = Some(*capacity));
     }
-    for name in ["tick", "timer", "lease"]
+    for name in ["tick", "timer", "lease", "due"]
         .into_iter()
         .filter(|name| model.globals.contains_key(name))
     {
@@ -58,6 +58,7 @@ pub(crate) fn layouts(model: &Model, wire: Wire) -> Result<Vec<Cluster<Wire>>> {
     rng.shuffle(&mut ids);
     let shared = ids
         .get(..2)
+        .filter(|_| !model.macros().contains(LOG))
         .map(|pair| cluster.clone().colocate("shared", pair.to_vec()));
     Ok([cluster].into_iter().chain(shared).collect())
 }

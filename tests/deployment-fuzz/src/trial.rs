@@ -12,7 +12,7 @@ use crate::generate::generate;
 use crate::graph::Graph;
 use crate::history::Event;
 use crate::judge::{judge, Difference, Verdict};
-use crate::model::{configuration, Model, JOB_COUNT};
+use crate::model::{configuration, library, Model, JOB_COUNT};
 use crate::simulate::{layouts, simulate, Schedule};
 use crate::tally::{Record, DEPLOYMENTS, DIFFERENCES, ERRORS, RUNS};
 
@@ -95,7 +95,8 @@ impl Trial<'_> {
         options.configuration = Some(Source::new("model.cfg", configuration(JOB_COUNT)));
         options.scenario.nodes = (!is_default).then(|| self.nodes());
 
-        let compilation = SpecCompilation::new(self.model.source(), &|_| Ok(None), options);
+        let compilation =
+            SpecCompilation::new(self.model.source(), &|name| Ok(library(name)), options);
         ensure!(!compilation.has_errors(), "{}", compilation.report(false));
         Ok(Specification::new(
             &compilation,
