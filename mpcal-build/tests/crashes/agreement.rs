@@ -145,8 +145,17 @@ fn variables(worker: &impl Worker, state: &[u32]) -> BTreeMap<String, Value> {
 fn the_interpreter_and_the_translation_have_the_same_crashes() {
     let with_link = |link| MESSAGES.replace("LossyLink(ref losses)", link);
     let (reliable, durable) = (with_link("ReliableLink"), with_link("DurableLink"));
+    let cache = r"\* @contract
+      \*   crash: resets;
+      mapping macro Cache { read { yield $variable; } write { yield $value; } }
+      procedure Add";
+    let volatile = MEMORY.replace("procedure Add", cache).replace(
+        "Counter(ref entries[_]);",
+        "Counter(ref entries[_]) mapping entries[_] via Cache;",
+    );
+    super::survives_a_crash(&volatile, "INVARIANT Starts Stays");
 
-    for model in [MEMORY, MESSAGES, &reliable, &durable, RESOURCES] {
+    for model in [MEMORY, MESSAGES, &reliable, &durable, RESOURCES, &volatile] {
         mpcal_compiler::with_stack(|| {
             let compilation = compile(model);
             let program = Program::of(&compilation).unwrap();

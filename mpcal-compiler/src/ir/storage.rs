@@ -9,6 +9,7 @@ pub(crate) mod crash;
 pub(crate) mod uses;
 
 use self::uses::Access;
+use super::contract::CrashRule;
 use super::normal::Normal;
 use super::resolved::{
     Argument, Expr, ExprKind, MappingMacroId, Model, Process, Standard, VariableId, VariableKind,
@@ -63,6 +64,8 @@ pub(crate) struct ParameterStorage<'m> {
     pub(crate) index_count: usize,
     pub(crate) mapping: Option<MappingMacroId>,
     pub(crate) backing: Backing,
+    /// `true` for a [custom](Backing::Custom) resource that a crash resets.
+    is_volatile_resource: bool,
     pub(crate) accesses: Vec<Access<'m>>,
 }
 
@@ -106,6 +109,9 @@ impl<'m> ProcessStorage<'m> {
                 None => Backing::Memory,
             };
 
+            let is_volatile_resource = backing == Backing::Custom
+                && mapping.is_some_and(|id| model.contract_of(id).crash == Some(CrashRule::Resets));
+
             let accesses = uses::accesses(model, normal, process.archetype, parameter);
             parameters.push(ParameterStorage {
                 parameter,
@@ -113,6 +119,7 @@ impl<'m> ProcessStorage<'m> {
                 index_count,
                 mapping: *mapping,
                 backing,
+                is_volatile_resource,
                 accesses,
             });
         }
@@ -145,14 +152,16 @@ impl<'m> ProcessStorage<'m> {
     /// Returns `true` if a crash resets `variable`, which is a local variable or a parameter with an expression as its
     /// argument.
     pub(crate) fn loses(&self, variable: VariableId) -> bool {
-        match self.parameter(variable).map(|parameter| parameter.backing) {
+        let parameter = self.parameter(variable);
+        match parameter.map(|parameter| parameter.backing) {
             None => !self.is_durable && !self.durable_locals.contains(&variable),
             Some(Backing::Memory | Backing::Standard(Standard::Lease)) => true,
             Some(Backing::Standard(Standard::Call)) => !self.recovers(),
             Some(Backing::Standard(standard)) => {
                 Delivery::of(standard).is_some_and(|delivery| delivery != Delivery::Durable)
             }
-            Some(Backing::Log | Backing::Custom) => false,
+            Some(Backing::Custom) => parameter.is_some_and(|custom| custom.is_volatile_resource),
+            Some(Backing::Log) => false,
         }
     }
 

@@ -3,7 +3,7 @@
 //! `back::tla::crashes` prints these effects, and `eval::crashes` executes them. Both take the effect on a process's own
 //! variables from [`ProcessStorage::loses`].
 
-use super::claims::Claim;
+use super::claims::{Claim, Part};
 use super::{Backing, Delivery, ParameterStorage, ProcessStorage};
 use crate::ir::resolved::{Standard, VariableId};
 
@@ -50,6 +50,9 @@ impl CrashEffect {
             Some(Self::Suspect)
         } else if indices_of(Standard::Crash) == Some(1) {
             Some(Self::Recover)
+        } else if users().any(|user| user.is_volatile_resource) {
+            let is_indexed = users().any(|user| user.index_count > 0);
+            Some(Self::Reset { is_indexed })
         } else if users().any(|user| user.backing == Backing::Memory && user.is_written()) {
             let is_indexed = users().any(|user| user.is_written() && user.index_count > 0);
             Some(Self::Reset { is_indexed })
@@ -64,6 +67,20 @@ impl<'m> ProcessStorage<'m> {
     pub(crate) fn stored_parts<'s>(&'s self, all: &[Self]) -> Vec<Claim<'s, 'm>> {
         let mut parts = self.claims(all);
         parts.retain(|claim| claim.is_written);
+
+        // A resource of the program ties no processes together, so it is not among the claims.
+        for parameter in &self.parameters {
+            if let (Some(global), true) = (parameter.global, parameter.is_volatile_resource) {
+                let part = parameter
+                    .keys(&self.fixed)
+                    .map_or(Part::Whole, Part::Entries);
+                parts.push(Claim {
+                    global,
+                    part,
+                    is_written: true,
+                });
+            }
+        }
         parts
     }
 
