@@ -394,6 +394,8 @@ struct Emitter<'m> {
     let_operators: RefCell<HashMap<BoundId, Rc<LetDefinition>>>,
     /// `true` while a call of a `LET` operator is being inlined.
     is_in_let_operator: Cell<bool>,
+    /// The name of the second closure of each `LET` operator that needs one for arguments that may have failed.
+    deferring_closures: RefCell<HashMap<BoundId, proc_macro2::Ident>>,
     /// A cache for strictness analysis. For each operator parameter analysed so far, it holds `true` if the operator
     /// always evaluates that parameter.
     strict_parameters: RefCell<HashMap<BoundId, bool>>,
@@ -435,6 +437,7 @@ impl<'m> Emitter<'m> {
             failed_reuse_count: Cell::default(),
             let_operators: RefCell::default(),
             is_in_let_operator: Cell::default(),
+            deferring_closures: RefCell::default(),
             strict_parameters: RefCell::default(),
             let_strictness: RefCell::default(),
             last_uses: RefCell::default(),

@@ -126,8 +126,24 @@ impl Emitter<'_> {
             _ => pattern = rust!(_),
         }
         let test = self.value_membership(x, set, &inner);
-        rust!(match &#slot { rt::Slot::Value(#pattern) => #test, rt::Slot::Uninit => false })
+        let unassigned = self.unassigned_membership(set, s);
+        rust!(match &#slot { rt::Slot::Value(#pattern) => #test, rt::Slot::Uninit => #unassigned })
             .at(Precedence::Block)
+    }
+
+    /// Generates `defaultInitValue \in set`, which is false unless the set's type allows any model value.
+    fn unassigned_membership(&self, set: &Expr, s: &Scope) -> Rust {
+        let allows_any = match self.type_of(set) {
+            Type::Set(element) => {
+                *element == Type::Atom
+                    || matches!(&*element, Type::Kinds(_, kinds) if kinds.contains(&Type::Atom))
+            }
+            other => other == Type::Value,
+        };
+        if !allows_any || self.is_for_signatures || set.any(&mut is_lazy) {
+            return rust!(false);
+        }
+        self.value_in(rust!(&rt::Value::DEFAULT_INIT), set, s)
     }
 
     /// Returns `true` if `set` may contain `defaultInitValue`, the value of an unassigned variable.

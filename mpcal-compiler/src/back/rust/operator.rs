@@ -16,7 +16,7 @@ use super::names::ident;
 use super::signature::instantiate;
 use super::{EmittedOperator, Emitter};
 use crate::base::operators::{Op, Operator, Runtime};
-use crate::ir::resolved::{BoundId, Expr, ExprKind, OperatorId};
+use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition, OperatorId};
 use crate::ir::types::{Type, MAX_TUPLE};
 
 impl Emitter<'_> {
@@ -247,9 +247,8 @@ impl Emitter<'_> {
         let values: Vec<_> = args.iter().enumerate().map(argument).collect();
         // Inline only one level deep, because operators that call each other would multiply the code size.
         let is_inside = self.is_in_let_operator.get();
-        match definition
-            .filter(|d| !is_inside && self.has_lazy_argument(&d.parameters, &d.body, &values))
-        {
+        match definition.filter(|d| self.has_lazy_argument(&d.parameters, &d.body, &values)) {
+            Some(d) if is_inside => Code::owned(self.deferring_call(&d, args, s), ty),
             Some(d) => {
                 self.is_in_let_operator.set(true);
                 let code = self.inline_call(&d.parameters, &d.body, args, ty, s.clone(), s);
@@ -260,10 +259,64 @@ impl Emitter<'_> {
         }
     }
 
+    /// Generates a call of the [deferring closure](Self::deferring_closure) of a `LET` operator.
+    fn deferring_call(&self, definition: &LetDefinition, args: &[Expr], s: &Scope) -> Rust {
+        let written = self.model.bound(definition.bound).name;
+        let fresh = self.fresh_name(&self.name(&format!("{written}Deferring").into()), s);
+        let name = self
+            .deferring_closures
+            .borrow_mut()
+            .entry(definition.bound)
+            .or_insert(fresh)
+            .clone();
+
+        let mut results = Vec::new();
+        for (argument, parameter) in args.iter().zip(&definition.parameters) {
+            let ty = &self.types.bounds[parameter.index()];
+            let value = self
+                .owned(argument, ty, s)
+                .closure(&rust!(), &self.rust_type(ty));
+            results.push(rust!(rt::deferred(#value)));
+        }
+        rust!(#name(#(#results),*)).tried()
+    }
+
+    /// Generates a second closure for a `LET` operator, if a call needs one. It takes the result of each argument, and
+    /// raises an error only where the parameter is used.
+    fn deferring_closure(&self, definition: &LetDefinition, s: &Scope) -> Option<Rust> {
+        let name = self
+            .deferring_closures
+            .borrow_mut()
+            .remove(&definition.bound)?;
+
+        let mut scope = s.clone();
+        let mut parameters = Vec::new();
+        for parameter in &definition.parameters {
+            let name = self.name(&self.model.bound(*parameter).name);
+            let ty = self.types.bounds[parameter.index()].clone();
+            let rust = self.rust_type(&ty);
+            parameters.push(rust!(#name: rt::Eval<#rust>));
+            scope.bounds.insert(
+                *parameter,
+                Code::new(rust!(#name), ValueCategory::Deferred, ty),
+            );
+        }
+
+        let ty = self.type_of(&definition.body);
+        let rust = self.rust_type(&ty);
+        let was_inside = self.is_in_let_operator.replace(true);
+        let body = self
+            .owned(&definition.body, &ty, &scope)
+            .into_result()
+            .in_braces();
+        self.is_in_let_operator.set(was_inside);
+        Some(rust!(let #name = |#(#parameters),*| -> rt::Eval<#rust> { #body };))
+    }
+
     /// Generates `LET definitions IN body` as a block. Definitions with parameters become closures.
     pub(super) fn let_in(
         &self,
-        definitions: &[crate::ir::resolved::LetDefinition],
+        definitions: &[LetDefinition],
         body: &Expr,
         ty: Type,
         s: &Scope,
@@ -320,6 +373,13 @@ impl Emitter<'_> {
             }
         }
         let body = self.owned(body, &ty, &inner);
+
+        // A closure may call that of an earlier definition, so the last one is generated first.
+        for (at, definition) in definitions.iter().enumerate().rev() {
+            if let Some(closure) = self.deferring_closure(definition, &inner) {
+                lets.insert(at + 1, closure);
+            }
+        }
         Code::owned(Rust::block(&lets, body), ty)
     }
 
