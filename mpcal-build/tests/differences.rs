@@ -159,11 +159,6 @@ fn each_difference_is_reported_at_its_expression() {
         ("2147483647 + 1", "32 bits"),
         ("4294967296", "32 bits"),
         ("shiftR(5, 32)", "shiftR"),
-        (
-            "FoldSeq(LAMBDA w, acc : w[1], 0, <<q, <<1>>>>)",
-            "does not use",
-        ),
-        ("[q EXCEPT ![1] = 1]", "outside its domain"),
     ] {
         Model::with_step(&format!("x := {expression}")).expect_warning("", expression, message);
     }
@@ -318,6 +313,11 @@ fn expressions_on_which_tlc_agrees_give_no_warning() {
 #[test]
 fn a_step_fails_where_the_generated_code_fails() {
     for (expression, message) in [
+        (
+            "FoldSeq(LAMBDA w, acc : w[1], 0, <<q, <<1>>>>)",
+            "not in the domain",
+        ),
+        ("[q EXCEPT ![1] = 1]", "not in the domain"),
         ("Assert(TRUE, Head(q))", "non-empty sequence"),
         (r"[i \in x..3 |-> 1 \div i][3]", "division by zero"),
         (r"[i \in x..70000 |-> 1 \div i][3]", "division by zero"),

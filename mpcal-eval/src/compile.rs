@@ -23,6 +23,7 @@ mod explain;
 mod frames;
 mod guard;
 mod inputs;
+mod loops;
 mod member;
 mod path;
 mod probes;
@@ -33,6 +34,7 @@ mod signature;
 mod solutions;
 mod statements;
 mod steps;
+mod strict;
 mod subactions;
 mod temporal;
 
@@ -54,6 +56,7 @@ use self::subactions::Subactions;
 pub use self::temporal::Temporal;
 pub(crate) use self::temporal::{FairnessChecks, Obligation, Predicate};
 use crate::machine::{Code, Frame, Layout, LazyCell, Machine, Registers, Shape, Site};
+use crate::marks::Marks;
 use crate::probe::Probes;
 use crate::spec::{DefinitionId, Spec, Term, TermKind, Update};
 use crate::value::{Symbolic, ValueId};
@@ -68,12 +71,13 @@ const MAX_TERMS: usize = 4_000_000;
 pub(crate) struct Compiler<'s> {
     spec: &'s Spec,
     analysis: Analysis,
+    marks: Marks,
     /// The machine in which constants are evaluated. It becomes the prototype of the threads' machines.
     pub(crate) machine: Machine,
     scopes: Scopes<'s>,
     instances: Instances,
-    /// The code of the constant definitions without parameters.
-    constants: HashMap<DefinitionId, Arc<Code>>,
+    /// The code of the constant definitions without parameters, with `true` if it is strict.
+    constants: HashMap<(DefinitionId, bool), Arc<Code>>,
     /// The names of the actions, to which [`Registers::label`](crate::machine::Registers::label) refers.
     pub(crate) labels: Vec<Label>,
     pub(crate) predicates: Vec<Predicate>,
@@ -140,6 +144,7 @@ impl<'s> Compiler<'s> {
         Self {
             spec,
             analysis,
+            marks: Marks::of(spec).unwrap_or_default(),
             machine,
             scopes: Scopes::default(),
             instances: Instances::default(),
@@ -217,6 +222,9 @@ impl<'s> Compiler<'s> {
 
     /// Compiles a term for its value.
     pub(crate) fn value(&mut self, t: Scoped<'s>) -> Code {
+        if self.starts_strictness(t) {
+            return self.strict_value(t);
+        }
         if let Err(code) = self.count_term(t) {
             return code;
         }
@@ -228,13 +236,15 @@ impl<'s> Compiler<'s> {
         }
         match &t.term.kind {
             TermKind::Call(id, arguments) if arguments.is_empty() => {
-                if !self.constants.contains_key(id) {
-                    let is_impure = self.analysis.definition(*id).is_impure;
+                // A random constant must have one value in steps and in properties.
+                let is_impure = self.analysis.definition(*id).is_impure;
+                let key = (*id, self.machine.is_strict && !is_impure);
+                if !self.constants.contains_key(&key) {
                     let code = self.form(t);
                     let code = self.fold(code, if is_impure { u64::MAX } else { FOLDING_BUDGET });
-                    self.constants.insert(*id, Arc::new(code));
+                    self.constants.insert(key, Arc::new(code));
                 }
-                share(&self.constants[id])
+                share(&self.constants[&key])
             }
             _ => {
                 let code = self.form(t);
@@ -317,6 +327,7 @@ impl<'s> Compiler<'s> {
             TermKind::Local(..) | TermKind::Call(..) | TermKind::Let(..) => self.reference(t),
             TermKind::Builtin(builtin, operands) => self
                 .environment_access(t)
+                .or_else(|| self.id_test(t, *builtin, operands))
                 .unwrap_or_else(|| self.builtin(t, *builtin, operands)),
             TermKind::Lambda(..) => {
                 Code::failing(location, "an operator is used where a value is expected")

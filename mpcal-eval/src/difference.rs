@@ -41,6 +41,10 @@ pub enum Difference {
     UnbuiltValue,
     /// An argument or a bound of a simulated action is random or has an effect, and does not depend on the state.
     ImpureAction,
+    /// An error is in an argument of a recursive operator, which TLC evaluates only if it is used.
+    RecursiveArgument,
+    /// A step changes the kind of a variable that a fairness condition compares.
+    ChangedKind,
 }
 
 impl Difference {
@@ -63,6 +67,8 @@ impl Difference {
         (Self::SequenceKey, "sequence-key"),
         (Self::UnbuiltValue, "unbuilt-value"),
         (Self::ImpureAction, "impure-action"),
+        (Self::RecursiveArgument, "recursive-argument"),
+        (Self::ChangedKind, "changed-kind"),
     ];
 
     /// Returns the texts of a warning: the message, its reason and the advice.
@@ -106,7 +112,7 @@ impl Difference {
             ),
             Self::OutsideDomain => (
                 "this update of a function is outside its domain",
-                "the search left the function unchanged, as TLC does with a warning; the generated code fails here",
+                "TLC leaves the function unchanged, with a warning; the generated code fails here",
                 "add the argument with `@@`, or test `x \\in DOMAIN f` first",
             ),
             Self::Shift => (
@@ -148,6 +154,16 @@ impl Difference {
                 "TLC may evaluate this expression only once, before the first walk",
                 "it is random or has an effect, and these walks evaluate it at each step",
                 "start the action with `/\\`, so that TLC evaluates it at each step too",
+            ),
+            Self::RecursiveArgument => (
+                "TLC may not report the error in this expression",
+                "a node evaluates every value that it passes to a recursive operator, and TLC only those that are used",
+                "guard the expression with `IF`, or move it into the operator",
+            ),
+            Self::ChangedKind => (
+                "TLC may refuse to check fairness when a variable changes its kind",
+                "TLC compares the old value with the new one, and the search found two kinds, such as a number and a record",
+                "use a model value for the special case",
             ),
             Self::JavaOverride => (
                 "TLC may replace this operator by a Java implementation that gives a different result",

@@ -37,6 +37,7 @@ mod history;
 mod host;
 pub mod library;
 mod machine;
+mod marks;
 mod probe;
 #[doc(hidden)]
 pub mod processes;
@@ -53,6 +54,8 @@ pub use self::explanation::{Explanation, Operand, Reason, ReasonKind};
 pub use self::history::History;
 pub use self::host::Host;
 pub use self::machine::{Error, ErrorKind, Options, Statistics};
+#[doc(hidden)]
+pub use self::marks::Marks;
 pub use self::probe::{ProbeKind, Probes, Unreached};
 #[doc(hidden)]
 pub use self::program::Abstraction;

@@ -129,6 +129,13 @@ impl Native {
                 .any(|verb| self.name.contains(verb))
     }
 
+    /// Returns `true` for a fold that the generated Rust runs as a recursion, and not as a loop.
+    pub(crate) fn is_recursive_fold(&self) -> bool {
+        ["FoldBag", "FoldLeft", "FoldRight", "MapThenFold"]
+            .iter()
+            .any(|prefix| self.name.starts_with(prefix))
+    }
+
     pub(crate) fn runs_command(&self) -> bool {
         self.module == "IOUtils" && self.name.contains("Exec")
     }

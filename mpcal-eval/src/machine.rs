@@ -43,6 +43,7 @@ use self::sets::OperationCache;
 pub(crate) use self::state::{ReadSet, Registers, NEXT, NOW};
 pub(crate) use self::symbolic::Size;
 use crate::difference::Difference;
+use crate::marks::Marks;
 use crate::spec::{Dialect, Location, Spec};
 use crate::value::{Kind, Names, SharedStore, SharedValues, Store, ValueId};
 
@@ -57,6 +58,8 @@ pub struct Error {
     /// The innermost term whose evaluation failed, if it is known.
     pub location: Option<Location>,
     laziness: Laziness,
+    /// The reason why only a node may meet the error.
+    difference: Option<Difference>,
 }
 
 /// The class of an [`Error`].
@@ -81,6 +84,7 @@ impl Error {
             message: message.into(),
             location,
             laziness: Laziness::Never,
+            difference: None,
         }
     }
 }
@@ -142,6 +146,8 @@ pub(crate) struct Machine {
     pub(crate) keeps_arguments: bool,
     /// `true` to fail wherever the generated Rust fails, even if TLC would not evaluate the failing part.
     pub(crate) is_strict: bool,
+    /// `true` for an MPCal model. Plain PlusCal keeps the verdicts of TLC.
+    pub(crate) is_mpcal: bool,
     /// `true` while a caller collects values outside the machine, so that no [`Region`] may move them.
     pub(crate) is_pinned: bool,
     /// `true` to detect differences from TLC.
@@ -203,6 +209,7 @@ impl Machine {
             traced_arguments: Vec::new(),
             keeps_arguments: false,
             is_strict: false,
+            is_mpcal: Marks::of(spec).is_some(),
             is_pinned: false,
             is_watching: dialect == Dialect::Rust,
             noticed: None,
@@ -220,6 +227,11 @@ impl Machine {
         };
         machine.add_update_closure();
         machine
+    }
+
+    /// Returns `true` inside a step or an initializer of an MPCal model.
+    pub(crate) fn is_on_node(&self) -> bool {
+        self.is_strict && self.is_mpcal
     }
 
     /// Runs `work` as an outermost evaluation, and returns its error by value.

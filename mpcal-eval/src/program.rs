@@ -374,7 +374,13 @@ impl Program {
             |entry: &'s NamedTerm| compiler.expression(Scoped::closed(&entry.term));
         let alias = alias.map(&mut expression);
         let symmetry = spec.symmetry.as_ref().map(&mut expression);
-        let process_code = processes.map(|processes| compiler.processes(processes));
+        let mut process_code = processes.map(|processes| compiler.processes(processes));
+        if let (Some(code), Some((name, _))) = (&mut process_code, checks.liveness.first()) {
+            let property = spec.properties.iter().find(|entry| entry.name == *name);
+            code.watched_property = property
+                .filter(|_| compiler.machine.is_watching)
+                .map(|entry| entry.term.location);
+        }
         if compiler.is_too_large() {
             return Err(Error::new(
                 "the specification is too large once its definitions are expanded",

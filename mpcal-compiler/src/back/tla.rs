@@ -48,17 +48,11 @@ pub(crate) fn translate(
     modules: &[Module],
     Trees { model, normal }: &Trees,
     crashes: Option<&Crashes<'_>>,
+    language: TargetLanguage,
     out: &mut Diagnostics,
 ) -> Option<MappedText> {
-    let (lowered, scope) = crate::back::pluscal::prepare(
-        source,
-        file,
-        modules,
-        model,
-        normal,
-        TargetLanguage::Tla,
-        out,
-    )?;
+    let (lowered, scope) =
+        crate::back::pluscal::prepare(source, file, modules, model, normal, language, out)?;
     clash::check_keywords(&lowered.symbols, &scope, out);
 
     let defined = definitions(source, file);

@@ -8,6 +8,7 @@ use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::front::check::{
     mixed_ids, warn_exceeded_capacities, warn_restarted_links, warn_unchecked_crashes,
 };
+use crate::front::check::{warn_repeated_messages, warn_unchecked_crashes};
 use crate::front::crashes::annotated_count;
 use crate::ir::normal::Normal;
 use crate::ir::resolved::Model;
@@ -105,11 +106,6 @@ impl Compilation {
                 .because("only instances of archetypes run on nodes")
                 .help("check it without crashes, or turn its processes into archetypes"),
             );
-            return None;
-        }
-
-        if let Some(error) = mixed_ids(model) {
-            out.push(error);
             return None;
         }
 

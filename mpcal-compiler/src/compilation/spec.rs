@@ -192,6 +192,8 @@ impl SpecCompilation {
             scenario.has_endless_faults = false;
         }
 
+        scenario.is_strict = !options.follow_tlc;
+
         let proof = options.proof.as_ref();
         scenario.unbounded_except = proof.map(|proof| proof.pins.clone());
         let mut bindings = proof::Bindings {
@@ -287,6 +289,7 @@ impl SpecCompilation {
                 &sources,
                 configuration,
                 options.follow_tlc,
+                &added_variables,
                 proof.map(|_| &mut bindings),
                 &mut out,
             )
@@ -417,6 +420,7 @@ impl Translator<'_> {
     fn finish_scenario(&mut self, compilation: &Compilation) {
         self.scenario = Scenario {
             crashes: Some(0),
+            is_strict: self.scenario.is_strict,
             unbounded_except: self.scenario.unbounded_except.take(),
             ..Scenario::default()
         };

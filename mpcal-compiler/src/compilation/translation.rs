@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 
 use super::{on_stack, Compilation};
+use crate::back::pluscal::lower::TargetLanguage;
 use crate::back::pluscal::{self, Translation};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::edition::Edition;
@@ -89,7 +90,20 @@ impl Compilation {
             if crashes.is_some() {
                 self.check_view(out);
             }
-            crate::back::tla::translate(&self.sources, file, modules, &trees, crashes.as_ref(), out)
+            let language = if self.scenario.is_strict {
+                TargetLanguage::StrictTla
+            } else {
+                TargetLanguage::Tla
+            };
+            crate::back::tla::translate(
+                &self.sources,
+                file,
+                modules,
+                &trees,
+                crashes.as_ref(),
+                language,
+                out,
+            )
         };
         self.memoize(&self.tla, find).ok()
     }

@@ -427,7 +427,8 @@ impl<'r> EvalContext<'r> {
         })
     }
 
-    /// Returns `old` with the value `new` at `path`. As in TLC, a path outside the domain changes nothing.
+    /// Returns `old` with the value `new` at `path`. A path outside the domain fails, as on a node. In plain
+    /// PlusCal it changes nothing, as in TLC.
     pub(super) fn update(
         &self,
         span: Span,
@@ -445,6 +446,12 @@ impl<'r> EvalContext<'r> {
         } else {
             self.program
                 .record_difference(span, Difference::OutsideDomain);
+            if self.program.is_mpcal {
+                return Err(Fault::at(
+                    &format!("{first} is not in the domain of {old}"),
+                    span,
+                ));
+            }
         }
         Ok(changed)
     }

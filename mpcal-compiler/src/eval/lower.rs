@@ -10,7 +10,7 @@ use std::sync::Arc;
 use mpcal_eval::spec::{
     Builtin, ChoiceOrder, Definition, DefinitionId, LocalId, Parameter, Spec, Term, TermKind,
 };
-use mpcal_eval::Difference;
+use mpcal_eval::{Difference, Marks};
 use mpcal_values::Value;
 
 use super::fault::location;
@@ -133,6 +133,9 @@ impl<'p> Lowering<'p> {
     /// Translates the operators that have been used, and returns them as a specification without variables.
     pub(super) fn finish(mut self) -> Spec {
         self.define_used();
+        if self.program.is_mpcal {
+            Marks::default().attach(&mut self.spec);
+        }
         self.spec
     }
 

@@ -70,6 +70,8 @@ pub struct Program {
     pub(super) watch: Option<Watch>,
     /// `true` to count the evaluations of each expression.
     pub(super) is_counting: bool,
+    /// `false` for plain PlusCal, which continues like TLC after some steps that would stop a node.
+    pub(super) is_mpcal: bool,
     /// The record of the branches that steps have taken, once it has been asked for.
     pub(super) arms: OnceLock<ArmTable>,
     /// For each mapping macro, `true` once it has blocked a write.
@@ -254,6 +256,7 @@ impl Program {
             narrowed_sets: Vec::new(),
             locations,
             names: TranslatedNames::default(),
+            is_mpcal: true,
             watch: None,
             is_counting: false,
             arms: OnceLock::new(),
@@ -311,6 +314,7 @@ impl Program {
         );
         Ok(Self {
             names: names.clone(),
+            is_mpcal: compilation.sources().files().any(crate::syntax::has_block),
             imported_assumptions: compilation.imported_assumptions(),
             opaque_sets: opaque
                 .iter()
@@ -335,6 +339,7 @@ impl Program {
             locations: self.locations.clone(),
             initialized_from_globals: self.initialized_from_globals.clone(),
             names: self.names.clone(),
+            is_mpcal: self.is_mpcal,
             watch: None,
             is_counting: false,
             arms: OnceLock::new(),

@@ -7,11 +7,13 @@
 //! 4. [`sections`] looks up the formulas that the configuration names, and [`instantiate`] copies the definitions that
 //!    they reach, once for each instance.
 //! 5. [`name_order`] computes TLC's order of strings.
+//! 6. [`marks`] finds the parts of an MPCal model's translation that nodes run.
 
 pub(crate) mod bundle;
 mod instantiate;
 pub(crate) mod invariants;
 pub(crate) mod load;
+mod marks;
 mod name_order;
 mod overrides;
 mod sections;
@@ -24,6 +26,7 @@ use crate::base::source::{Sources, Span};
 use crate::front::check::warn_renamed_in_spec;
 use crate::front::configuration::Configuration;
 use crate::front::modules::{Input, Native, Resolver, Rules};
+use crate::ir::resolved::Variable;
 
 /// Resolves the loaded `files`, and applies the configuration, which comes with the span of its start.
 ///
@@ -33,15 +36,17 @@ pub(crate) fn resolve(
     sources: &Sources,
     configuration: Option<(&Configuration, Span)>,
     follow_tlc: bool,
+    added_variables: &[Variable],
     mut proof: Option<&mut symbolic::Bindings>,
     out: &mut Diagnostics,
 ) -> Option<Spec> {
     files.root.name.as_ref()?;
+    let follows_nodes = !follow_tlc && files.by_name.values().any(|file| file.model.is_some());
     let natives = mpcal_eval::library::operators().map(|native| Native {
         module: native.module,
         name: native.name,
         parameters: native.parameters.to_vec(),
-        is_override: native.is_override,
+        is_override: native.is_override && !(follows_nodes && marks::runs_copy(native.module)),
     });
     let built_in = files.by_name.iter().filter(|(_, file)| file.is_built_in);
     let input = Input {
@@ -78,6 +83,9 @@ pub(crate) fn resolve(
             &file.items,
             out,
         );
+    }
+    if follows_nodes {
+        marks::add(&mut spec, files, sources, added_variables);
     }
     spec.names = name_order::names(files, configuration);
     spec.dialect = if is_compilable {

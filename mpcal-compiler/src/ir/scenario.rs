@@ -35,6 +35,8 @@ pub struct Scenario {
     pub has_endless_faults: bool,
     /// `true` to leave out all environment steps and their variables.
     pub(crate) omits_environment: bool,
+    /// `true` if the TLA+ translation is for our own checker or prover, and must evaluate all that a node does.
+    pub(crate) is_strict: bool,
     /// For a proof, the variables that keep their bounds. Any other budget, and the crashes, are then unlimited.
     pub(crate) unbounded_except: Option<Vec<String>>,
 }

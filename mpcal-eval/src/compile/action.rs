@@ -6,6 +6,7 @@
 //! Each alternative of the next-state relation has a memo table, which maps the slots that it reads to the lists of
 //! writes that it makes.
 
+use std::cell::Cell;
 use std::sync::Arc;
 
 use super::analysis::{address, Level};
@@ -176,9 +177,17 @@ fn choice(
             flags.iter().for_each(Flag::set);
 
             let was_sampling = std::mem::replace(&mut m.sampler.is_active, false);
-            let holds = enumerate(m, &|_| Ok(true));
+
+            // A node may take any alternative, so a true one must not hide the failure of a later one.
+            let stops_early = !m.is_strict;
+            let holds = Cell::new(false);
+            let result = enumerate(m, &|_| {
+                holds.set(true);
+                Ok(stops_early)
+            });
             m.sampler.is_active = was_sampling;
-            return Ok(holds? && next(m)?);
+            result?;
+            return Ok(holds.get() && next(m)?);
         }
         enumerate(m, next)
     })
@@ -239,6 +248,9 @@ impl<'s> Compiler<'s> {
     }
 
     pub(super) fn action(&mut self, t: Scoped<'s>, mode: Mode) -> Action {
+        if self.starts_strictness(t) {
+            return self.strict_action(t, mode);
+        }
         if mode.is_split && self.machine.run.options.is_simulation && !self.is_split_by_tlc(t) {
             let action = self.action(
                 t,

@@ -1,6 +1,7 @@
 //! The built-in operators, compiled for their values.
 
 use super::analysis::address;
+use super::strict::after_captures;
 use super::{Compiler, Scoped};
 use crate::library::{self, Effect, Native, Passing, MAX_PARAMETERS};
 use crate::machine::{Code, ErrorKind, Eval, Machine, Operator, ReadSet};
@@ -410,6 +411,7 @@ impl<'s> Compiler<'s> {
         self.is_impure |= matches!(native.effect, Effect::Stateful | Effect::Impure);
         let mut values = Vec::new();
         let mut operators = Vec::new();
+        let mut captured = Vec::new();
         for operand in operands {
             let (names, term) = match &operand.kind {
                 TermKind::Lambda(names, body) => (&names[..], &**body),
@@ -419,6 +421,10 @@ impl<'s> Compiler<'s> {
                     continue;
                 }
             };
+            if native.is_recursive_fold() && self.machine.is_on_node() {
+                captured.extend(self.captures(t.with(operand), &[], None));
+            }
+
             let mut scope = t.scope;
             let mut parameters = Vec::new();
             for id in names {
@@ -446,6 +452,7 @@ impl<'s> Compiler<'s> {
             m.work += 1;
             run(m, &arguments[..values.len()], &operators)
         });
+        let code = after_captures(captured, code);
         if native.effect == Effect::Pure {
             self.memoized(t, code)
         } else {

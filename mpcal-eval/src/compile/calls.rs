@@ -11,7 +11,9 @@ use foldhash::HashMap;
 
 use super::action::{Action, Continuation, Mode};
 use super::analysis::{address, is_loop, Level};
+use super::loops::unchanging_parameters;
 use super::scope::{Binding, Callee};
+use super::strict::after_captures;
 use super::{Compiler, Scoped};
 use crate::machine::{Code, ErrorKind, Eval, Frame, Machine};
 use crate::spec::{LocalId, Term, TermKind};
@@ -38,6 +40,8 @@ type Key = Vec<usize>;
 struct Subroutine<B> {
     parameters: Vec<u32>,
     is_recursive: bool,
+    /// The parameters whose arguments raise their errors even if they are unused, as in a recursion on a node.
+    eager: Vec<u32>,
     /// The code and its frame. They are missing while a recursive call inside the body is compiled.
     body: OnceLock<(B, Frame)>,
 }
@@ -54,7 +58,11 @@ impl<B> Subroutine<B> {
         let (body, frame) = self.body(m)?;
         let start = m.stack.len();
         for (argument, parameter) in arguments.iter().zip(&self.parameters) {
-            let value = m.argument(argument, *parameter)?;
+            let value = if self.eager.contains(parameter) {
+                m.eager_argument(argument)?
+            } else {
+                m.argument(argument, *parameter)?
+            };
             m.stack.push(value);
         }
         let enter = |m: &mut Machine| {
@@ -89,6 +97,8 @@ struct CallPlan<'s> {
     key: Key,
     /// Each argument, with `true` if it is passed by name.
     arguments: Vec<(Scoped<'s>, bool)>,
+    /// The parameters whose arguments a node evaluates before the call.
+    eager: Vec<LocalId>,
 }
 
 impl<'s> Compiler<'s> {
@@ -168,7 +178,7 @@ impl<'s> Compiler<'s> {
         } else {
             by_name
         };
-        let mut key = vec![address(callee.body.term)];
+        let mut key = vec![address(callee.body.term), self.machine.is_strict.into()];
         let mut has_scope = false;
         if let TermKind::Local(id, _) = &t.term.kind {
             key.push(self.scopes.find(*id, t.scope));
@@ -211,9 +221,16 @@ impl<'s> Compiler<'s> {
         let (quantified, depth) = &self.scopes.quantified;
         let is_primed = usize::from(self.scopes.prime_depth > *depth);
         key.extend(quantified.iter().map(|id| 2 * id.0 as usize + is_primed));
+
+        let mut eager = Vec::new();
+        if callee.is_recursive && self.machine.is_on_node() {
+            let lazy = unchanging_parameters(&callee).unwrap_or_default();
+            eager.extend(callee.parameters.iter().filter(|id| !lazy.contains(id)));
+        }
         CallPlan {
             callee,
             key,
+            eager,
             arguments: plan,
         }
     }
@@ -238,6 +255,7 @@ impl<'s> Compiler<'s> {
             callee,
             key,
             arguments,
+            ..
         } = plan;
         if self
             .instances
@@ -253,6 +271,7 @@ impl<'s> Compiler<'s> {
         let ((subroutine, body), frame) = self.framed(|compiler| {
             let mut scope = callee.body.scope;
             let mut parameters = Vec::new();
+            let mut eager = Vec::new();
             for (id, (argument, is_by_name)) in callee.parameters.iter().zip(arguments) {
                 if *is_by_name {
                     scope = compiler.bind_by_name(*id, *argument, scope, Level::Constant);
@@ -263,13 +282,16 @@ impl<'s> Compiler<'s> {
                         compiler.new_local(),
                         is_derived.then_some(compiler.scopes.prime_depth),
                     );
-                    parameters.push(compiler.machine.locals.len() as u32 - 1);
+                    let local = compiler.machine.locals.len() as u32 - 1;
+                    parameters.push(local);
+                    eager.extend(plan.eager.contains(id).then_some(local));
                     scope = compiler.scopes.bind(*id, binding, scope);
                 }
             }
             let subroutine = Arc::new(Subroutine {
                 parameters,
                 is_recursive: callee.is_recursive,
+                eager,
                 body: OnceLock::new(),
             });
             register(&mut compiler.instances, subroutine.clone());
@@ -305,6 +327,7 @@ impl<'s> Compiler<'s> {
                 Code::new(move |m| code.forced(m))
             } else if allows_thunks
                 && may_be_slow
+                && !plan.eager.contains(parameter)
                 && !self.analysis.is_strict(self.spec, body, *parameter, 0)
             {
                 self.optimistic(*argument)
@@ -359,9 +382,28 @@ impl<'s> Compiler<'s> {
             return too_deep(t);
         };
         let arguments = self.evaluated_arguments(&plan, true);
-        Code::at(t.term.location, move |m| {
+        let call = Code::at(t.term.location, move |m| {
             subroutine.call(m, &arguments, |m, body| body.run(m))
-        })
+        });
+        after_captures(self.recursion_captures(&plan), call)
+    }
+
+    /// Compiles the [captured values](Self::captures) that a node evaluates if `plan` starts a recursion.
+    fn recursion_captures(&mut self, plan: &CallPlan<'s>) -> Vec<Code> {
+        let callee = &plan.callee;
+        let is_outermost = !self.instances.open.contains(&plan.key[0]);
+        let starts_recursion = callee.is_recursive && is_outermost && self.machine.is_on_node();
+        if !starts_recursion || unchanging_parameters(callee).is_some() {
+            return Vec::new();
+        }
+
+        let mut captured = self.captures(callee.body, &callee.parameters, Some(callee.body.scope));
+        for (argument, _) in &plan.arguments {
+            if matches!(argument.term.kind, TermKind::Lambda(..)) {
+                captured.extend(self.captures(*argument, &[], None));
+            }
+        }
+        captured
     }
 
     /// Compiles the body of a subroutine or a loop, with a memo table unless it has one already.
@@ -418,6 +460,7 @@ impl<'s> Compiler<'s> {
                     let subroutine = Arc::new(Subroutine {
                         parameters: vec![parameter],
                         is_recursive,
+                        eager: Vec::new(),
                         body: OnceLock::new(),
                     });
                     compiler
@@ -435,9 +478,10 @@ impl<'s> Compiler<'s> {
             }
         };
         let arguments = [self.value(key)];
-        Some(Code::at(key.term.location, move |m| {
+        let call = Code::at(key.term.location, move |m| {
             subroutine.call(m, &arguments, |m, body| body.run(m))
-        }))
+        });
+        Some(after_captures(self.recursion_captures(&plan), call))
     }
 
     /// Compiles a call of a recursive operator as an action.

@@ -35,7 +35,11 @@ impl<'s> Compiler<'s> {
         if !self.has_choice(t, &mut { MAX_INSPECTED }) {
             return truth;
         }
-        let counter = self.counter(t);
+        let counter = if self.machine.is_strict {
+            self.await_counter(t)
+        } else {
+            self.counter(t)
+        };
         Code::new(move |m| {
             // Once every variable is assigned, TLC evaluates the remaining conjuncts as ordinary expressions.
             if m.state.is_complete() {
@@ -52,6 +56,10 @@ impl<'s> Compiler<'s> {
     /// That is observable if an output follows each of them. Inside `ENABLED` it also decides which errors are met, unless
     /// the next-state relation has the same guard and so meets them all.
     pub(super) fn needs_backtracking(&mut self, t: Scoped<'s>, mode: Mode) -> bool {
+        if self.machine.is_strict {
+            return false;
+        }
+
         // `has_choice` does not look into a definition with effects.
         let is_compound = matches!(t.term.kind, TermKind::Builtin(Builtin::And, _))
             || self
@@ -70,18 +78,31 @@ impl<'s> Compiler<'s> {
 
     /// Compiles a guard for its truth value. If an alternative after a true one fails, that is only a difference from TLC.
     pub(crate) fn watched_guard(&mut self, t: Scoped<'s>) -> Code {
-        let truth = self.value(t);
-        let location = t.term.location;
         if !self.machine.is_watching || !self.has_choice(t, &mut { MAX_INSPECTED }) {
-            return truth;
+            return self.value(t);
         }
+        let counter = self.await_counter(t);
+        Code::new(move |m| Ok(ValueId::boolean(count(m, &counter)? > 0)))
+    }
+
+    /// Compiles the count of a guard that a node evaluates as an ordinary expression.
+    fn await_counter(&mut self, t: Scoped<'s>) -> Code {
+        let truth = self.value(t);
         let counter = self.counter(t);
-        Code::new(move |m| match m.catch(|m| count(m, &counter))? {
-            Ok(count) => Ok(ValueId::boolean(count > 0)),
-            Err(error) => truth.run(m).inspect(|_| {
-                let at = error.location.filter(|at| !m.run.is_in_library(*at));
-                m.attribute(Difference::FailingAlternative, at.unwrap_or(location));
-            }),
+        let location = t.term.location;
+
+        Code::new(move |m| {
+            let error = match m.catch(|m| counter.run(m))? {
+                Ok(count) => return Ok(count),
+                Err(error) => error,
+            };
+            let holds = truth
+                .truth(m)
+                .map_err(|failed| m.locate(failed, location))?;
+
+            let at = error.location.filter(|at| !m.run.is_in_library(*at));
+            m.attribute(Difference::FailingAlternative, at.unwrap_or(location));
+            number(holds.into())
         })
     }
 
@@ -116,6 +137,8 @@ impl<'s> Compiler<'s> {
                     .chain(other.as_deref());
                 results.any(|result| self.has_choice(t.with(result), budget))
             }
+            // The count would visit the instances in TLC's order, and could miss an error of a node.
+            TermKind::ForAll(binders, _) if self.machine.is_strict && binders.len() > 1 => false,
             TermKind::ForAll(..) if self.machine.store.dialect == Dialect::Tlc => true,
             TermKind::ForAll(binders, body) => {
                 let mut scope = t.scope;

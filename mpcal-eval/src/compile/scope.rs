@@ -70,6 +70,8 @@ pub(super) enum Binding<'s> {
 #[derive(Clone)]
 pub(super) struct Thunk<'s> {
     pub(super) body: Scoped<'s>,
+    /// `true` if an action binds the name, as the translation of a `with` statement does.
+    is_statement: bool,
     epoch: u32,
     cell: Option<u32>,
     code: Option<Arc<Code>>,
@@ -330,6 +332,7 @@ impl<'s> Compiler<'s> {
         self.scopes.open.extend(cell.map(|_| index));
         self.scopes.bindings[index].0 = Binding::Thunk(Thunk {
             body,
+            is_statement: uncached == Level::Action,
             epoch: self.scopes.epoch,
             cell,
             code: None,
@@ -519,6 +522,12 @@ impl<'s> Compiler<'s> {
                 TermKind::Local(id, _) => Some(self.scopes.binding(self.scopes.find(*id, t.scope))),
                 _ => None,
             };
+            // A node computes the whole value of a `with` binding, however the name is used.
+            if self.machine.is_strict
+                && matches!(binding, Some(Binding::Thunk(thunk)) if thunk.is_statement)
+            {
+                return t;
+            }
             if matches!(binding, Some(Binding::Thunk(Thunk { cell: Some(_), .. }))) {
                 let Some(left) = budget.checked_sub(1) else {
                     return t;

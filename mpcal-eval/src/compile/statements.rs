@@ -33,6 +33,10 @@ pub(crate) struct ProcessCode {
     bodies: Vec<HashMap<ValueId, (usize, usize)>>,
     self_local: u32,
     counter: Code,
+    /// The number of global variables, which precede the program counter.
+    global_count: usize,
+    /// The location of a liveness property, if there is one and differences from TLC are detected.
+    pub(crate) watched_property: Option<Location>,
     /// The index of the predicate for [`Processes::idle`].
     pub(crate) idle: Option<usize>,
 }
@@ -120,6 +124,8 @@ impl<'s> Compiler<'s> {
             bodies,
             self_local,
             counter,
+            global_count: processes.counter.variable,
+            watched_property: None,
             idle,
         }
     }
@@ -466,7 +472,12 @@ impl ProcessCode {
                     }
                 }
                 Instruction::End if m.sampler.is_active => return solutions::accept(m).map(drop),
-                Instruction::End => return COLLECT(m).map(drop),
+                Instruction::End => {
+                    if let Some(property) = self.watched_property {
+                        m.watch_change(self.global_count, property);
+                    }
+                    return COLLECT(m).map(drop);
+                }
             }
         }
     }

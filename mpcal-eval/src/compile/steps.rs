@@ -6,6 +6,7 @@ use super::action::{Action, Goal, Mode};
 use super::analysis::substitutions_of;
 use super::builtins::junction;
 use super::{Compiler, Scoped};
+use crate::difference::Difference;
 use crate::machine::{choice_site, Code, Eval, Machine, ReadSet, Registers, NEXT, NOW};
 use crate::spec::{Builtin, Location, TermKind};
 use crate::value::ValueId;
@@ -28,8 +29,9 @@ fn check_unprimed(m: &mut Machine) -> Eval<()> {
     Ok(())
 }
 
-/// Returns the code that tests whether all of `variables` are unchanged. They must be assigned.
-fn unchanged_variables(location: Location, variables: Vec<usize>) -> Code {
+/// Returns the code that tests whether all of `variables` are unchanged. They must be assigned. If `is_total` is
+/// `true`, a variable may change its kind.
+fn unchanged_variables(location: Location, variables: Vec<usize>, is_total: bool) -> Code {
     Code::at(location, move |m| {
         check_unprimed(m)?;
         if let Some(variable) = variables
@@ -45,7 +47,11 @@ fn unchanged_variables(location: Location, variables: Vec<usize>) -> Code {
             // The two values may be of kinds that cannot be compared.
             let now = m.build_place(2 * variable + NOW)?;
             let next = m.build_place(2 * variable + NEXT)?;
-            m.equal(now, next)?;
+            match m.catch(|m| m.equal(now, next))? {
+                Ok(_) => {}
+                Err(_) if is_total => m.notice(Difference::ChangedKind),
+                Err(error) => return Err(m.raise(error)),
+            }
         }
         Ok(ValueId::boolean(changed.is_none()))
     })
@@ -98,10 +104,19 @@ impl<'s> Compiler<'s> {
 
     /// Compiles `UNCHANGED t` as a test on a complete step.
     pub(super) fn unchanged(&mut self, t: Scoped<'s>) -> Code {
+        self.unchanged_parts(t, false)
+    }
+
+    /// Compiles `UNCHANGED t` for the subscript of `<<A>>_t`. The fairness of a node does not compare values.
+    fn stutters(&mut self, t: Scoped<'s>) -> Code {
+        self.unchanged_parts(t, self.machine.is_mpcal)
+    }
+
+    fn unchanged_parts(&mut self, t: Scoped<'s>, is_total: bool) -> Code {
         let mut variables = Vec::new();
         let mut tests = Vec::new();
         self.split_subscript(t, false, &mut variables, &mut tests);
-        let variables = unchanged_variables(t.term.location, variables);
+        let variables = unchanged_variables(t.term.location, variables, is_total);
         if tests.is_empty() {
             return variables;
         }
@@ -157,7 +172,7 @@ impl<'s> Compiler<'s> {
 
     /// Compiles the test that `subscript` changes.
     pub(super) fn changed(&mut self, subscript: Scoped<'s>) -> Code {
-        let unchanged = self.unchanged(subscript);
+        let unchanged = self.stutters(subscript);
         Code::new(move |m| Ok(ValueId::boolean(!unchanged.truth(m)?)))
     }
 
@@ -193,7 +208,7 @@ impl<'s> Compiler<'s> {
         let code = self.value(action);
         self.is_in_fairness = false;
 
-        let unchanged = self.unchanged(subscript);
+        let unchanged = self.stutters(subscript);
         Code::at(action.term.location, move |m| {
             Ok(ValueId::boolean(!unchanged.truth(m)? && code.truth(m)?))
         })

@@ -5,6 +5,7 @@
 //! abandoned and passed as a [thunk](Symbolic::Thunk).
 
 use super::{Code, Error, ErrorKind, Eval, Failed, LazyCell, Machine, ReadSet};
+use crate::difference::Difference;
 use crate::value::{Symbolic, ValueId};
 
 /// The [work](Machine::work) after which an optimistic evaluation is abandoned.
@@ -22,6 +23,13 @@ impl Machine {
             self.deferred.insert(local, error);
             ValueId::NONE
         }))
+    }
+
+    /// Evaluates an argument of a recursion on a node, which raises its error at once.
+    #[inline]
+    pub(crate) fn eager_argument(&mut self, code: &Code) -> Eval {
+        code.run(self)
+            .map_err(|failed| self.mark_differing(failed, Difference::RecursiveArgument))
     }
 
     /// Assigns a local. An error is raised only when the local is used.

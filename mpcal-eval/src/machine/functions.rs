@@ -135,7 +135,7 @@ impl Machine {
     }
 
     /// Evaluates `[function EXCEPT ![k1][k2]… = new]`. The forced keys are on the stack in the range `from..to`, and `new`
-    /// computes the forced replacement from the old part. A key outside the domain leaves the function unchanged.
+    /// computes the forced replacement from the old part. Except on a node, a key outside the domain changes nothing.
     pub(crate) fn except(
         &mut self,
         function: ValueId,
@@ -174,6 +174,11 @@ impl Machine {
         let domain = self.domain(function)?;
         self.contains(domain, key)?;
 
+        if self.is_on_node() {
+            let failed = self.outside_domain(function, key);
+            return Err(self.mark_differing(failed, Difference::OutsideDomain));
+        }
+
         if self.is_strict {
             self.notice(Difference::OutsideDomain);
         } else if self.store.is_sequence(function) && key.kind() != Kind::Integer {
@@ -194,7 +199,7 @@ impl Machine {
         let domain = self.store.item(function, 0);
         let key = self.stack[from];
         if !self.contains(domain, key)? {
-            return Ok(function);
+            return self.except_outside(function, key);
         }
         let old = self.apply(function, key)?;
         let value = self

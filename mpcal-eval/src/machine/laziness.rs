@@ -42,6 +42,15 @@ impl Machine {
         failed
     }
 
+    /// Records why TLC may continue after the evaluation that has just failed.
+    #[cold]
+    pub(super) fn mark_differing(&mut self, failed: Failed, difference: Difference) -> Failed {
+        if let Some(error) = &mut self.error {
+            error.difference.get_or_insert(difference);
+        }
+        failed
+    }
+
     /// Raises a caught error again, and marks it like [`mark_lazy`](Self::mark_lazy).
     #[cold]
     pub(crate) fn raise_lazy(&mut self, error: Error, laziness: Laziness) -> Failed {
@@ -66,9 +75,13 @@ impl Machine {
     #[cold]
     pub(super) fn final_error(&mut self, failed: Failed) -> Error {
         let error = self.take_error(failed);
-        let is_avoidable = error.laziness == Laziness::IfUnused && error.kind != ErrorKind::Stopped;
-        if let Some(location) = error.location.filter(|_| is_avoidable) {
-            self.attribute(Difference::UnbuiltValue, location);
+        let unbuilt = (error.laziness == Laziness::IfUnused).then_some(Difference::UnbuiltValue);
+        let difference = error
+            .difference
+            .or(unbuilt)
+            .filter(|_| error.kind != ErrorKind::Stopped);
+        if let Some((difference, location)) = difference.zip(error.location) {
+            self.attribute(difference, location);
         }
         error
     }

@@ -7,7 +7,7 @@
 //! A cache must not hide a difference that has yet to be recorded, so the memo tables store nothing while one is
 //! withheld.
 
-use super::{Eval, Machine, Operation};
+use super::{Eval, Machine, Operation, NEXT, NOW};
 use crate::difference::Difference;
 use crate::spec::{ChoiceOrder, Location};
 use crate::value::{Kind, ValueId};
@@ -106,6 +106,23 @@ impl Machine {
                     .iter()
                     .find_map(|member| m.store.refusal(element, *member))
             });
+        }
+    }
+
+    /// Records a difference at `property` if TLC cannot tell whether the step changes the first `variable_count`
+    /// variables, as it must for a fairness condition. TLC stops at the first change.
+    pub(crate) fn watch_change(&mut self, variable_count: usize, property: Location) {
+        let state = &self.state;
+        let sides = |slot: u32| [NOW, NEXT].map(|side| state.values[2 * slot as usize + side]);
+        let is_changed = |slot: &u32| matches!(sides(*slot), [old, new] if old != new);
+        let first = state.trail.iter().copied().filter(is_changed).min();
+
+        let end = state.layout.nodes[variable_count].slots.start;
+        let Some([old, new]) = first.filter(|slot| *slot < end).map(sides) else {
+            return;
+        };
+        if !old.is_lazy() && !new.is_lazy() && self.store.incomparable_parts(old, new).is_some() {
+            self.attribute(Difference::ChangedKind, property);
         }
     }
 

@@ -66,26 +66,20 @@ pub fn expressions(
 /// Evaluates each expression with TLC and as generated Rust, and compares the values.
 #[must_use]
 pub fn compiled(tools: &Tools, definitions: &str, texts: &[String]) -> Vec<FuzzOutcome> {
-    let outcomes = values(
+    values(
         texts,
         tools.evaluate(definitions, None, texts),
         super::compiled::evaluate(&[], texts),
-    );
-    // Skip the known differences in `EXCEPT` that `docs/differences.md` documents.
-    let is_known = |text: &String, how: &String| {
-        text.contains("EXCEPT")
-            && ["is outside 1..", "is not in the domain"]
-                .iter()
-                .any(|why| how.contains(why))
-    };
-    let skip_known = |(outcome, text)| match outcome {
-        FuzzOutcome::Different(how) if is_known(text, &how) => FuzzOutcome::Skipped,
-        outcome => outcome,
-    };
-    outcomes.into_iter().zip(texts).map(skip_known).collect()
+    )
 }
 
 type Values = Vec<Result<String, String>>;
+
+fn is_outside_domain(error: &str) -> bool {
+    ["is outside 1..", "is not in the domain"]
+        .iter()
+        .any(|cause| error.contains(cause))
+}
 
 fn values(
     texts: &[String],
@@ -97,6 +91,12 @@ fn values(
         // that literal.
         (Err::<String, String>(why), _)
             if why.contains("verflow") || why.contains("should be an operator") =>
+        {
+            FuzzOutcome::Skipped
+        }
+        // TLC ignores an update outside the domain, as `docs/differences.md` documents.
+        (Ok(_), Err::<String, String>(why))
+            if text.contains("EXCEPT") && is_outside_domain(&why) =>
         {
             FuzzOutcome::Skipped
         }

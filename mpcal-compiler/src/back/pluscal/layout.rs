@@ -125,6 +125,14 @@ pub(crate) struct PrintedBinding {
 }
 
 impl PrintedBinding {
+    /// Turns a strict binding into the choice from its one value if `is_forced`, so that [`with`] keeps it even if unused.
+    pub(super) fn kept_if(mut self, is_forced: bool) -> Self {
+        if is_forced && self.kind == BindingKind::Strict {
+            self.kind = BindingKind::Choice;
+        }
+        self
+    }
+
     /// Creates a strict or lazy binding of `name` to a single value.
     pub(crate) fn of_value(
         name: &str,

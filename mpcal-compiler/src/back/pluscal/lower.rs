@@ -34,6 +34,8 @@ use crate::syntax::ast::{self, Fairness};
 pub(crate) enum TargetLanguage {
     PlusCal,
     Tla,
+    /// TLA+ that also evaluates the values which a node computes and a step then ignores. It is never written to a file.
+    StrictTla,
 }
 
 /// An algorithm after lowering: plain processes and procedures, without archetypes, mapping macros or `ref` parameters.
@@ -56,6 +58,8 @@ pub(crate) struct LoweredAlgorithm {
     /// A macro that mentions `$value` several times gets such a name, so that the value is printed only once. In TLA+
     /// output, TLC also evaluates it only once.
     pub(crate) write_values: HashSet<BoundId>,
+    /// The names of the values and indices that a node computes before it calls a resource. Only strict TLA+ has any.
+    pub(super) access_operands: HashSet<BoundId>,
     /// The declaration spans of the variables that are known to hold values of mixed types, which TLC cannot compare.
     pub(crate) incomparable: HashSet<Span>,
     /// `true` if some critical section nested too deeply for `pcal.trans` and needed the fallback translation, folding.
@@ -177,6 +181,7 @@ pub(crate) fn lower(
         marks: Marks::default(),
         read_temporaries: HashSet::new(),
         write_values: HashSet::new(),
+        access_operands: HashSet::new(),
         incomparable: HashSet::new(),
         is_folded: Cell::new(false),
         hoisted: Vec::new(),

@@ -27,7 +27,7 @@ impl Stager<'_> {
         step: &Step,
         mut continuation: Continuation<'_, '_>,
     ) -> Vec<PlusCalStatement> {
-        if self.lowered.language == TargetLanguage::Tla && !only_assigns(step) {
+        if self.lowered.language != TargetLanguage::PlusCal && !only_assigns(step) {
             return self.join(step, continuation);
         }
         let mut line = Vec::new();
@@ -51,6 +51,8 @@ impl Stager<'_> {
             )));
         }
         self.flatten(step, None, env, &mut line);
+        let ignored = self.ignored_values(env, step, &|v| later.assigns(v));
+        force(ignored, None, &mut line);
         let changed: Vec<_> = assigned_variables(&[std::slice::from_ref(step)])
             .into_iter()
             .filter(|v| env.is_pending(*v))
@@ -252,8 +254,11 @@ impl Stager<'_> {
         let start = line.len();
         for (test, steps) in arms {
             let mut inside = env.clone();
-            for step in *steps {
+            for (at, step) in steps.iter().enumerate() {
                 self.flatten(step, Some(test), &mut inside, line);
+                let later = assigned_variables(&[&steps[at + 1..]]);
+                let ignored = self.ignored_values(&inside, step, &|v| later.contains(&v));
+                force(ignored, Some(test), line);
             }
             ends.push(inside);
         }
@@ -443,5 +448,14 @@ fn conjoin(guard: Option<&ExprText>, test: &ExprText) -> ExprText {
             text: format!("{} /\\ {}", g.as_operand(3), test.as_operand(4)).into(),
             precedence: 3,
         },
+    }
+}
+
+/// Appends statements that evaluate the lazy `values` under `guard`. Comparing a tuple evaluates its items.
+fn force(values: Vec<(String, Span)>, guard: Option<&ExprText>, line: &mut Vec<FlatItem>) {
+    for (value, span) in values {
+        let has_value = ExprText::atom(format!("(<<{value}>> # <<>>)"));
+        let statement = PlusCalStatement::Await(guarded(guard, &has_value), span);
+        line.push(FlatItem::Statement(statement));
     }
 }

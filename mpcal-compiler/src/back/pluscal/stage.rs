@@ -432,15 +432,17 @@ impl Stager<'_> {
                     value,
                     author,
                 } => {
-                    if self.try_inline(&mut env, *bound, value, *author, &rest_of) {
+                    let is_forced = self.is_forced(*bound, &rest_of);
+                    if !is_forced && self.try_inline(&mut env, *bound, value, *author, &rest_of) {
                         continue;
                     }
-                    let is_strict = self.is_strict(*bound, value, &rest_of);
+                    let is_strict = is_forced || self.is_strict(*bound, value, &rest_of);
                     let text = self.print(&env, value);
                     let name = self.bind(&mut env, *bound);
                     let inside = self.list(&steps[n + 1..], rest, env, after);
                     out.extend(with(
-                        PrintedBinding::of_value(&name.text, text, is_strict, Some(value.span)),
+                        PrintedBinding::of_value(&name.text, text, is_strict, Some(value.span))
+                            .kept_if(is_forced),
                         inside,
                     ));
                     return out;
@@ -477,7 +479,8 @@ impl Stager<'_> {
                     let staged = self.lowered.read_temporaries.contains(variable)
                         || self.restored.contains(variable);
                     if staged || rest_of.assigns(*variable) {
-                        if next_step_overwrites(steps.get(n + 1), *variable) {
+                        let is_forced = self.is_forced_assignment(step, steps.get(n + 1));
+                        if !is_forced && next_step_overwrites(steps.get(n + 1), *variable) {
                             // The next step overwrites the variable and reads it at most once, so the value can be
                             // inlined.
                             let text = match path.is_empty() {
@@ -493,8 +496,8 @@ impl Stager<'_> {
                             }
                         }
                         // In TLA+, a name or literal keeps its value throughout the action, so it needs no binding.
-                        let is_tla = self.lowered.language == TargetLanguage::Tla;
-                        if is_tla && path.is_empty() && is_name_or_literal(value) {
+                        let is_tla = self.lowered.language != TargetLanguage::PlusCal;
+                        if is_tla && !is_forced && path.is_empty() && is_name_or_literal(value) {
                             let text = self.text(&env, value).as_operand(super::expr::ATOM);
                             self.set_pending(&mut env, *variable, ExprText::atom(text));
                             continue;
@@ -508,7 +511,8 @@ impl Stager<'_> {
                         let name = self.stage(&mut env, *variable);
                         let inside = self.list(&steps[n + 1..], rest, env, after);
                         out.extend(with(
-                            PrintedBinding::of_value(&name.text, value, is_strict, origin),
+                            PrintedBinding::of_value(&name.text, value, is_strict, origin)
+                                .kept_if(is_forced),
                             inside,
                         ));
                         return out;
@@ -546,7 +550,10 @@ impl Stager<'_> {
                     let condition = self.print(&env, c);
                     let a = self.branch(a, &[a, b], &rest_of, &env);
                     let b = self.branch(b, &[&steps[n..=n]], &rest_of, &env);
-                    if !(PlusCalStatement::is_blank(&a) && PlusCalStatement::is_blank(&b)) {
+                    let is_forced = self.lowered.language == TargetLanguage::StrictTla;
+                    if is_forced
+                        || !(PlusCalStatement::is_blank(&a) && PlusCalStatement::is_blank(&b))
+                    {
                         out.push(PlusCalStatement::If(condition, a, b, c.span));
                     }
                     self.mark_all_assigned(&mut env, &[&steps[n..=n]]);

@@ -4,14 +4,18 @@
 //! evaluates the value only once. However, it does so even if the name is never used, which can introduce an error:
 //! `with (h = Head(q))` must not fail on a path that ignores `h`. A binding is therefore made strict only if every path
 //! evaluates it before anything can block.
+//!
+//! [Strict TLA+](TargetLanguage::StrictTla) also uses such bindings for their errors, where a node computes a value that
+//! the step may ignore.
 
-use super::lookahead::SectionRemainder;
+use super::lookahead::{assigned_variables, SectionRemainder};
 use super::lower::TargetLanguage;
 use super::merge::is_name_or_literal;
-use super::stage::Stager;
+use super::stage::{Stager, StagingEnv};
 use crate::base::operators::Op;
+use crate::base::source::Span;
 use crate::ir::normal::{End, Step};
-use crate::ir::resolved::{BoundId, Expr, ExprKind};
+use crate::ir::resolved::{BoundId, Expr, ExprKind, VariableId};
 
 impl Stager<'_> {
     /// Returns `true` if the binding `bound = value` should be printed so that TLC evaluates `value` once, up front,
@@ -26,10 +30,67 @@ impl Stager<'_> {
         // A bound name counts as costly, because it may itself stand for a lazy value.
         let is_costly = !is_name_or_literal(value) || matches!(value.kind, ExprKind::Bound(_));
         let is_repeated = is_costly && self.use_counts.get(&bound).is_some_and(|count| *count > 1);
-        self.lowered.language == TargetLanguage::Tla
+        self.lowered.language != TargetLanguage::PlusCal
             && is_repeated
             && (self.lowered.write_values.contains(&bound)
                 || self.is_evaluated(vec![bound], rest.steps, rest.end))
+    }
+
+    /// Returns `true` if a node evaluates the binding of `bound`, and the code in `rest` may not.
+    pub(super) fn is_forced(&self, bound: BoundId, rest: &SectionRemainder<'_>) -> bool {
+        self.lowered.access_operands.contains(&bound)
+            && !self.is_evaluated(vec![bound], rest.steps, rest.end)
+    }
+
+    /// Returns `true` if `assignment` needs a strict binding when it is postponed, because it can fail on a node and the
+    /// step `next` may not read its result.
+    pub(super) fn is_forced_assignment(&self, assignment: &Step, next: Option<&Step>) -> bool {
+        let Step::Assign {
+            variable,
+            path,
+            value,
+            ..
+        } = assignment
+        else {
+            return false;
+        };
+        let is_updated = matches!(next, Some(Step::Assign { variable: updated, path, .. }) if updated == variable && !path.is_empty());
+
+        self.lowered.language == TargetLanguage::StrictTla
+            && !self.lowered.read_temporaries.contains(variable)
+            && (!path.is_empty() || may_fail(value))
+            && !is_updated
+    }
+
+    /// Returns the values that a node computes in `step`, and on which the result of a flattened branch may not depend.
+    /// `env` is the state after the step.
+    pub(super) fn ignored_values(
+        &self,
+        env: &StagingEnv,
+        step: &Step,
+        is_overwritten: &dyn Fn(VariableId) -> bool,
+    ) -> Vec<(String, Span)> {
+        if self.lowered.language != TargetLanguage::StrictTla {
+            return Vec::new();
+        }
+
+        let printer = self.printer(env);
+        let mut assigned = assigned_variables(&[std::slice::from_ref(step)]);
+        assigned.retain(|variable| !self.lowered.read_temporaries.contains(variable));
+        let span = match step {
+            Step::Let { bound, value, .. } if self.lowered.access_operands.contains(bound) => {
+                return vec![(printer.bound(*bound).text.to_string(), value.span)];
+            }
+            Step::If(condition, ..) if assigned.is_empty() => {
+                return vec![(printer.print(condition), condition.span)];
+            }
+            Step::If(Expr { span, .. }, ..) | Step::Assign { span, .. } => *span,
+            _ => return Vec::new(),
+        };
+
+        assigned.retain(|variable| is_overwritten(*variable));
+        let value = |variable| (printer.variable_name(variable).to_string(), span);
+        assigned.into_iter().map(value).collect()
     }
 
     /// Returns `true` if the code in `steps` and `end` is certain to evaluate one of the bound `names`. On every path,
@@ -86,5 +147,15 @@ fn evaluates(e: &Expr, names: &[BoundId]) -> bool {
         // In `f[i]`, TLC evaluates `f` only at `i`.
         ExprKind::Index(_, e) | ExprKind::Field(e, _) | ExprKind::Except(e, _) => inner(e),
         _ => false,
+    }
+}
+
+/// Returns `false` if `e` certainly has a value. A bound name may stand for an expression that has none.
+pub(super) fn may_fail(e: &Expr) -> bool {
+    match &e.kind {
+        ExprKind::Bound(_) => true,
+        ExprKind::Tuple(items) | ExprKind::Set(items) => items.iter().any(may_fail),
+        ExprKind::Record(fields) => fields.iter().any(|(_, value)| may_fail(value)),
+        _ => !is_name_or_literal(e),
     }
 }

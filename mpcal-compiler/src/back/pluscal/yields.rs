@@ -66,7 +66,7 @@ impl Stager<'_> {
                     values.as_deref(),
                     Some(["TRUE", "FALSE"] | ["FALSE", "TRUE"])
                 );
-                if self.lowered.language == TargetLanguage::Tla && !is_boolean {
+                if self.lowered.language != TargetLanguage::PlusCal && !is_boolean {
                     return None;
                 }
                 let set = match values {

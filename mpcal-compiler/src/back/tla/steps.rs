@@ -9,6 +9,7 @@ use super::super::pluscal::expr::{update, ExprText};
 use super::super::pluscal::layout::{
     Assignment, BindingKind, Call, PlusCalStatement, PrintedBinding, SectionExit,
 };
+use super::super::pluscal::lower::TargetLanguage;
 use super::super::pluscal::pretty::{group, hang, FILL, HANG, INDENT};
 use super::super::tla::formula::{LocalAction, TlaFormula};
 use super::{tuple, ActionContext, Translator};
@@ -134,7 +135,11 @@ impl Translator<'_> {
                     },
                     list,
                 ) => {
-                    let Conjunction { formulas, changed } = self.conjunction(actor, at, list);
+                    let mut body = self.conjunction(actor, at, list);
+                    if matches!(kind, BindingKind::Choice | BindingKind::Lazy) {
+                        self.mark_choice(std::slice::from_mut(&mut body));
+                    }
+                    let Conjunction { formulas, changed } = body;
                     let head = match kind {
                         BindingKind::Lazy => {
                             format!("LET {} IN", hang(&format!("{name} =="), value))
@@ -162,6 +167,7 @@ impl Translator<'_> {
                         .iter()
                         .map(|list| self.conjunction(actor, at, list))
                         .collect();
+                    self.mark_choice(&mut arm_parts);
                     self.balance_arms(&mut arm_parts, &mut part);
                     part.formulas.push(TlaFormula::Or(
                         arm_parts
@@ -217,6 +223,18 @@ impl Translator<'_> {
             }
         }
         part
+    }
+
+    /// In strict TLA+, turns the `arms` of an `either` or `with` into actions if they assign nothing. The statement
+    /// would otherwise look like the condition of an `await`, which can skip a failing alternative or element.
+    fn mark_choice(&self, arms: &mut [Conjunction]) {
+        let is_strict = self.lowered.language == TargetLanguage::StrictTla;
+        if is_strict && arms.iter().all(|arm| arm.changed.is_empty()) {
+            for arm in arms {
+                arm.formulas
+                    .push(TlaFormula::plain("UNCHANGED <<>>".to_owned()));
+            }
+        }
     }
 
     /// Makes all branches of a conditional or a choice determine the same variables, as TLC requires. Each branch in

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use crate::base::diagnostic::Diagnostics;
-use crate::base::source::{Source, Sources};
+use crate::base::source::{Source, Sources, Span};
 use crate::base::symbol::Symbol;
 use crate::front::load::{self, ModuleReader};
 use crate::front::modules::Rules;
@@ -37,6 +37,8 @@ pub(super) struct File {
     pub is_built_in: bool,
     /// The items, as in [`Translated::items`].
     pub items: Vec<TranslatedItem>,
+    /// The start of the file, if it has an MPCal block.
+    pub model: Option<Span>,
     has_algorithm: bool,
 }
 
@@ -139,6 +141,7 @@ fn parse(
         instantiates,
         is_built_in: false,
         items: Vec::new(),
+        model: (has_algorithm && crate::syntax::has_block(source)).then(|| source.span(0..0)),
         has_algorithm,
     };
     (module, file)

@@ -7,6 +7,8 @@
 //! Sum(S, acc) == IF S = {} THEN acc ELSE LET x == CHOOSE x \in S : TRUE IN Sum(S \ {x}, x + acc)
 //! Sum(S)      == IF S = {} THEN 0   ELSE LET x == CHOOSE x \in S : TRUE IN x + Sum(S \ {x})
 //! ```
+//!
+//! A loop skips an unused argument on which a recursion fails, so `mpcal-eval` recognizes these forms too.
 
 use super::recursion::is_call_of;
 use super::terms::{

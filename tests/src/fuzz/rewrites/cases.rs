@@ -39,8 +39,8 @@ pub struct Case {
     pub text: String,
     /// The edition in which they are compiled.
     pub edition: u64,
-    /// `true` if `docs/differences.md` lets generated code fail where the interpreter does not: in an update outside a
-    /// domain, or in an unused argument of a recursive or community operator.
+    /// `true` if `docs/differences.md` lets generated code fail where TLC does not: in an update outside a domain, or in
+    /// an unused argument of a recursive or community operator.
     pub may_stop: bool,
     /// `true` if that page lets generated code succeed where the interpreter fails, because a lookup tests a filter on
     /// only one element.

@@ -12,7 +12,8 @@ use super::super::instantiate::{Instantiation, YieldTarget};
 use super::super::lookahead::{assigned_variables, mentions};
 use super::super::marks::{harmless, quote, Expansion, Mark};
 use super::super::merge::is_name_or_literal;
-use super::{Lowerer, VariableMap};
+use super::super::strictness::may_fail;
+use super::{Lowerer, TargetLanguage, VariableMap};
 use crate::base::operators::Op;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
@@ -230,6 +231,7 @@ impl Lowerer<'_, '_> {
             .push((Symbol::from("value"), value.span));
         let indices = self.bind_unstable(indices, "index", &body, target.variable, out);
         let value = match count_value_uses(&body) {
+            _ if self.needs_evaluation(&value) => Some(self.bind_operand("value", value, out)),
             0 => None,
             2.. if !is_name_or_literal(&value) => {
                 let (bound, name) = self.bind_value("value", value, out);
@@ -284,13 +286,27 @@ impl Lowerer<'_, '_> {
         };
         list.into_iter()
             .map(|e| {
-                if is_safe(&e) {
+                if self.needs_evaluation(&e) {
+                    self.bind_operand(name, e, out)
+                } else if is_safe(&e) {
                     e
                 } else {
                     self.bind_value(name, e, out).1
                 }
             })
             .collect()
+    }
+
+    /// Returns `true` if the output must evaluate `operand` even on a path of the mapping macro that ignores it.
+    fn needs_evaluation(&self, operand: &Expr) -> bool {
+        self.lowered.language == TargetLanguage::StrictTla && may_fail(operand)
+    }
+
+    /// Binds an operand that [needs evaluation](Self::needs_evaluation), and returns its name.
+    fn bind_operand(&mut self, name: &str, operand: Expr, out: &mut Vec<Step>) -> Expr {
+        let (bound, name) = self.bind_value(name, operand, out);
+        self.lowered.access_operands.insert(bound);
+        name
     }
 
     /// Appends a step that binds `value` to a new name. Returns the name's id and an expression that refers to it.
