@@ -8,6 +8,7 @@
 mod actions;
 mod binders;
 mod constants;
+mod eager;
 mod expressions;
 mod library;
 mod membership;
@@ -17,6 +18,7 @@ mod scope;
 mod strictness;
 mod system;
 
+use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::sync::atomic::Ordering;
@@ -93,6 +95,8 @@ struct Encoder<'p> {
     /// The variables of `next` that have been read, in order and with repetitions.
     next_reads: Vec<usize>,
     definitions: HashMap<DefinitionId, Evaluation>,
+    /// For each operator that has been asked about, `true` if it can call itself.
+    recursive: RefCell<HashMap<DefinitionId, bool>>,
     summaries: Vec<recursion::Summary>,
     /// The result's shape for each outermost recursive call so far.
     result_shapes: Vec<(recursion::Summary, Option<Shape>)>,
@@ -127,6 +131,7 @@ impl<'p> Encoder<'p> {
             reads: BTreeSet::new(),
             next_reads: Vec::new(),
             definitions: HashMap::default(),
+            recursive: RefCell::default(),
             summaries: Vec::new(),
             result_shapes: Vec::new(),
             checks: Vec::new(),

@@ -38,6 +38,8 @@ pub(crate) struct Problem {
     pub(crate) ghosts: Vec<usize>,
     /// `true` if the model's steps are assumed not to fail. Ghost updates never are.
     pub(crate) assumes_no_failures: bool,
+    /// `true` if the steps come from an MPCal model, and so fail wherever a node does.
+    pub(crate) is_mpcal: bool,
     /// A flag that stops the encoding.
     pub(crate) interrupt: Option<&'static AtomicBool>,
     pub(crate) warnings: Vec<Diagnostic>,
@@ -86,6 +88,7 @@ impl Problem {
         let mut problem = Self {
             spec: spec.clone(),
             assumes_no_failures: options.assumes_no_failures,
+            is_mpcal: compilation.has_mpcal_block(),
             interrupt: options.interrupt,
             ..Self::default()
         };

@@ -232,6 +232,12 @@ impl<'p> Executor<'_, 'p> {
                 path.step = Arc::clone(&self.encoder.problem.spec.definitions[id.0 as usize].name);
                 path.location = body.location;
             }
+            if self.encoder.is_eager_call(term, scope) {
+                self.on(&mut path, term.location, |encoder| {
+                    encoder.check_operands(term, scope)
+                })
+                .ok();
+            }
             return self.execute(body, &inner, path);
         }
 

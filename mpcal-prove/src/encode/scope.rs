@@ -66,6 +66,30 @@ impl<'p> Scope<'p> {
             .expect("the resolver has bound every local name")
     }
 
+    pub(super) fn binds(&self, id: LocalId) -> bool {
+        successors(self.frames.as_ref(), |frame| frame.outer.as_ref())
+            .any(|frame| frame.bindings.iter().any(|(bound, ..)| *bound == id))
+    }
+
+    /// Returns the body and scope of the local operator or function `id`, or `None` if the name has another value.
+    pub(super) fn operator(&self, id: LocalId) -> Option<(&'p Term, Self)> {
+        match self.find(id) {
+            (frame, &Binding::Definition(definition), _) => {
+                let is_function = matches!(definition.body.kind, TermKind::Function(..));
+                let scope = Self {
+                    frames: Some(Rc::clone(frame)),
+                    callers: self.callers.clone(),
+                };
+                (is_function || !definition.parameters.is_empty())
+                    .then_some((&definition.body, scope))
+            }
+            (_, Binding::Argument(argument, outer), _) => {
+                matches!(argument.kind, TermKind::Lambda(..)).then(|| (*argument, outer.clone()))
+            }
+            (_, Binding::Value(_), _) => None,
+        }
+    }
+
     fn pass(&self, arguments: &'p [Term]) -> Vec<Binding<'p>> {
         arguments
             .iter()
@@ -118,10 +142,13 @@ impl<'p> Encoder<'p> {
         }
     }
 
-    /// Unfolds `term` as often as possible.
+    /// Unfolds `term` as often as possible without losing the checks of an [eager call](Self::is_eager_call).
     pub(super) fn resolve(&self, term: &'p Term, scope: &Scope<'p>) -> (&'p Term, Scope<'p>) {
         let mut resolved = (term, scope.clone());
         while let Some(next) = self.unfold(resolved.0, &resolved.1) {
+            if self.is_eager_call(resolved.0, &resolved.1) {
+                break;
+            }
             resolved = next;
         }
         resolved
@@ -238,6 +265,9 @@ impl<'p> Encoder<'p> {
 
     fn expand(&mut self, term: &'p Term, scope: &Scope<'p>) -> Symbolic {
         if let Some((body, inner)) = self.unfold(term, scope) {
+            if self.is_eager_call(term, scope) {
+                self.check_operands(term, scope);
+            }
             return self.value(body, &inner);
         }
 
