@@ -6,6 +6,7 @@ mod contracts;
 mod crashes;
 mod libraries;
 mod meaning;
+mod metamorphic;
 mod mistakes;
 mod project;
 #[cfg(feature = "prove")]

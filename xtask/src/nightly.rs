@@ -30,6 +30,9 @@ const SLOW: &str = "--test crates -- --ignored slow::";
 /// The cargo arguments that select the prover's tests, and show the progress of the randomized ones.
 const PROOFS: &str = "--test prove -- --ignored --skip=corpus --nocapture";
 
+/// The cargo arguments that select the metamorphic tests, and show their progress.
+const METAMORPHIC: &str = "--test configuration -- metamorphic:: --nocapture";
+
 /// The variables that set the first seed of the randomized tests.
 const SEEDS: [&str; 3] = ["SEED", "MPCAL_SEED", "RANDOM_SEED"];
 
@@ -127,6 +130,8 @@ enum Part {
     Install,
     /// The prover's tests at full size, with random models and mutants
     Proofs,
+    /// The comparison of engines, reports, TLC and the prover on 2,000 generated models
+    Metamorphic,
     /// The deployment fuzzer
     Deployments,
     /// The randomized tests, until the time limit
@@ -251,6 +256,7 @@ impl Run {
             Part::Docs => ci::workspace_docs(),
             Part::Install => install::check(&[]),
             Part::Proofs => self.proofs(),
+            Part::Metamorphic => self.metamorphic(),
             Part::Deployments => {
                 let fuzzer = Deployments {
                     seed: self.first_seed,
@@ -270,6 +276,16 @@ impl Run {
             .env("MPCAL_Z3", tools::z3()?)
             .env("SEED", self.first_seed.to_string())
             .env("PROOF_SECONDS", self.campaign_seconds()?.to_string());
+        self.finish(&tests)
+    }
+
+    fn metamorphic(&self) -> Result<()> {
+        let mut tests = Self::tests(METAMORPHIC)?;
+        tests
+            .env("MPCAL_Z3", tools::z3()?)
+            .env("SEED", self.first_seed.to_string())
+            .env("METAMORPHIC_MODELS", "2000")
+            .env("METAMORPHIC_SECONDS", self.campaign_seconds()?.to_string());
         self.finish(&tests)
     }
 
