@@ -15,9 +15,9 @@
 //!    field whose resource must implement the marker trait `Inbox`, and `back::rust::steps` emits calls such as
 //!    `self.network.read(section, &self.id)?`.
 
-mod crash_assumptions;
 #[cfg(feature = "interpret")]
 mod contracts;
+mod crash_assumptions;
 mod environment;
 #[cfg(feature = "interpret")]
 mod inputs;
@@ -630,7 +630,7 @@ impl Compilation {
                 unoptimized: self.options.unoptimized,
                 deployment: self.deployment,
                 has_crashes: self.crash_count().is_some_and(|count| count > 0),
-                has_environment_steps: self.has_environment_steps(),
+                has_environment_steps: self.has_environment_steps() || self.has_guarded_reads(),
             };
             let rust = crate::back::rust::emit(&self.sources, typed, hash, flags, out)?;
             let is_reported = self

@@ -59,12 +59,14 @@ pub(super) fn test(checked: &CheckedModel<'_>, report: &Report) -> Result<Option
     Ok(Some(format!("//! {description}\n//!\n{body}")))
 }
 
-/// Returns `true` if `verdict` depends on a scenario, a user's specification or idle states, which generated code lacks.
+/// Returns `true` if `verdict` depends on a scenario, a user's specification, a contract or idle states, which
+/// generated code lacks.
 fn needs_model(checked: &CheckedModel<'_>, verdict: &Verdict) -> bool {
     let has_scenario = checked.model.needs_translation() || checked.config.scenario.nodes.is_some();
     let is_deadlock = matches!(verdict, Verdict::Violated(None, _));
     has_scenario
         || checked.model.checkable_model().is_none()
+        || checked.model.has_guarded_reads()
         || is_deadlock && checked.program.takes_requests()
 }
 

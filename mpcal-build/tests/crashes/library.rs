@@ -84,14 +84,10 @@ fn the_warnings_of_a_search_with_crashes_point_into_the_model() {
 #[test]
 fn a_search_has_the_crashes_or_fails() {
     let compilation = compile(MEMORY, "INVARIANT RunsOnce", &Config::new());
-    let compilation = compile(MEMORY, "", &Config::new());
 
     let system = Interpreted::new(&compilation).unwrap();
     for report in searches(&system.count_branches(true)).map(Result::unwrap) {
         assert!(report.to_string().contains("NodeCrash"), "{report}");
-    // Simulations share the constructor, so it succeeds.
-    for result in searches(&system.count_branches(true)) {
-        assert!(result.is_err_and(|error| error.to_string().contains("`@crashes`")));
     }
 
     let summary = eval::explore(&compilation, &HashMap::new(), 1_000);

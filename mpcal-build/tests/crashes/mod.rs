@@ -6,8 +6,8 @@ mod duplicates;
 mod library;
 #[cfg(feature = "cluster")]
 mod placement;
-mod view;
 mod traces;
+mod view;
 mod warnings;
 
 use mpcal_compiler::{Compilation, Options, Source};

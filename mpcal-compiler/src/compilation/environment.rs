@@ -52,6 +52,14 @@ impl Compilation {
             .is_some_and(|trees| trees.model.environment.variables().next().is_some())
     }
 
+    /// Returns `true` if the checker adds assertions for the macros' contracts, which generated code lacks.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_guarded_reads(&self) -> bool {
+        self.normal_with_environment()
+            .is_some_and(|trees| !trees.model.environment.guarded_reads.is_empty())
+    }
+
     /// Returns the model for a proof and its remaining bounds, if the scenario asks for one.
     pub(super) fn unbounded(&self) -> Option<&(Trees, BTreeSet<String>)> {
         let pins = self.scenario.unbounded_except.as_ref()?;
@@ -76,11 +84,9 @@ impl Compilation {
     /// Returns the [checkable model](Self::checkable_model) with its environment steps, or `None` if it needs none.
     #[cfg(feature = "interpret")]
     pub(crate) fn checkable_with_environment(&self) -> Option<&CheckableModel> {
-        if !self.has_environment_steps() {
+        if !self.has_environment_steps() && !self.has_guarded_reads() {
             return None;
         }
-        let environment = &self.normal_with_environment()?.model.environment;
-        if environment.variables().next().is_none() && environment.guarded_reads.is_empty() {
 
         let find = |out: &mut Diagnostics| {
             let operators = self.configuration()?.checked_operators(out);

@@ -5,10 +5,7 @@ use std::borrow::Cow;
 use super::Compilation;
 use crate::back::tla::Crashes;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
-use crate::front::check::{
-    mixed_ids, warn_exceeded_capacities, warn_restarted_links, warn_unchecked_crashes,
-};
-use crate::front::check::{warn_repeated_messages, warn_unchecked_crashes};
+use crate::front::check::{warn_exceeded_capacities, warn_restarted_links, warn_unchecked_crashes};
 use crate::front::crashes::annotated_count;
 use crate::ir::normal::Normal;
 use crate::ir::resolved::Model;

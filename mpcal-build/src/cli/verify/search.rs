@@ -170,6 +170,8 @@ impl<'r> Run<'r> {
             searched.options.limits.deadlock || !searched.system.properties().is_empty();
         let omitted = if model.needs_translation() {
             Some("the crashes")
+        } else if model.has_guarded_reads() {
+            Some("the contracts of the mapping macros")
         } else {
             let may_miss_hang =
                 found.is_exhaustive() && checks_progress && model.has_environment_steps();

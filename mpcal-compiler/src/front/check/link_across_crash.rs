@@ -7,8 +7,8 @@ use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
 use crate::ir::contract::CrashRule;
 use crate::ir::normal::Normal;
-use crate::ir::storage::{Backing, ProcessStorage};
 use crate::ir::resolved::{Model, Process, Stmt, StmtKind};
+use crate::ir::storage::{Backing, ProcessStorage};
 use crate::syntax::ast::RESTART;
 
 /// Warns of each reliable link of a process that calls `restart()`, for a check without node crashes.
