@@ -32,6 +32,8 @@ struct Entry {
 pub(crate) struct Recorder {
     nodes: BTreeMap<String, Value>,
     entries: Arc<Mutex<Vec<Entry>>>,
+    /// The nodes that have crashed and not yet opened their log again.
+    crashed: BTreeSet<String>,
     /// The log records of the step that is being reported.
     unflushed: Vec<LogPosition>,
 }
@@ -47,6 +49,7 @@ impl Recorder {
         Self {
             nodes: nodes.iter().map(entry).collect(),
             entries: Arc::default(),
+            crashed: BTreeSet::new(),
             unflushed: Vec::new(),
         }
     }
@@ -99,10 +102,16 @@ impl Observe for Recorder {
     }
 
     fn crash(&mut self, node: &str) {
+        self.crashed.insert(node.to_owned());
         self.record(node, Event::Crash(self.nodes[node].clone()));
     }
 
     fn recover(&mut self, node: &str, last: LogPosition) {
+        // A replicated log opens a second write-ahead log later, which says nothing about the model's steps.
+        if !self.crashed.remove(node) {
+            return;
+        }
+
         let is_lost =
             |position: &LogPosition| position.log != last.log || position.record > last.record;
 
