@@ -1,7 +1,7 @@
 //! The names that `deny` accepts: the diagnostic codes, and the group `strict`.
 
 use mpcal_compiler::diagnostic::nearest;
-use mpcal_compiler::explain::EXPLANATIONS;
+use mpcal_compiler::explain::{explain, EXPLANATIONS};
 
 /// The group of the warnings that a program may not behave as its checked model does.
 pub(super) const STRICT: &str = "strict";
@@ -33,7 +33,7 @@ fn names<'n>() -> impl Iterator<Item = &'n str> {
 
 /// Returns `true` if `name` is a diagnostic code or a group.
 pub(crate) fn is_known(name: &str) -> bool {
-    names().any(|known| known == name)
+    name == STRICT || explain(name).is_some()
 }
 
 /// Returns a rendered warning for each of the `denied` names that is unknown.

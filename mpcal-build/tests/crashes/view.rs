@@ -73,6 +73,17 @@ fn every_report_has_the_annotated_crashes() {
 }
 
 #[test]
+fn mixed_ids_crash_even_if_their_former_error_is_denied() {
+    let model = MEMORY.replace("reader = 3", "reader = \"boss\"");
+    let output = project(&model, "PROPERTY Lockstep").expect(
+        "verify --deny mixed-ids --crashes 1 m.tla",
+        1,
+        "NodeCrash",
+    );
+    assert!(output.contains("Reader(\"boss\") is at watch"), "{output}");
+}
+
+#[test]
 fn a_walk_offers_crashes() {
     let project = server("TRUE", "");
     fs::write(project.path("stdin"), "1\n").unwrap();

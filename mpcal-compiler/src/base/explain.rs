@@ -27,12 +27,18 @@ pub fn explain(code: &str) -> Option<&'static str> {
 /// Returns the entry for a diagnostic code, or `None` if the code is unknown.
 #[must_use]
 pub fn find(code: &str) -> Option<&'static Explanation> {
-    EXPLANATIONS.iter().find(|e| e.code == code)
+    EXPLANATIONS.iter().chain(RETIRED).find(|e| e.code == code)
 }
 
 const fn code(code: &'static str, text: &'static str) -> Explanation {
     Explanation { code, text }
 }
+
+/// The codes that only earlier releases report. Scripts may still deny them.
+static RETIRED: &[Explanation] = &[code(
+    "mixed-ids",
+    "This error is no longer reported: every check accepts process ids of different types.",
+)];
 
 /// The explanations of all diagnostic codes, sorted by code.
 pub static EXPLANATIONS: &[Explanation] = &[

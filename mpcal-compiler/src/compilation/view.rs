@@ -59,7 +59,13 @@ impl Compilation {
         let is_free = self.free_names()?;
 
         let mut trees = written.clone();
-        add_steps(&mut trees.model, &mut trees.normal, &scenario, &is_free);
+        add_steps(
+            &self.sources,
+            &mut trees.model,
+            &mut trees.normal,
+            &scenario,
+            &is_free,
+        );
         let crashes = apply_scenario(&mut trees, &storage, &scenario, &is_free);
 
         let Trees {

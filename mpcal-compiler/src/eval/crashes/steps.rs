@@ -80,10 +80,10 @@ impl Program {
             .iter()
             .flat_map(|process| &process.mappings);
         mappings.flatten().any(|id| {
-            matches!(
-                self.model.mapping_macros[id.index()].standard,
-                None | Some(Standard::Crash)
-            )
+            // A macro that declares what a crash does to it is a resource, which no crash branch needs to reset.
+            let is_declared = self.model.contract_of(*id).crash.is_some();
+            let standard = self.model.mapping_macros[id.index()].standard;
+            standard.map_or(!is_declared, |standard| standard == Standard::Crash)
         })
     }
 

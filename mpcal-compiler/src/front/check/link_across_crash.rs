@@ -7,7 +7,7 @@ use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
 use crate::ir::contract::CrashRule;
 use crate::ir::normal::Normal;
-use crate::ir::resolved::{Model, Process, Stmt, StmtKind};
+use crate::ir::resolved::{Model, Process, Standard, Stmt, StmtKind};
 use crate::ir::storage::{Backing, ProcessStorage};
 use crate::syntax::ast::RESTART;
 

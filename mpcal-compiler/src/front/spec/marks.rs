@@ -16,7 +16,7 @@ use crate::syntax::region;
 /// Returns `true` if a user's copy of this module has definitions that a node can run, whereas TLC uses Java.
 pub(super) fn runs_copy(module: &str) -> bool {
     // The published `TLCExt` has only placeholders.
-    module != "TLCExt" && community::names().any(|name| name == module)
+    module != "TLCExt" && community::module(module).is_some()
 }
 
 /// Marks the translations of the MPCal models among `files`, which have `added_variables` for their environment.
