@@ -43,7 +43,7 @@ pub(super) fn unchanging_parameters(callee: &Callee<'_>) -> Option<Vec<LocalId>>
 }
 
 /// Returns the form of `term` without any counter for coverage, which must not change a verdict.
-fn form(term: &Term) -> &TermKind {
+pub(super) fn form(term: &Term) -> &TermKind {
     match &term.kind {
         TermKind::Builtin(Builtin::WithCounter(_), operands) => form(&operands[0]),
         kind => kind,

@@ -4,6 +4,7 @@
 //! this one accepted more sets, the checker would pass a step that stops a node.
 
 use super::bounds::any_element;
+use super::loops::form;
 use super::{Compiler, Scoped};
 use crate::machine::{Code, Eval, Machine};
 use crate::spec::{Binder, Builtin, Term, TermKind};
@@ -13,16 +14,16 @@ impl<'s> Compiler<'s> {
     /// Returns `true` if `binder` belongs to a step, and its set is written in a form that a search does not build.
     pub(super) fn is_unbuilt(&self, binder: &Binder) -> bool {
         let definitions = &self.spec.definitions;
-        let mut set = &binder.set;
-        if matches!(set.kind, TermKind::Builtin(Builtin::Interval, _)) {
+        let mut set = form(&binder.set);
+        if matches!(set, TermKind::Builtin(Builtin::Interval, _)) {
             return self.machine.is_strict;
         }
 
         // The other forms may have a name. The count ends a cycle of definitions.
         for _ in definitions {
-            match &set.kind {
+            match set {
                 TermKind::Call(id, arguments) if arguments.is_empty() => {
-                    set = &definitions[id.0 as usize].body;
+                    set = form(&definitions[id.0 as usize].body);
                 }
                 _ => break,
             }
@@ -30,7 +31,7 @@ impl<'s> Compiler<'s> {
 
         self.machine.is_strict
             && matches!(
-                set.kind,
+                set,
                 TermKind::RecordSet(_)
                     | TermKind::Builtin(
                         Builtin::PowerSet | Builtin::FunctionSet | Builtin::Product,
