@@ -122,6 +122,7 @@ fn check_initial_values(
 ) {
     let model = &program.model;
     let mut reported = HashSet::new();
+    let mut tested = HashSet::new();
     for state in states {
         for usage in macro_uses(model, state) {
             let Some(predicate) = &model.contract_of(usage.mapping).initial else {
@@ -130,6 +131,17 @@ fn check_initial_values(
 
             let mut context =
                 EvalContext::new(program, state.globals.clone(), usage.process.clone());
+
+            // A standard predicate reads only `$variable`, so one test serves all processes and states with that value.
+            let is_standard = model.mapping_macros[usage.mapping.index()]
+                .standard
+                .is_some();
+            let value = context.variable(usage.variable).ok().cloned();
+            let key = (usage.mapping, usage.variable, usage.index_count, value);
+            if is_standard && !tested.insert(key) {
+                continue;
+            }
+
             let outcome = test_entries(&mut context, &usage, &[]);
             if let Some(fault) = outcome.err().filter(|_| reported.insert(usage.variable)) {
                 let requirement = sources.slice(predicate.span);
