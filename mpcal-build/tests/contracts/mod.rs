@@ -192,11 +192,11 @@ fn mistakes_in_a_contract_are_reported() {
             "= Emptied(DOMAIN",
             "there is no `Emptied`",
         ),
-        ("@contract", "@contract\n\\*", "has no clause"),
     ];
     for (old, new, report) in cases {
         project(LOG, &[(old, new)]).expect("check M.tla", 1, report);
     }
+    project(LOG, &[("@contract", "@contract\n\\*")]).expect("check M.tla", 0, "has no clause");
     for marker in ["@contrct", "@contract:", "@contract\n"] {
         project(LOG, &[("@contract", marker)]).expect("check M.tla", 0, "ignored-annotation");
     }

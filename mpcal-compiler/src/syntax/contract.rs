@@ -145,11 +145,19 @@ pub(super) fn parse(source: &Source, start: Span, out: &mut Diagnostics) -> Cont
 
     let lines = annotation_lines(source, start);
     let clauses = lines.iter().skip(1).take_while(|line| !ends_clauses(line));
-    if let (Some(marker), 0) = (lines.first(), clauses.clone().count()) {
-        let error = parser.error(marker, "this contract has no clause");
+
+    // In a model that predates contracts, the marker may start a comment in prose.
+    let has_clause = clauses.clone().any(|line| line.contains(':'));
+    if let (Some(marker), false) = (lines.first(), has_clause) {
+        let warning = Diagnostic::warning(
+            "contract-annotation",
+            span_of(source, marker),
+            "this contract has no clause",
+        );
         parser
             .out
-            .push(error.help("write a clause such as `\\*   indices: 0;` on the next line"));
+            .push(warning.help("write a clause such as `\\*   indices: 0;` on the next line"));
+        return parser.contract;
     }
 
     for clause in clauses {
