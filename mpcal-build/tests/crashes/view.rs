@@ -84,6 +84,22 @@ fn mixed_ids_crash_even_if_their_former_error_is_denied() {
 }
 
 #[test]
+fn a_reliable_link_joins_processes_with_mixed_ids() {
+    let model = r#"---- MODULE m ----
+EXTENDS Naturals, Sequences
+(* --mpcal M {
+  import ReliableLink;
+  archetype Peer(ref net[_], to) { send: net[to] := 1; receive: await net[3 - to] = 1; }
+  variables net = [n \in 1..2 |-> <<>>];
+  process (a = 1) == instance Peer(ref net[_], 2) mapping net[_] via ReliableLink;
+  process (b = "b") == instance Peer(ref net[_], 1) mapping net[_] via ReliableLink;
+} *)
+===="#;
+    let output = project(model, "").expect("verify --crashes 1 m.tla", 0, PASSED);
+    assert_eq!(output.matches("[tlc-difference]").count(), 1, "{output}");
+}
+
+#[test]
 fn a_walk_offers_crashes() {
     let project = server("TRUE", "");
     fs::write(project.path("stdin"), "1\n").unwrap();
@@ -107,7 +123,8 @@ fn a_regression_test_with_a_crash_fails_until_the_variable_is_durable() {
         replay_model(&model, behaviour)
     };
 
-    assert_eq!(replay("serve:", "serve:"), Ok(Replayed::Goes));
+    let violation = Replayed::Fails("invariant Counts is violated".to_owned());
+    assert_eq!(replay("serve:", "serve:"), Ok(violation));
     let repaired = replay("total = 0", "\\* @durable\ntotal = 0");
     assert!(matches!(repaired, Ok(Replayed::Missed(_))), "{repaired:?}");
     assert!(replay("serve:", "renamed:").is_err());

@@ -717,9 +717,16 @@ impl Specification {
             return archetypes.warnings(self.program());
         }
 
-        self.context
-            .program
-            .differences()
+        // A translation compares its process ids in dozens of places, which would all get the same warning.
+        let mut differences = self.context.program.differences();
+        if self.context.view.get().is_some() {
+            let mut is_first = true;
+            differences.retain(|(_, kind)| {
+                *kind != mpcal_eval::Difference::Incomparable || std::mem::take(&mut is_first)
+            });
+        }
+
+        differences
             .into_iter()
             .map(mpcal_compiler::eval::difference_warning)
             .collect()

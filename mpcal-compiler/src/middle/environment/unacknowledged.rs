@@ -174,7 +174,8 @@ fn set_entry(builder: &mut Builder<'_>, table: VariableId, key: Expr, value: Exp
     };
 
     let other = builder.expr(ExprKind::Bound(bound));
-    let is_changed = builder.apply(Op::Equal, vec![other.clone(), key]);
+    let changed = builder.expr(ExprKind::Set(vec![key]));
+    let is_changed = is_among(builder, &other, changed);
     let unchanged = builder.index(entries, other);
     let entry = conditional(builder, is_changed, value, unchanged);
     let updated = builder.expr(ExprKind::Function(vec![binding], Box::new(entry)));
@@ -211,7 +212,13 @@ fn is_nonzero(builder: &mut Builder<'_>, variable: VariableId) -> Expr {
 
 fn has_key(builder: &mut Builder<'_>, function: &Expr, key: &Expr) -> Expr {
     let keys = builder.apply(Op::Domain, vec![function.clone()]);
-    builder.apply(Op::In, vec![key.clone(), keys])
+    is_among(builder, key, keys)
+}
+
+/// Returns `{key} \subseteq keys`. Unlike `\in` and `=`, it does not fail on senders whose ids have different kinds.
+fn is_among(builder: &mut Builder<'_>, key: &Expr, keys: Expr) -> Expr {
+    let singleton = builder.expr(ExprKind::Set(vec![key.clone()]));
+    builder.apply(Op::SubsetEq, vec![singleton, keys])
 }
 
 fn conditional(builder: &mut Builder<'_>, test: Expr, then: Expr, otherwise: Expr) -> Expr {
