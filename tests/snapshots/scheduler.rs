@@ -1659,6 +1659,7 @@ mod model {
             ) -> rt::Eval<()> {
                 constants.check()?;
                 node.expect_crashes();
+                node.expect_environment_steps();
                 for id in (&constants.coordinators()?).iter().cloned() {
                     let parameters = CoordinatorParameters {
                         log: ReplicatedLogOverLog::new(&self.log, constants),

@@ -971,6 +971,7 @@ mod model {
                 constants: &::std::sync::Arc<Constants>,
             ) -> rt::Eval<()> {
                 constants.check()?;
+                node.expect_environment_steps();
                 for id in (&constants.replicas()?).iter().cloned() {
                     let parameters = ReplicaParameters {
                         wish: WishOverClients::new(&self.clients, constants),
