@@ -414,13 +414,12 @@ where
             .memory
             .iter()
             .for_each(|memory| memory.set_budgeted_bytes(budgeted_bytes));
-        let is_interrupted = self
-            .options
-            .limits
-            .interrupt
-            .is_some_and(|flag| flag.load(Ordering::Relaxed));
         let is_beyond_limit = self.total.counts.distinct() > self.options.limits.states;
         (self.deadline.stops(self.system) || is_beyond_limit).then(|| {
+            // Read the flag last: an interrupt between the two reads would pass for a limit, which exits with 0.
+            let interrupt = self.options.limits.interrupt;
+            let is_interrupted = interrupt.is_some_and(|flag| flag.load(Ordering::Relaxed));
+
             match self.deadline.reason.get() {
                 _ if is_interrupted => Stop::Interrupt,
                 Some(reason) if self.exchange.process == 0 => Stop::Reason(reason.clone()),
