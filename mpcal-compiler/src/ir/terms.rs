@@ -236,7 +236,11 @@ mod tests {
 
     #[test]
     fn the_evaluator_has_every_operator_of_a_standard_module() {
-        let rows = OPERATORS.iter().chain(CHECKER_ONLY);
+        // The checker's `Randomization.tla` defines this one in TLA+.
+        let checker_only = CHECKER_ONLY
+            .iter()
+            .filter(|op| op.name != "TestRandomSetOfSubsets");
+        let rows = OPERATORS.iter().chain(checker_only);
         for op in rows.filter(|op| !op.module.is_empty()) {
             let mut natives = mpcal_eval::library::operators();
             let native = natives.find(|one| one.module == op.module && one.name == op.key());
