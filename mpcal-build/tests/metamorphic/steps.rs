@@ -35,6 +35,7 @@ fn a_step_fails_where_a_node_stops() {
         "sink := f[2]",
         "cell := 2; cell := f[2]",
         "either { skip } or { await f[2] = 0 }",
+        "f[0] := 1; either { await f[0] = 1 } or { await f[2] = 0 }",
         r"with (i \in 0..2) { await f[i] = 0 }",
     ] {
         println!("{step}");
@@ -48,6 +49,9 @@ fn a_step_fails_where_a_node_stops() {
 fn a_step_continues_where_a_node_does() {
     for step in [
         r"await y = 0 \/ f[2] = 0; print y",
+        r"f[0] := 1; await f[0] = 1 \/ f[2] = 0",
+        r"f[0] := 1; await \E j \in 0..2 : f[j] >= 0",
+        r"f[0] := 1; with (v = f[0]) { await v = 1 \/ <<0>>[v + 1] = 0 }",
         r"await 1 \in {i \in 1..2 : f[i] = 1}",
         "with (v = f[2]) { y := First(1, v) }",
         "y := Scaled({}, f[2])",

@@ -13,7 +13,7 @@ mod fairness;
 mod formula;
 mod steps;
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
 use std::ops::Range;
 
@@ -172,6 +172,8 @@ struct Translator<'l> {
     has_pc: bool,
     /// The local actions of the critical section that is being translated, each after those that it calls.
     local_actions: RefCell<Vec<LocalAction>>,
+    /// `true` while a name in scope may stand for an expression with a primed variable.
+    has_primed_names: Cell<bool>,
 }
 
 /// The information needed to print the TLA+ actions of one process or procedure, chiefly how to write each variable
@@ -272,6 +274,7 @@ impl<'l> Translator<'l> {
             is_uniprocess,
             has_pc,
             local_actions,
+            has_primed_names: Cell::new(false),
         }
     }
 

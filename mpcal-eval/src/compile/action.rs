@@ -270,7 +270,11 @@ impl<'s> Compiler<'s> {
 
         self.enumerated
             .extend((mode.goal == Goal::Successors).then(|| address(t.term)));
-        if self.level(t) < mode.goal.level() && !self.needs_backtracking(t, mode) {
+        let condition = self.await_condition(t);
+        if condition.is_some()
+            || self.level(t) < mode.goal.level() && !self.needs_backtracking(t, mode)
+        {
+            let t = condition.unwrap_or(t);
             return Action::Test(if mode.goal == Goal::Successors {
                 self.guard(t)
             } else {

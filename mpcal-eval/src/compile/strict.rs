@@ -3,13 +3,16 @@
 //! Strictness is a mode of both the compiler and the machine. A marked term switches it on for everything that the term
 //! calls, so an operator that a step and an invariant share is compiled once for each of them.
 
+use mpcal_values::Value;
+
 use super::action::{Action, Mode};
+use super::loops::form;
 use super::scope::{Binding, Scope};
 use super::{Compiler, Scoped};
 use crate::difference::Difference;
 use crate::machine::{Code, Machine};
 use crate::marks::covers;
-use crate::spec::{Builtin, LocalId, Term};
+use crate::spec::{Builtin, LocalId, Term, TermKind};
 use crate::value::ValueId;
 
 #[inline(always)]
@@ -69,6 +72,18 @@ impl<'s> Compiler<'s> {
                 })
             })),
         }
+    }
+
+    /// Returns the condition of `CASE TRUE -> condition`, the translation of an `await` that reads primed variables.
+    pub(super) fn await_condition(&self, t: Scoped<'s>) -> Option<Scoped<'s>> {
+        let TermKind::Case(arms, None) = &t.term.kind else {
+            return None;
+        };
+        let [(guard, condition)] = &arms[..] else {
+            return None;
+        };
+        let is_marker = matches!(form(guard), TermKind::Literal(Value::Bool(true)));
+        (is_marker && self.machine.is_strict).then(|| t.with(condition))
     }
 
     /// Compiles `t` if it is a comparison of process ids, which may have different kinds.

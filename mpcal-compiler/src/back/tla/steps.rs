@@ -93,9 +93,7 @@ impl Translator<'_> {
             match statement {
                 PlusCalStatement::Comment(lines) => comments.push(lines),
                 PlusCalStatement::Await(e, _) if e == "TRUE" && comments.is_empty() => {}
-                PlusCalStatement::Await(e, span) => {
-                    part.formulas.push(TlaFormula::at(e.clone(), *span))
-                }
+                PlusCalStatement::Await(e, span) => part.formulas.push(self.guard(e, *span)),
                 PlusCalStatement::Assert(e, span) => {
                     let file = self.sources.file(*span);
                     let (line, column) = file.line_column(span.start);
@@ -135,7 +133,8 @@ impl Translator<'_> {
                     },
                     list,
                 ) => {
-                    let mut body = self.conjunction(actor, at, list);
+                    let is_primed = matches!(kind, BindingKind::Lazy) && value.contains('\'');
+                    let mut body = self.in_scope(is_primed, || self.conjunction(actor, at, list));
                     if matches!(kind, BindingKind::Choice | BindingKind::Lazy) {
                         self.mark_choice(std::slice::from_mut(&mut body));
                     }
@@ -181,11 +180,14 @@ impl Translator<'_> {
                     rest,
                     branches,
                 } => {
-                    let [rest, branches] = [rest, branches].map(|list| {
-                        let Conjunction { formulas, changed } = self.conjunction(actor, at, list);
-                        part.changed.extend(changed);
-                        Box::new(TlaFormula::all(formulas))
-                    });
+                    let has_parameters = head.contains('(');
+                    let rest = self.in_scope(has_parameters, || self.conjunction(actor, at, rest));
+                    let branches = self.conjunction(actor, at, branches);
+                    let [rest, branches] =
+                        [rest, branches].map(|Conjunction { formulas, changed }| {
+                            part.changed.extend(changed);
+                            Box::new(TlaFormula::all(formulas))
+                        });
                     part.formulas
                         .push(TlaFormula::Let(head.clone(), rest, branches));
                 }
@@ -223,6 +225,31 @@ impl Translator<'_> {
             }
         }
         part
+    }
+
+    /// Runs `translate` in the scope of new names, which may stand for primed variables if `is_primed` is `true`.
+    fn in_scope(&self, is_primed: bool, translate: impl FnOnce() -> Conjunction) -> Conjunction {
+        let outer = self.has_primed_names.get();
+        self.has_primed_names.set(outer || is_primed);
+        let translated = translate();
+        self.has_primed_names.set(outer);
+        translated
+    }
+
+    /// Returns the formula for `await condition`.
+    ///
+    /// With a primed variable, a condition looks like an `either` or a `with`, which fails if any alternative does.
+    /// Strict TLA+ therefore writes it as `CASE TRUE -> condition`, which `mpcal-eval` recognizes.
+    fn guard(&self, condition: &str, origin: Span) -> TlaFormula {
+        let text = MappedText::new(condition.to_owned(), origin);
+        let may_be_primed = self.has_primed_names.get() || condition.contains('\'');
+        if !may_be_primed || self.lowered.language != TargetLanguage::StrictTla {
+            return TlaFormula::Plain(text);
+        }
+
+        let mut marked = MappedText::from("CASE TRUE -> ".to_owned());
+        marked.append(text.parenthesized());
+        TlaFormula::Plain(marked.within(origin).parenthesized())
     }
 
     /// In strict TLA+, turns the `arms` of an `either` or `with` into actions if they assign nothing. The statement
