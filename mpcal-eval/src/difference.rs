@@ -45,6 +45,8 @@ pub enum Difference {
     RecursiveArgument,
     /// A step changes the kind of a variable that a fairness condition compares.
     ChangedKind,
+    /// A quantifier has both a deciding instance and a failing one, and TLC visits them in the opposite order.
+    QuantifierOrder,
 }
 
 impl Difference {
@@ -69,6 +71,7 @@ impl Difference {
         (Self::ImpureAction, "impure-action"),
         (Self::RecursiveArgument, "recursive-argument"),
         (Self::ChangedKind, "changed-kind"),
+        (Self::QuantifierOrder, "quantifier-order"),
     ];
 
     /// Returns the texts of a warning: the message, its reason and the advice.
@@ -164,6 +167,11 @@ impl Difference {
                 "TLC may refuse to check fairness when a variable changes its kind",
                 "TLC compares the old value with the new one, and the search found two kinds, such as a number and a record",
                 "use a model value for the special case",
+            ),
+            Self::QuantifierOrder => (
+                "whether this quantifier fails depends on the order of its elements, which differs in TLC",
+                "the search found elements that decide the result, and others for which it cannot be evaluated",
+                "make the sets and the condition succeed for every element, for example with `IF`",
             ),
             Self::JavaOverride => (
                 "TLC may replace this operator by a Java implementation that gives a different result",

@@ -72,6 +72,23 @@ fn a_failure_that_tlc_lacks_is_reported_as_a_difference() {
 }
 
 #[test]
+fn the_order_of_a_quantifier_is_reported_if_it_decides_a_failure() {
+    for (step, code) in [
+        (r"assert \E i \in 0..1, j \in 0..1 : f[2 * i] + j = 1", 0),
+        (r"assert \E i \in 0..1, j \in 0..1 : f[2 * j] + i = 1", 1),
+        (r"await \A i \in 0..2 : f[i] + i = 0", 0),
+        (r"await \A i \in 0..2 : i < 2 /\ f[2 * i] = 0", 1),
+    ] {
+        println!("{step}");
+        let project = project(step);
+        expect_on_each_engine(&project, code, "depends on the order of its elements");
+
+        let (tlc_code, output) = project.run("as-tlc -workers 1 -deadlock M");
+        assert_ne!(tlc_code == Some(0), code == 0, "{output}");
+    }
+}
+
+#[test]
 fn properties_and_plain_pluscal_follow_tlc() {
     for (header, statement) in [("mpcal", "skip"), ("algorithm", "f[2] := 1")] {
         let text = format!(

@@ -17,7 +17,7 @@ use super::searches::search;
 use super::{builtins, Compiler, Scoped};
 use crate::difference::Difference;
 use crate::machine::{Closure, Code, Eval, Laziness, Machine, Pattern, Site, Size};
-use crate::spec::{Binder, Builtin, ChoiceOrder, LocalId, Location, Term, TermKind};
+use crate::spec::{Binder, Builtin, ChoiceOrder, LocalId, Term, TermKind};
 use crate::value::{Kind, Symbolic, ValueId};
 
 impl<'s> Compiler<'s> {
@@ -69,7 +69,8 @@ impl<'s> Compiler<'s> {
         let location = t.term.location;
         match &t.term.kind {
             TermKind::ForAll(binders, body) | TermKind::Exists(binders, body)
-                if binders.iter().any(|binder| self.is_unbuilt(binder)) =>
+                if self.machine.is_mpcal && binders.len() > 1
+                    || binders.iter().any(|binder| self.is_unbuilt(binder)) =>
             {
                 self.nested_search(t, binders, body)
             }
@@ -77,10 +78,11 @@ impl<'s> Compiler<'s> {
                 let is_exists = matches!(t.term.kind, TermKind::Exists(..));
                 let (bounds, body) = self.bounds(t, binders, body);
                 let body = self.loop_body(body);
-                if self.machine.is_mpcal && binders.len() > 1 {
-                    return nested_quantifier(location, is_exists, bounds, body);
-                }
-                quantifier(location, is_exists, bounds, body)
+                Code::at(location, move |m| {
+                    let is_decided =
+                        bounds.any_reclaiming(m, |m| Ok(body.truth(m)? == is_exists))?;
+                    Ok(ValueId::boolean(is_decided == is_exists))
+                })
             }
             TermKind::Map(binders, body) => {
                 let (bounds, body) = self.bounds(t, binders, body);
@@ -535,18 +537,4 @@ fn apply(m: &mut Machine, function: &Code, key: &Code) -> Eval {
     let function = function.run(m).map_err(|failed| m.mark_applied(failed))?;
     let key = key.forced(m)?;
     m.apply(function, key)
-}
-
-/// Returns one quantifier for each bound, so that the last name changes fastest, as in the generated Rust.
-fn nested_quantifier(location: Location, is_exists: bool, bounds: Bounds, body: Code) -> Code {
-    bounds.0.into_iter().rfold(body, |body, bound| {
-        quantifier(location, is_exists, Bounds(vec![bound]), body)
-    })
-}
-
-fn quantifier(location: Location, is_exists: bool, bounds: Bounds, body: Code) -> Code {
-    Code::at(location, move |m| {
-        let is_decided = bounds.any_reclaiming(m, |m| Ok(body.truth(m)? == is_exists))?;
-        Ok(ValueId::boolean(is_decided == is_exists))
-    })
 }

@@ -80,7 +80,9 @@ impl Bounds {
         mut visit: impl FnMut(&mut Machine) -> Eval<bool>,
     ) -> Eval<bool> {
         self.with_sets(m, |m, sets| {
-            let mut is_reordered = m.store.dialect == Dialect::Tlc && !m.state.is_complete();
+            // In a step, this enumeration only predicts TLC's errors.
+            let mut is_reordered =
+                m.is_strict || m.store.dialect == Dialect::Tlc && !m.state.is_complete();
             let mut count = 1;
             for set in &mut *sets {
                 *set = m.as_set(*set)?;
@@ -104,6 +106,22 @@ impl Bounds {
                 }
             }
             Ok(false)
+        })
+    }
+
+    /// Returns `true` if there are combinations, and few enough to visit them once more in TLC's order.
+    pub(super) fn are_small(&self, m: &mut Machine) -> Eval<bool> {
+        self.with_sets(m, |m, sets| {
+            let mut count = 1;
+            for set in sets {
+                let set = m.as_set(*set)?;
+                if !m.size(set).is_at_most(MAX_CONJUNCTS / count.max(1) as u64) {
+                    return Ok(false);
+                }
+                let set = m.explicit_set(set)?;
+                count *= m.store.len(set);
+            }
+            Ok(true)
         })
     }
 

@@ -6,10 +6,11 @@
 
 use super::action::{Goal, Mode};
 use super::analysis::{address, is_loop, Level};
+use super::bounds::Bounds;
 use super::{Compiler, Scoped};
 use crate::difference::Difference;
 use crate::machine::{Code, Eval, Machine};
-use crate::spec::{Builtin, Dialect, TermKind};
+use crate::spec::{Binder, Builtin, Dialect, Term, TermKind};
 use crate::value::ValueId;
 
 /// The number at which a count saturates.
@@ -26,6 +27,17 @@ fn count(m: &mut Machine, code: &Code) -> Eval<u64> {
 #[inline(always)]
 fn number(count: u64) -> Eval {
     Ok(ValueId::index(count.min(MAX_COUNT) as usize))
+}
+
+/// Returns the count of a `\A`, from the counts of its instances in TLC's order.
+#[inline(always)]
+fn product(m: &mut Machine, bounds: &Bounds, body: &Code) -> Eval {
+    let mut total = 1;
+    bounds.any_conjunct::<true>(m, |m| {
+        total = (total * count(m, body)?).min(MAX_COUNT);
+        Ok(total == 0)
+    })?;
+    number(total)
 }
 
 impl<'s> Compiler<'s> {
@@ -108,7 +120,7 @@ impl<'s> Compiler<'s> {
 
     /// Returns `true` if `t` has a disjunction or `\E` in a position that TLC treats as a choice.
     ///
-    /// In TLC's dialect a `\A` counts too, because a guard visits its instances in another order than an expression.
+    /// In TLC's dialect and in a step, a `\A` counts too, because a guard visits its instances in another order than an expression.
     fn has_choice(&mut self, t: Scoped<'s>, budget: &mut u32) -> bool {
         let Some(left) = budget.checked_sub(1) else {
             return false;
@@ -137,8 +149,8 @@ impl<'s> Compiler<'s> {
                     .chain(other.as_deref());
                 results.any(|result| self.has_choice(t.with(result), budget))
             }
-            // The count would visit the instances in TLC's order, and could miss an error of a node.
-            TermKind::ForAll(binders, _) if self.machine.is_strict && binders.len() > 1 => false,
+            // Evaluating it in two orders would repeat its effects.
+            TermKind::ForAll(..) if self.machine.is_strict => !self.summary(t).is_impure,
             TermKind::ForAll(..) if self.machine.store.dialect == Dialect::Tlc => true,
             TermKind::ForAll(binders, body) => {
                 let mut scope = t.scope;
@@ -161,6 +173,35 @@ impl<'s> Compiler<'s> {
             let t = compiler.head(t);
             compiler.counter_of_form(t)
         })
+    }
+
+    /// Compiles the count of a `\A` in an `await`. The node's order decides the result, because TLC's could miss an error.
+    fn awaited_universal(&mut self, t: Scoped<'s>, binders: &'s [Binder], body: &'s Term) -> Code {
+        let location = t.term.location;
+        let truth = self.value(t);
+        let (bounds, body) = self.bounds(t, binders, body);
+        let has_choice = self.has_choice(body, &mut { MAX_INSPECTED });
+        let body = self.counter(body);
+
+        let code = Code::at(location, move |m| {
+            let outcome = m.catch(|m| truth.truth(m))?;
+            if matches!(outcome, Ok(true)) {
+                return if has_choice {
+                    product(m, &bounds, &body)
+                } else {
+                    number(1)
+                };
+            }
+
+            if matches!(m.catch(|m| bounds.are_small(m))?, Ok(true))
+                && m.catch(|m| product(m, &bounds, &body))?.is_ok() != outcome.is_ok()
+            {
+                m.attribute(Difference::QuantifierOrder, location);
+            }
+            outcome.map_err(|error| m.raise(error))?;
+            number(0)
+        });
+        self.memoized(t, code)
     }
 
     fn counter_of_form(&mut self, t: Scoped<'s>) -> Code {
@@ -201,6 +242,9 @@ impl<'s> Compiler<'s> {
             }
             TermKind::Builtin(_, parts) => self.conditional(t, parts, &mut Self::counter),
             TermKind::Case(arms, other) => self.case(t, arms, other.as_deref(), &mut Self::counter),
+            TermKind::ForAll(binders, body) if self.machine.is_strict => {
+                self.awaited_universal(t, binders, body)
+            }
             TermKind::Exists(binders, body) | TermKind::ForAll(binders, body) => {
                 let is_sum = matches!(t.term.kind, TermKind::Exists(..));
                 let (bounds, body) = self.bounds(t, binders, body);
@@ -213,18 +257,15 @@ impl<'s> Compiler<'s> {
                 };
 
                 let code = Code::at(location, move |m| {
-                    let mut total = u64::from(!is_sum);
-                    if is_sum {
-                        bounds.any_reclaiming(m, |m| {
-                            total = (total + count(m, &body)?).min(MAX_COUNT);
-                            Ok(false)
-                        })?;
-                    } else {
-                        bounds.any_conjunct::<true>(m, |m| {
-                            total = (total * count(m, &body)?).min(MAX_COUNT);
-                            Ok(total == 0)
-                        })?;
+                    if !is_sum {
+                        return product(m, &bounds, &body);
                     }
+
+                    let mut total = 0;
+                    bounds.any_reclaiming(m, |m| {
+                        total = (total + count(m, &body)?).min(MAX_COUNT);
+                        Ok(false)
+                    })?;
                     number(total)
                 });
                 self.memoized(t, code)

@@ -1,11 +1,12 @@
-//! The quantifiers and `CHOOSE` expressions of a step whose sets the generated Rust does not build.
+//! The quantifiers and `CHOOSE` expressions that follow the generated Rust in their order and their limits.
 //!
-//! Such a search succeeds on a huge set if it ends early. The compiler's `back/rust/streams.rs` has the same rule: if
+//! A search succeeds on a huge, unbuilt set if it ends early. The compiler's `back/rust/streams.rs` has the same rule: if
 //! this one accepted more sets, the checker would pass a step that stops a node.
 
-use super::bounds::any_element;
+use super::bounds::{any_element, Bounds};
 use super::loops::form;
 use super::{Compiler, Scoped};
+use crate::difference::Difference;
 use crate::machine::{Code, Eval, Machine};
 use crate::spec::{Binder, Builtin, Term, TermKind};
 use crate::value::ValueId;
@@ -50,19 +51,70 @@ impl<'s> Compiler<'s> {
         let is_exists = matches!(t.term.kind, TermKind::Exists(..));
         let (bounds, body) = self.bounds(t, binders, body);
 
-        let mut code = self.loop_body(body);
-        for ((pattern, set), binder) in bounds.0.into_iter().zip(binders).rev() {
-            let is_unbuilt = self.is_unbuilt(binder);
-            code = Code::at(t.term.location, move |m| {
-                let set = set.run(m)?;
-                let is_decided = search(m, set, is_unbuilt, |m, element| {
-                    pattern.bind(m, element)?;
-                    Ok(code.truth(m)? == is_exists)
-                })?;
-                Ok(ValueId::boolean(is_decided == is_exists))
-            });
-        }
-        code
+        let search = NestedSearch {
+            bounds,
+            are_unbuilt: binders
+                .iter()
+                .map(|binder| self.is_unbuilt(binder))
+                .collect(),
+            body: self.loop_body(body),
+            is_exists,
+        };
+        let may_warn = self.machine.is_watching && binders.len() > 1 && !self.summary(t).is_impure;
+        let location = t.term.location;
+
+        Code::at(location, move |m| {
+            if !may_warn {
+                return Ok(ValueId::boolean(search.is_decided(m, 0)? == is_exists));
+            }
+
+            // An undecided search has visited every instance, so its order cannot matter.
+            let outcome = m.catch(|m| search.is_decided(m, 0))?;
+            if !matches!(outcome, Ok(false)) && search.fails_in_tlc(m)? == Some(outcome.is_ok()) {
+                m.attribute(Difference::QuantifierOrder, location);
+            }
+            let is_decided = outcome.map_err(|error| m.raise(error))?;
+            Ok(ValueId::boolean(is_decided == is_exists))
+        })
+    }
+}
+
+/// A quantifier with one loop for each bound.
+struct NestedSearch {
+    bounds: Bounds,
+    are_unbuilt: Vec<bool>,
+    body: Code,
+    is_exists: bool,
+}
+
+impl NestedSearch {
+    /// Runs the loops from the bound at `depth` inwards. Returns `true` if they find a witness or a counterexample.
+    fn is_decided(&self, m: &mut Machine, depth: usize) -> Eval<bool> {
+        let (pattern, set) = &self.bounds.0[depth];
+        let is_innermost = depth + 1 == self.bounds.0.len();
+
+        let set = set.run(m)?;
+        search(m, set, self.are_unbuilt[depth], |m, element| {
+            pattern.bind(m, element)?;
+            if is_innermost {
+                Ok(self.body.truth(m)? == self.is_exists)
+            } else {
+                self.is_decided(m, depth + 1)
+            }
+        })
+    }
+
+    /// Repeats the search in TLC's order. Returns `Some(true)` if it fails, and `None` if it has too many instances.
+    fn fails_in_tlc(&self, m: &mut Machine) -> Eval<Option<bool>> {
+        let outcome = m.catch(|m| {
+            let is_small = self.bounds.are_small(m)?;
+            if is_small {
+                self.bounds
+                    .any_reclaiming(m, |m| Ok(self.body.truth(m)? == self.is_exists))?;
+            }
+            Ok(is_small)
+        })?;
+        Ok(outcome.map_or(Some(true), |is_small| is_small.then_some(false)))
     }
 }
 
