@@ -388,6 +388,7 @@ impl Compilation {
             crate::front::check::check_open_sets(&model, &normal, self.configuration()?, out);
             crate::front::check::warn_unchecked_members(&self.sources, &model, &normal, out);
             crate::front::check::warn_early_exits(&model, &normal, out);
+            crate::front::check::warn_unassigned_variables(&model, &normal, out);
             crate::front::check::warn_old_values(&model, &normal, out);
             crate::middle::environment::warn_answers_in_one_step(
                 &self.sources,

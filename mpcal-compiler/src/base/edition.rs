@@ -14,6 +14,7 @@ const STRICT_SINCE_EDITION_2: &[&str] = &[
     "narrowed-request",
     "override-reach",
     "renamed-name",
+    "unassigned-variable",
     "unchecked-member",
 ];
 

@@ -31,6 +31,7 @@ impl Compilation {
                     | "contract-annotation"
                     | "contract-violation"
                     | "early-exit"
+                    | "unassigned-variable"
                     | "unchecked-member"
                     | "impossible-label"
                     | "override-reach"

@@ -23,6 +23,7 @@ mod renamed_name;
 mod requests;
 mod seam;
 mod standard_mapping;
+mod unassigned_variable;
 mod unchecked_crash;
 mod unchecked_member;
 mod volatile_resource;
@@ -39,6 +40,7 @@ pub(crate) use renamed_name::warn_renamed_in_model;
 #[cfg(feature = "interpret")]
 pub(super) use renamed_name::warn_renamed_in_spec;
 pub(crate) use requests::check_requests;
+pub(crate) use unassigned_variable::warn_unassigned_variables;
 pub(crate) use unchecked_crash::warn_unchecked_crashes;
 pub(crate) use unchecked_member::warn_unchecked_members;
 pub(crate) use volatile_resource::warn_volatile_resources;
