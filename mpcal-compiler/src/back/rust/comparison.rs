@@ -27,6 +27,11 @@ impl Emitter<'_> {
                 (ExprKind::Tuple(_), Type::Seq(_)) | (ExprKind::Set(_), Type::Set(_))
             );
             if is_empty && same {
+                if let Some(slot) = &code.slot {
+                    return rust!(matches!(&#slot, rt::Slot::Value(value) if value.is_empty()))
+                        .negated_if(negated);
+                }
+
                 let x = match builtin(x) {
                     Some((Op::Domain, _)) => self.keyed(x, s).collection,
                     _ => code,

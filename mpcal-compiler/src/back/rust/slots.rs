@@ -268,8 +268,18 @@ impl Emitter<'_> {
         match &e.kind {
             ExprKind::Variable(_) | ExprKind::Bound(_) => {
                 let code = self.code(e, None, s);
-                if let (Some(slot), true) = (&code.slot, code.ty == *want) {
-                    return slot.clone().cloned();
+                if let Some(slot) = &code.slot {
+                    if code.ty == *want {
+                        return slot.clone().cloned();
+                    }
+
+                    let is_unassigned = rust!(matches!(#slot, rt::Slot::Uninit));
+                    let value = self.owned(e, want, s);
+                    return Rust::branch(
+                        &is_unassigned,
+                        &rust!(rt::Slot::Uninit),
+                        &rust!(rt::Slot::Value(#value)),
+                    );
                 }
             }
             ExprKind::DefaultInit => return rust!(rt::Slot::Uninit),
