@@ -10,6 +10,7 @@ const MARKER: &str = "@edition:";
 /// The warnings that the group `strict` includes only in edition 2, so that they fail no released build.
 const STRICT_SINCE_EDITION_2: &[&str] = &[
     "costly-step",
+    "dropped-reply",
     "early-exit",
     "narrowed-request",
     "override-reach",

@@ -30,6 +30,7 @@ impl Compilation {
                 "ambiguous-reply"
                     | "contract-annotation"
                     | "contract-violation"
+                    | "dropped-reply"
                     | "early-exit"
                     | "unassigned-variable"
                     | "unchecked-member"

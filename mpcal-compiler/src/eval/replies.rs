@@ -1,4 +1,4 @@
-//! The search for a reply that a node would drop, because it cannot tell which waiting caller the reply is for.
+//! The search for a reply that a node would drop, or might give to the wrong caller, because requests overlap.
 //!
 //! The lint `ambiguous-reply` guesses from a process's text. Where it is unsure, this search runs the model with the
 //! runtime's rules for pairing replies. It is apart from the main search, whose states must not grow by this history.
@@ -14,8 +14,9 @@ use super::program::{Program, State};
 use crate::base::diagnostic::Diagnostic;
 use crate::base::source::Span;
 use crate::compilation::Compilation;
+use crate::ir::normal::Normal;
 use crate::ir::requests::overlap;
-use crate::ir::resolved::Standard;
+use crate::ir::resolved::{Model, Standard};
 use crate::ir::storage::ProcessStorage;
 use crate::ir::trees::Trees;
 
@@ -23,13 +24,13 @@ use crate::ir::trees::Trees;
 const MAX_TRANSITION_COUNT: usize = 2_000;
 
 impl Compilation {
-    /// Searches for ambiguous replies, and adds them to the diagnostics. Returns the names of the process declarations
-    /// about which the search is undecided.
+    /// Searches for dropped replies, and adds them to the diagnostics. Returns the names of the other process
+    /// declarations that may reply without an id while requests overlap.
     #[doc(hidden)]
     pub fn check_replies(&self) -> &[String] {
         self.memoize_reply_check(|out| {
             let trees = self.normal()?;
-            let mut suspects = suspects(trees);
+            let mut suspects = suspects(trees, self.crash_count().is_some_and(|count| count > 0));
             if suspects.is_empty() {
                 return None;
             }
@@ -38,11 +39,12 @@ impl Compilation {
             let program = Program::of(self).ok();
             let end = program.and_then(|program| search(&program, &mut suspects, &mut found));
             for label in found {
-                out.push(ambiguous_reply(label));
+                out.push(dropped_reply(label));
             }
 
+            suspects.retain(|_, suspect| suspect.may_overlap || end.is_none());
             let name = |declaration: &usize| trees.model.processes[*declaration].name.to_string();
-            end.is_none().then(|| suspects.keys().map(name).collect())
+            Some(suspects.keys().map(name).collect())
         })
     }
 }
@@ -56,18 +58,58 @@ enum Pairing {
     Overlapping,
 }
 
-/// Returns the pairing of each process declaration that the lint neither reports nor clears.
-fn suspects(Trees { model, normal }: &Trees) -> BTreeMap<usize, Pairing> {
+/// A process declaration that the lint neither reports nor clears.
+struct Suspect {
+    pairing: Pairing,
+    /// `true` if a reply without an id can follow overlapping requests, in the search or after a crash.
+    may_overlap: bool,
+}
+
+/// Returns the suspects by declaration. `has_crashes` is `true` if the check lets every node crash.
+fn suspects(Trees { model, normal }: &Trees, has_crashes: bool) -> BTreeMap<usize, Suspect> {
     let mut suspects = BTreeMap::new();
     for (declaration, process) in model.processes.iter().enumerate() {
         let storage = ProcessStorage::new(model, normal, process);
+
+        // The search has no crashes. After one, a process can forget a request whose answer is still on its way.
+        let may_crash = has_crashes || !storage.mapped_via(Standard::Crash).is_empty();
+        let may_forget = may_crash && has_volatile_state(model, normal, &storage);
+        let may_restart = may_forget && !storage.is_durable;
+
         let pairing = match overlap::find(model, normal, &storage) {
-            Some(reply) => (!reply.is_certain).then_some(Pairing::Overlapping),
-            None => overlap::is_possible(model, normal, &storage).then_some(Pairing::Sequential),
+            Some(reply) if reply.is_certain => continue,
+            Some(_) => Pairing::Overlapping,
+            None if overlap::is_possible(model, normal, &storage, may_restart) => {
+                Pairing::Sequential
+            }
+            None => continue,
         };
-        suspects.extend(pairing.map(|pairing| (declaration, pairing)));
+        suspects.insert(
+            declaration,
+            Suspect {
+                pairing,
+                may_overlap: may_forget,
+            },
+        );
     }
     suspects
+}
+
+/// Returns `true` if a crash can change the label of a process, or one of its plain variables.
+fn has_volatile_state(model: &Model, normal: &Normal, storage: &ProcessStorage<'_>) -> bool {
+    let position = storage.process.archetype.index();
+    let has_one_label =
+        normal.archetypes[position].sections.len() == 1 && normal.procedures.is_empty();
+
+    let archetype = &model.archetypes[position];
+    let mut variables = archetype.parameters.iter().chain(&archetype.locals);
+    let loses_variable = variables.any(|id| {
+        let is_plain = storage
+            .parameter(*id)
+            .is_none_or(|stored| stored.mapping.is_none());
+        is_plain && storage.loses(*id) && !storage.fixed.contains(id)
+    });
+    loses_variable || !(storage.is_durable || has_one_label)
 }
 
 /// The callers that wait for one process.
@@ -76,13 +118,17 @@ struct Callers {
     count: usize,
     /// `true` if the node knows whose the next reply is.
     is_next_known: bool,
+    /// `true` if the process has replied with a `requestId`, so that a reply without one may be a notification.
+    has_used_id: bool,
 }
 
 impl Callers {
     /// Returns the callers after a step with these `accesses`, or `None` if the node drops a reply while a caller waits.
+    /// Marks `suspect` if the node has to guess the caller.
     ///
     /// This must agree with `standard/client/pairing.rs` in the runtime.
-    fn after(mut self, pairing: Pairing, accesses: &[PathAccess]) -> Option<Self> {
+    fn after(mut self, suspect: &mut Suspect, accesses: &[PathAccess]) -> Option<Self> {
+        let pairing = suspect.pairing;
         let mut before_reads = self;
         for access in accesses {
             if access.standard == Some(Standard::Requests) {
@@ -93,11 +139,21 @@ impl Callers {
                 continue;
             }
 
-            if pairing == Pairing::Overlapping && self.count == before_reads.count + 1 {
+            // The model does not say whether a reply is meant for the latest caller or for an earlier one.
+            let has_id = access.value.field("requestId").is_ok();
+            suspect.may_overlap |= !has_id && (self.count > 1 || !self.is_next_known);
+
+            if has_id {
+                self = Self {
+                    count: self.count - 1,
+                    is_next_known: false,
+                    has_used_id: true,
+                };
+            } else if pairing == Pairing::Overlapping && self.count == before_reads.count + 1 {
                 self = before_reads;
             } else if std::mem::take(&mut self.is_next_known) {
                 self.count -= 1;
-            } else {
+            } else if !self.has_used_id {
                 return None;
             }
             before_reads = self;
@@ -133,11 +189,11 @@ impl Frontier {
     }
 }
 
-/// Removes each of the `suspects` that has an ambiguous reply, and adds the label of that step to `found`. Returns `None`
+/// Removes each of the `suspects` that has a dropped reply, and adds the label of that step to `found`. Returns `None`
 /// if the search is incomplete.
 fn search(
     program: &Program,
-    suspects: &mut BTreeMap<usize, Pairing>,
+    suspects: &mut BTreeMap<usize, Suspect>,
     found: &mut Vec<Span>,
 ) -> Option<()> {
     let (_, initial_count) = program.sample_initial().ok()?;
@@ -154,7 +210,7 @@ fn search(
         let (state, callers) = &*node;
         for (position, process) in state.processes.iter().enumerate() {
             for path in finder.paths(&state.globals, process, None) {
-                // A node never takes a crash branch.
+                // `suspects` has accounted for crashes.
                 if path.accesses.iter().any(is_crash) {
                     continue;
                 }
@@ -166,8 +222,8 @@ fn search(
                 };
 
                 let mut callers = callers.clone();
-                if let Some(&pairing) = suspects.get(&process.declaration) {
-                    if let Some(after) = callers[position].after(pairing, &path.accesses) {
+                if let Some(suspect) = suspects.get_mut(&process.declaration) {
+                    if let Some(after) = callers[position].after(suspect, &path.accesses) {
                         callers[position] = after;
                     } else {
                         suspects.remove(&process.declaration);
@@ -191,8 +247,8 @@ fn is_crash(access: &PathAccess) -> bool {
     access.is_crash && !access.is_write && access.value == Value::Bool(true)
 }
 
-fn ambiguous_reply(label: Span) -> Diagnostic {
-    Diagnostic::warning("ambiguous-reply", label, "a reply of this step does not say which request it answers")
+fn dropped_reply(label: Span) -> Diagnostic {
+    Diagnostic::warning("dropped-reply", label, "a reply of this step does not say which request it answers")
         .because("in a run of the model, requests overlap, so the reply reaches no caller")
         .help("give each request a field `requestId`, and copy it to the reply; or answer each request at once")
 }

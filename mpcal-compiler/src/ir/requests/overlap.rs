@@ -26,13 +26,19 @@ pub(crate) fn find(
     normal: &Normal,
     storage: &ProcessStorage<'_>,
 ) -> Option<LateReply> {
-    search(model, normal, storage, true)
+    search(model, normal, storage, true, false)
 }
 
-/// Returns `true` if some path has a late reply, whatever its conditions. Only a run can tell if that path is taken.
+/// Returns `true` if some path, whatever its conditions, may reply without an id while an earlier request is
+/// unanswered. Only a run can tell if that path is taken. With `may_restart`, a path can start again at any label.
 #[cfg(feature = "interpret")]
-pub(crate) fn is_possible(model: &Model, normal: &Normal, storage: &ProcessStorage<'_>) -> bool {
-    search(model, normal, storage, false).is_some()
+pub(crate) fn is_possible(
+    model: &Model,
+    normal: &Normal,
+    storage: &ProcessStorage<'_>,
+    may_restart: bool,
+) -> bool {
+    search(model, normal, storage, false, may_restart).is_some()
 }
 
 fn search(
@@ -40,6 +46,7 @@ fn search(
     normal: &Normal,
     storage: &ProcessStorage<'_>,
     is_optimistic: bool,
+    may_restart: bool,
 ) -> Option<LateReply> {
     let [requests] = storage.mapped_via(Standard::Requests)[..] else {
         return None;
@@ -65,12 +72,13 @@ fn search(
         }
         _ => false,
     };
-    if code.steps().into_iter().any(has_id) {
+    if is_optimistic && code.steps().into_iter().any(has_id) {
         return None;
     }
 
     let mut search = PathSearch {
         dependencies: Dependencies::new(storage, &code, requests.parameter),
+        model,
         code: &code,
         is_optimistic,
         requests: requests.parameter,
@@ -81,6 +89,9 @@ fn search(
     let mut seen = BTreeSet::new();
     while let Some(entry @ (body, section, progress)) = search.pending.pop() {
         if seen.insert(entry) {
+            search
+                .pending
+                .extend(may_restart.then_some((None, 0, progress)));
             search.block(
                 body,
                 &code.bodies[&body].sections.get(section)?.block,
@@ -287,6 +298,7 @@ struct Progress {
 }
 
 struct PathSearch<'a> {
+    model: &'a Model,
     code: &'a ProcessCode<'a>,
     /// `true` to trust flags, and to take an abandoned request for one that needs no reply.
     is_optimistic: bool,
@@ -323,10 +335,18 @@ impl PathSearch<'_> {
 
     /// Continues after every call of `procedure`.
     fn return_from(&mut self, procedure: Option<ProcedureId>, paths: &BTreeSet<Progress>) {
+        // After a tail call, the procedure returns to the caller of another.
+        let is_tail_call =
+            |end: &End| matches!(end, End::Call(callee, _, None) if Some(*callee) == procedure);
+        let returns_anywhere =
+            !self.is_optimistic && self.code.ends().into_iter().any(is_tail_call);
+
         for (caller, body) in &self.code.bodies {
             for section in &body.sections {
                 section.block.each(&mut |block| match &block.end {
-                    End::Call(callee, _, Some(jump)) if Some(*callee) == procedure => {
+                    End::Call(callee, _, Some(jump))
+                        if returns_anywhere || Some(*callee) == procedure =>
+                    {
                         self.jump(*caller, jump, paths)
                     }
                     _ => {}
@@ -419,8 +439,12 @@ impl PathSearch<'_> {
         let is_certain = uses_only_earlier
             || serves_waiter
             || (is_surplus && origins.contains(&Origin::Element));
-        let is_excused = self.is_optimistic && path.is_abandoned;
-        if is_certain || (is_surplus && !is_excused) {
+        let is_late = if self.is_optimistic {
+            is_certain || (is_surplus && !path.is_abandoned)
+        } else {
+            path.earlier.is_some() && !mentions_id(self.model, reply)
+        };
+        if is_late {
             self.found.push(LateReply { span, is_certain });
         }
         Progress {
