@@ -144,3 +144,22 @@ fn untyped_rust_does_not_build_a_range_for_a_search() {
     let project = project("EXTENDS Naturals", r"\E i \in 0..100000000 : i * i = 4", "");
     project.expect("rust --untyped M.tla", 0, "rt::stream_range(");
 }
+
+#[test]
+fn no_engine_needs_extends_for_a_standard_module() {
+    for (head, condition, entry) in [
+        (
+            "",
+            "Len(SelectSeq(<<1, 2>>, LAMBDA n : n > 1)) = -1 + 2",
+            "",
+        ),
+        ("Len(s) == 7", "Len(Tail(<<1>>)) = 7", ""),
+        ("Small == 0..1", r"2 \notin Nat", "CONSTANT Nat <- Small"),
+    ] {
+        let project = project(head, condition, entry);
+        expect_true(&project);
+
+        let output = project.expect("verify --crashes 1 M.tla", 1, "Unset is violated");
+        assert!(output.contains("TLC rejects the translation"), "{output}");
+    }
+}

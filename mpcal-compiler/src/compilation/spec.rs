@@ -87,7 +87,7 @@ impl SpecCompilation {
     /// The work is done on a separate thread with a large stack, and the calling thread waits for it.
     #[must_use]
     pub fn new(source: Source, reader: &ModuleReader<'_>, options: SpecOptions) -> Self {
-        let mut compilation = with_stack(|| Self::resolve_with_fallback(source, reader, &options));
+        let mut compilation = with_stack(|| Self::resolve_with_fallback(&source, reader, &options));
         let edition = crate::base::edition::Edition::of(&compilation.sources);
         for denied in compilation
             .diagnostics
@@ -104,11 +104,11 @@ impl SpecCompilation {
 
     /// Resolves the specification. A model whose `INSTANCE` lacks an added variable gets no environment steps.
     fn resolve_with_fallback(
-        source: Source,
+        source: &Source,
         reader: &ModuleReader<'_>,
         options: &SpecOptions,
     ) -> Self {
-        let complete = Self::resolve(source.clone(), reader, options, &[]);
+        let complete = Self::resolve(source, reader, options, &[]);
         let missing = complete.missing_substitutions();
         if missing.is_empty() {
             return complete;
@@ -124,14 +124,7 @@ impl SpecCompilation {
         }
 
         for (instance, declared) in missing {
-            let old = complete.sources.file(instance);
-            let new = reduced
-                .sources
-                .files()
-                .find(|file| file.path == old.path && file.text == old.text);
-            let span = new.map_or(reduced.sources.model().span(0..0), |file| {
-                file.span(old.range(instance))
-            });
+            let span = reduced.matching_span(&complete, instance);
             reduced.diagnostics.push(scenario::reduced_instance(
                 span,
                 complete.sources.slice(declared),
@@ -160,11 +153,67 @@ impl SpecCompilation {
         self.diagnostics.iter().filter_map(missing).collect()
     }
 
+    /// Returns the position of a `span` of an `earlier` attempt, or the start of the model if its file has changed.
+    fn matching_span(&self, earlier: &Self, span: Span) -> Span {
+        let old = earlier.sources.file(span);
+        let new = self
+            .sources
+            .files()
+            .find(|file| file.path == old.path && file.text == old.text);
+        new.map_or(self.sources.model().span(0..0), |file| {
+            file.span(old.range(span))
+        })
+    }
+
+    /// Resolves the specification. A standard module that an MPCal model lacks causes only a warning, because the
+    /// compiler does not always require it, and the translation may use more operators than the model.
     fn resolve(
+        source: &Source,
+        reader: &ModuleReader<'_>,
+        options: &SpecOptions,
+        without_environment: &[&str],
+    ) -> Self {
+        let attempt = |implies_standard| {
+            Self::attempt(
+                source.clone(),
+                reader,
+                options,
+                without_environment,
+                implies_standard,
+            )
+        };
+
+        let written = attempt(false);
+        let first = written
+            .diagnostics
+            .iter()
+            .find(|error| error.code == "unknown-operator");
+        let Some(first) = first.filter(|_| written.has_mpcal_block && !options.follow_tlc) else {
+            return written;
+        };
+
+        let mut completed = attempt(true);
+        if !completed.has_errors() {
+            let mut warning = first.clone();
+            warning.severity = Severity::Warning;
+            warning.code = "tlc-difference";
+            warning.message = format!("TLC rejects the translation: {}", first.message);
+            warning.primary.span = completed.matching_span(&written, first.primary.span);
+
+            completed.diagnostics.push(warning);
+            completed
+                .diagnostics
+                .sort_by_key(|diagnostic| diagnostic.primary.span.start);
+        }
+        completed
+    }
+
+    fn attempt(
         source: Source,
         reader: &ModuleReader<'_>,
         options: &SpecOptions,
         without_environment: &[&str],
+        implies_standard: bool,
     ) -> Self {
         let mut out = Diagnostics::default();
         let (source, bundle) = match bundle::root(&source) {
@@ -238,6 +287,7 @@ impl SpecCompilation {
         let files = load(
             &root,
             appendix,
+            implies_standard,
             reader,
             &mut |source| translator.translate(source),
             &mut sources,

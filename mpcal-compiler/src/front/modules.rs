@@ -74,6 +74,8 @@ pub(super) struct Input<'a> {
     /// The names of the dependencies whose text is completed by `natives`.
     pub built_in: HashSet<Symbol>,
     pub natives: Vec<Native>,
+    /// `true` if the strict rules look for an undefined name in the standard modules, which precede all others.
+    pub implies_standard: bool,
 }
 
 impl<'a> Input<'a> {
@@ -98,6 +100,7 @@ impl<'a> Input<'a> {
             dependencies,
             built_in: HashSet::new(),
             natives: natives.collect(),
+            implies_standard: false,
         }
     }
 }

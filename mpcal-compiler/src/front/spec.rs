@@ -57,6 +57,7 @@ pub(crate) fn resolve(
         dependencies: &files.dependencies,
         built_in: built_in.map(|(name, _)| *name).collect(),
         natives: natives.collect(),
+        implies_standard: files.implies_standard,
     };
     let mut program = Resolver::new(input, out).program;
 

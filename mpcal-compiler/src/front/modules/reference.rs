@@ -70,7 +70,8 @@ impl Resolver<'_> {
             return Some(Target::Entity(entity));
         }
         if self.is_strict() {
-            return built_in(&name).map(Target::Builtin);
+            let implied = || self.implied(name).map(Target::Entity);
+            return built_in(&name).map(Target::Builtin).or_else(implied);
         }
 
         // A symbol without a definition, such as `++`, is an error only where it is evaluated.
@@ -78,6 +79,19 @@ impl Resolver<'_> {
         self.program
             .extends(self.site.module, op.module)
             .then_some(Target::Builtin(op))
+    }
+
+    /// Returns the standard operator `name`, if a module may use it without `EXTENDS`.
+    pub(super) fn implied(&self, name: Symbol) -> Option<EntityId> {
+        let mut natives = self
+            .input
+            .implies_standard
+            .then(|| self.input.natives.iter())?;
+        let native = natives.find(|native| {
+            name == native.name && operators::STANDARD_MODULES.contains(&native.module)
+        })?;
+        self.program
+            .lookup(self.program.top_level(native.module)?, &name)
     }
 
     /// Returns `true` if the MPCal block decides the meaning of `name`.

@@ -33,6 +33,9 @@ impl<'a> Resolver<'a> {
         if !self.is_strict() {
             self.add_supplements();
         }
+        if self.input.implies_standard {
+            self.list_implied_operators();
+        }
 
         for (module, unit) in std::mem::take(&mut self.postponed) {
             // In the other modules, a global variable of the block is a free name.
@@ -53,6 +56,17 @@ impl<'a> Resolver<'a> {
                     definition.problems = problems;
                     self.program.entity_mut(entity).kind = EntityKind::Defined(Rc::new(definition));
                 }
+            }
+        }
+    }
+
+    /// Adds the implied operators to the root module, where an override such as `Nat <- Small` looks for them.
+    fn list_implied_operators(&mut self) {
+        self.site.module = self.program.root;
+        for at in 0..self.input.natives.len() {
+            let name = Symbol::from(self.input.natives[at].name);
+            if let (None, Some(entity)) = (self.global(name), self.implied(name)) {
+                self.insert(name, entity, true);
             }
         }
     }

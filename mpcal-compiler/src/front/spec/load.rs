@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use crate::base::diagnostic::Diagnostics;
+use crate::base::operators::STANDARD_MODULES;
 use crate::base::source::{Source, Sources, Span};
 use crate::base::symbol::Symbol;
 use crate::front::load::{self, ModuleReader};
@@ -48,6 +49,8 @@ pub(crate) struct Files {
     /// The other modules, each after those that it needs.
     pub(super) dependencies: Vec<Module>,
     pub(super) by_name: HashMap<Symbol, File>,
+    /// `true` if every module may use the standard modules without extending them.
+    pub(super) implies_standard: bool,
 }
 
 impl Files {
@@ -69,6 +72,7 @@ impl Files {
 pub(crate) fn load(
     root: &Translated,
     appendix: Option<Source>,
+    implies_standard: bool,
     reader: &ModuleReader<'_>,
     translate: &mut dyn FnMut(Source) -> Translated,
     sources: &mut Sources,
@@ -103,11 +107,27 @@ pub(crate) fn load(
         by_name.extend(module.name.as_ref().map(|name| (name.text, file)));
         Some(module)
     };
+
+    // The implied modules are listed first, so that they are resolved before all of their users.
+    let implied = if implies_standard {
+        STANDARD_MODULES
+    } else {
+        &[]
+    };
+    let span = root.name.as_ref().map(|name| name.span).unwrap_or_default();
+    let names = implied.iter().map(|name| Name {
+        text: Symbol::from(*name),
+        span,
+    });
+    root.extends.splice(0..0, names);
     let dependencies = load::dependencies(&root, Rules::Strict, reader, &mut parse_file, out);
+    root.extends.drain(..implied.len());
+
     Files {
         root,
         dependencies,
         by_name,
+        implies_standard,
     }
 }
 
