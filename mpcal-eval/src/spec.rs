@@ -332,7 +332,8 @@ pub enum Builtin {
     Assert,
     /// The value of the operand. Each evaluation increments the counter with this index.
     WithCounter(u32),
-    /// The value of the operand, for which TLC has this difference.
+    /// The value of the first operand, for which TLC has this difference. An optional second operand computes TLC's
+    /// value, and the difference then applies only if that is another one.
     WithDifference(Difference),
     /// The value of the first operand, a call of an operator that TLC implements in Java. The other operands are the
     /// arguments of the call, all of which TLC evaluates.

@@ -163,3 +163,23 @@ fn no_engine_needs_extends_for_a_standard_module() {
         assert!(output.contains("TLC rejects the translation"), "{output}");
     }
 }
+
+#[test]
+fn a_copy_of_a_community_operator_is_reported_only_if_it_differs() {
+    let project = project("EXTENDS SequencesExt", "Contains(<<1, 2>>, 1)", "");
+    for (first, code, differs) in [(1, 1, false), (2, 0, true)] {
+        let copy = format!(
+            "EXTENDS Naturals, Sequences\nContains(s, e) == \\E i \\in {first}..Len(s) : s[i] = e"
+        );
+        std::fs::write(
+            project.path("SequencesExt.tla"),
+            module("SequencesExt", &copy),
+        )
+        .unwrap();
+
+        for command in ["verify M.tla", "verify --as-tla M.tla"] {
+            let output = project.expect(command, code, "states generated");
+            assert_eq!(output.contains("Java implementation"), differs, "{output}");
+        }
+    }
+}

@@ -20,6 +20,7 @@ use super::warnings::OperatorOrigin;
 use crate::base::operators::{Op, Operator, Runtime};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
+use crate::front::community;
 use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind, Model, OperatorId, VariableId};
 use crate::ir::scenario::ACCESS_KEY;
 use crate::ir::terms::{builtin_of, term, Lower};
@@ -152,6 +153,9 @@ impl<'p> Lowering<'p> {
             let operator = &self.program.model.operators[id.index()];
             let mut definition =
                 self.definition(operator.name, &operator.parameters, &operator.body);
+            if let OperatorOrigin::Compared(native, arity) = self.origin(id) {
+                community::compare_with(&mut definition, native, arity);
+            }
             definition.parameters.extend(
                 self.extra_parameters(id)
                     .into_iter()
@@ -159,6 +163,11 @@ impl<'p> Lowering<'p> {
             );
             self.spec.definitions.push(definition);
         }
+    }
+
+    fn origin(&self, id: OperatorId) -> OperatorOrigin {
+        let watch = self.program.watch.as_ref();
+        watch.map_or(OperatorOrigin::User, |watch| watch.origins[id.index()])
     }
 
     pub(super) fn fresh(&mut self) -> LocalId {
@@ -375,13 +384,9 @@ impl<'p> Lowering<'p> {
         };
         let differing =
             |difference, call| TermKind::Builtin(Builtin::WithDifference(difference), vec![call]);
-        let origin = self
-            .program
-            .watch
-            .as_ref()
-            .map_or(OperatorOrigin::User, |watch| watch.origins[id.index()]);
+        let origin = self.origin(id);
         match origin {
-            OperatorOrigin::User => return call(arguments).kind,
+            OperatorOrigin::User | OperatorOrigin::Compared(..) => return call(arguments).kind,
             OperatorOrigin::Overridden => {
                 return differing(Difference::JavaOverride, call(arguments))
             }

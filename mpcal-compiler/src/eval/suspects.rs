@@ -149,7 +149,7 @@ fn cleared(
         },
         ExprKind::Call(id, _) => matches!(
             origins[id.index()],
-            OperatorOrigin::Shift | OperatorOrigin::Overridden
+            OperatorOrigin::Shift | OperatorOrigin::Overridden | OperatorOrigin::Compared(..)
         ),
         _ => false,
     };

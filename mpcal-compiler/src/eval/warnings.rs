@@ -6,7 +6,7 @@
 use std::collections::{BTreeSet, HashSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use mpcal_eval::spec::{ChoiceOrder, Location};
+use mpcal_eval::spec::{Builtin, ChoiceOrder, Location};
 use mpcal_eval::Difference;
 use mpcal_values::Value;
 
@@ -48,8 +48,10 @@ pub(super) enum OperatorOrigin {
     /// some arguments.
     Shift,
     /// An operator in the user's own copy of a community module. TLC ignores this definition and runs a Java
-    /// implementation that behaves differently.
+    /// implementation that may behave differently.
     Overridden,
+    /// Such an operator whose results are compared with those of this native operator, which has this arity.
+    Compared(Builtin, usize),
 }
 
 impl OperatorOrigin {
@@ -61,13 +63,14 @@ impl OperatorOrigin {
             .split(|c: char| !c.is_alphanumeric() && c != '_')
             .next()
             .unwrap_or_default();
+        let module = file.file_name().trim_end_matches(".tla");
         match community::built_in_name(file) {
             Some(_) if name == "shiftR" => Self::Shift,
             Some(_) => Self::BuiltIn,
-            None if community::is_overridden(file.file_name().trim_end_matches(".tla"), name) => {
-                Self::Overridden
-            }
-            None => Self::User,
+            None if community::is_overridden(module, name) => Self::Overridden,
+            None => community::java_operator(module, name).map_or(Self::User, |native| {
+                Self::Compared(native.builtin, native.parameters.len())
+            }),
         }
     }
 }

@@ -5,8 +5,12 @@
 //! because published specifications were checked with it. A user's file of the same name takes precedence.
 
 mod checker;
+#[cfg(feature = "interpret")]
+mod java;
 
 pub(crate) use self::checker::{is_supplement, library_module, library_names, published_extends};
+#[cfg(feature = "interpret")]
+pub(crate) use self::java::{compare_copies, compare_with, is_overridden, java_operator};
 
 /// The name and source text of each built-in module.
 const MODULES: &[(&str, &str)] = &[
@@ -45,21 +49,6 @@ pub(crate) fn built_in_name(file: &crate::base::source::Source) -> Option<&'stat
         .iter()
         .find(|(known, text)| *known == name && **text == file.text)
         .map(|(name, _)| *name)
-}
-
-/// Returns `true` if TLC's Java implementation of the operator behaves differently from its published definition.
-#[cfg(feature = "interpret")]
-pub(crate) fn is_overridden(module: &str, operator: &str) -> bool {
-    matches!(
-        (module, operator),
-        ("BagsExt", "FoldBag")
-            | ("FiniteSetsExt", "FoldSet")
-            | ("Functions", "FoldFunction" | "FoldFunctionOnSet")
-            | (
-                "SequencesExt",
-                "FoldSeq" | "SelectInSubSeq" | "SelectLastInSubSeq"
-            )
-    )
 }
 
 /// Returns `true` if a user may define the names of this built-in module again.

@@ -24,6 +24,7 @@ use mpcal_eval::spec::{Dialect, Spec};
 use crate::base::diagnostic::Diagnostics;
 use crate::base::source::{Sources, Span};
 use crate::front::check::warn_renamed_in_spec;
+use crate::front::community;
 use crate::front::configuration::Configuration;
 use crate::front::modules::{Input, Native, Resolver, Rules};
 use crate::ir::resolved::Variable;
@@ -73,7 +74,11 @@ pub(crate) fn resolve(
     if out.has_errors() {
         return None;
     }
+    let is_search = proof.is_none();
     let mut spec = sections::build(&program, &overrides, configuration, proof, out);
+    if follows_nodes && is_search {
+        community::compare_copies(&mut spec, sources);
+    }
     sections::check_behaviour(&spec, configuration, start, follow_tlc, out);
     for (module, file) in &files.by_name {
         warn_renamed_in_spec(

@@ -306,7 +306,7 @@ impl<'s> Compiler<'s> {
                 })
             }
             Builtin::WithCounter(counter) => self.counted(counter as usize, operand(0)),
-            Builtin::WithDifference(difference) => self.differing(t, difference, operand(0)),
+            Builtin::WithDifference(difference) => self.differing(t, difference, operands),
             Builtin::LibraryCall => self.library_call(t, operands),
             Builtin::Native(id) => self.native(t, library::native(id), operands),
         }

@@ -57,11 +57,25 @@ impl<'s> Compiler<'s> {
         &mut self,
         t: Scoped<'s>,
         difference: Difference,
-        operand: Scoped<'s>,
+        operands: &'s [Term],
     ) -> Code {
-        let code = self.value(operand);
+        let code = self.value(t.with(&operands[0]));
+        let expected = operands.get(1).map(|term| self.value(t.with(term)));
+
         Code::at(t.term.location, move |m| {
-            code.run(m).inspect(|_| m.notice(difference))
+            let value = code.run(m)?;
+            let is_same = m.catch(|m| {
+                let Some(expected) = &expected else {
+                    return Ok(false);
+                };
+                let expected = expected.run(m)?;
+                m.equal(value, expected)
+            })?;
+
+            if !is_same.unwrap_or(false) {
+                m.notice(difference);
+            }
+            Ok(value)
         })
     }
 
