@@ -28,16 +28,17 @@ const MAIN: &str = include_str!("compiled/main.rs.txt");
 /// generated from the model.
 ///
 /// `files` holds the path of the model and the path of its TLC configuration. Each combination of these two paths is
-/// built in a separate crate.
+/// built in a separate crate. The executable accepts `--cluster` only if `has_cluster` is `true`, which slows its build.
 pub(super) fn build(
     rust: &str,
     files: [&Path; 2],
+    has_cluster: bool,
     mpcal: Option<&Path>,
     format: MessageFormat,
 ) -> Result<PathBuf, PathError> {
     let origin = Origin::find(mpcal)?;
     let krate = GeneratedCrate::new("verify", files, &origin)?;
-    krate.write("Cargo.toml", &manifest(&krate.name, &origin))?;
+    krate.write("Cargo.toml", &manifest(&krate.name, &origin, has_cluster))?;
     krate.write("src/main.rs", MAIN)?;
     krate.write("src/model.rs", rust)?;
     let mut build = krate.build_command(format);
@@ -73,7 +74,8 @@ pub(super) fn exec(program: &Path) -> Result<Exit, PathError> {
         .unwrap_or(Exit::Usage))
 }
 
-fn manifest(name: &str, origin: &Origin) -> String {
+fn manifest(name: &str, origin: &Origin, has_cluster: bool) -> String {
+    let feature = if has_cluster { "cluster" } else { "cli" };
     let [build, check, compiler, runtime] = [
         "mpcal-build",
         "mpcal-check",
@@ -88,7 +90,7 @@ edition = "2021"
 
 [dependencies]
 mimalloc = {{ version = "0.1", default-features = false }}
-mpcal-build = {{ {build}, default-features = false, features = ["cli"] }}
+mpcal-build = {{ {build}, default-features = false, features = ["{feature}"] }}
 mpcal-check = {{ {check} }}
 # The linked compiler must generate the same code as the installed one.
 mpcal-compiler = {{ {compiler} }}

@@ -119,7 +119,6 @@ pub(super) struct Verify {
     /// Cargo builds the code first. The first build takes minutes; after that, cargo rebuilds only when the model has
     /// changed.
     #[arg(long, help_heading = MODEL)]
-    #[cfg_attr(feature = "cluster", arg(conflicts_with = "cluster_file"))]
     compiled: bool,
     /// The source of the mpcal crates that `--compiled` builds with, as for `init`.
     #[arg(long, value_name = "SOURCE", requires = "compiled")]
@@ -239,7 +238,13 @@ impl Verify {
             });
         }
 
-        let (mut config, _configuration) = match self.scenario.apply(&self.file, config, format) {
+        // A cluster's configuration is a temporary file, whose name would give each run a new crate.
+        let files = [
+            &*self.file,
+            config.configuration.as_deref().unwrap_or(&self.file),
+        ];
+
+        let (mut config, configuration) = match self.scenario.apply(&self.file, config, format) {
             Ok(applied) => applied,
             Err(exit) => return exit,
         };
@@ -265,11 +270,11 @@ impl Verify {
             }
             None => {}
         }
-        let files = [
-            &*self.file,
-            config.configuration.as_deref().unwrap_or(&self.file),
-        ];
-        let program = compiled::build(&rust, files, self.mpcal.as_deref(), format);
+
+        // `exec` runs no destructors, and the new program writes its own copy.
+        drop(configuration);
+        let has_cluster = config.scenario.nodes.is_some();
+        let program = compiled::build(&rust, files, has_cluster, self.mpcal.as_deref(), format);
         program
             .and_then(|program| compiled::exec(&program))
             .unwrap_or_else(|error| error.report(format))
@@ -280,6 +285,20 @@ impl Verify {
     /// First checks that the model checker accepts the model, so that any error is reported before the slow cargo build
     /// starts.
     fn generate_rust(&self, config: &Config, format: MessageFormat) -> Result<String, Exit> {
+        // Without the capacity, the search could report a state that the cluster never reaches.
+        if let Some(link) = config.scenario.capacities.keys().next() {
+            let message = format!(
+                "`--compiled` cannot apply the capacity that the cluster file gives `{link}`"
+            );
+            let help = "remove `--compiled`, or state the capacity in the model with `BoundedLink` instead";
+            return Err(report::error(
+                format,
+                Some(&self.file),
+                &message,
+                Some(help),
+            ));
+        }
+
         let mut config = config.clone();
         config.closed = true;
         config.crashes(0);

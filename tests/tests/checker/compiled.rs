@@ -83,6 +83,16 @@ fn compiled_code_and_interpreter_agree() {
 }
 
 #[test]
+fn crashes_are_checked_after_the_compiled_code() {
+    let directory = with_fake_cargo();
+    let [compiled, interpreted] = ["--compiled --crashes 1", "--crashes 1"]
+        .map(|flags| verify(directory.path(), "PROPERTY NothingIsLost", flags));
+
+    assert_eq!((compiled.0, interpreted.0), (Some(1), Some(1)));
+    assert!(compiled.1.contains("NodeCrash"), "{}", compiled.1);
+}
+
+#[test]
 fn invariants_of_an_extending_module_are_checked() {
     let directory = with_fake_cargo();
     let module =

@@ -160,7 +160,11 @@ impl<'r> Run<'r> {
             ..self.route()
         };
         let (subject, system) = route.load_compiled(code.with_text(linked.rust))?;
-        let options = self.flags.search_options(subject.check_deadlock());
+        let mut options = self.flags.search_options(subject.check_deadlock());
+        if self.flags.simulate && (model.needs_translation() || model.has_guarded_reads()) {
+            // Walks go on until their time is up, and would leave none for the model.
+            options.limits.time = options.limits.time.map(|time| time / 2);
+        }
         let mut searched = self.search_system(subject, system, options)?;
 
         let found = &searched.findings.report;
