@@ -31,6 +31,8 @@ pub use build_script::{build, compile, format, parse, Compiled, Config, Error};
 #[cfg(feature = "interpret")]
 pub use mpcal_compiler::eval::{Coverage, ExplorationSummary};
 pub use mpcal_compiler::explain::explain;
+// The tests that `verify --test` writes name this type.
+#[doc(hidden)]
 pub use mpcal_compiler::Scenario;
 
 #[cfg(feature = "interpret")]

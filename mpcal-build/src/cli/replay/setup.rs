@@ -25,7 +25,7 @@ pub(super) fn statements(file: &Path, config: &Config, model: &Compilation) -> V
         format!("{:?}", inside.unwrap_or(path).to_string_lossy())
     };
 
-    let mut lines = vec!["let mut config = mpcal_build::Config::new();".to_owned()];
+    let mut lines = Vec::new();
     if Path::new(&model.sources().model().path) != file {
         lines.push("config.may_extend(true);".to_owned());
     }
@@ -44,6 +44,9 @@ pub(super) fn statements(file: &Path, config: &Config, model: &Compilation) -> V
     } else if let Some(configuration) = &config.configuration {
         lines.push(format!("config.configuration({});", path(configuration)));
     }
+
+    let binding = if lines.is_empty() { "let" } else { "let mut" };
+    lines.insert(0, format!("{binding} config = mpcal_build::Config::new();"));
 
     lines.push(String::new());
     lines.push("let mut scenario = mpcal_build::Scenario::default();".to_owned());
