@@ -137,11 +137,13 @@ impl Planner<'_> {
         let (name, set, predicate) = as_simple_loop(e)?;
         let deciding = match e.kind {
             ExprKind::Map(..) | ExprKind::Function(..) => return None,
-            // An index would build the set, which may be huge.
-            ExprKind::Quantified(..) | ExprKind::Choose(..) if is_streamed(set) => return None,
             ExprKind::Quantified(Quantifier::ForAll, ..) => self.not(predicate),
             _ => predicate.clone(),
         };
+        if is_streamed(set) && matches!(e.kind, ExprKind::Quantified(..) | ExprKind::Choose(..)) {
+            return self.narrowed_stream(e, &deciding);
+        }
+
         let source = match Intrinsic::of(set) {
             Some((Intrinsic::Reversed, [ascending])) => {
                 let range = self.candidates(name, ascending, &deciding)?;
@@ -180,6 +182,16 @@ impl Planner<'_> {
         self.pin(&mut self.copy(set), &mut definitions);
         let may_match = self.or_else(self.and(conditions), self.boolean(true));
         Some(self.branch(may_match, narrowed, self.let_in(definitions, vacuous)))
+    }
+
+    /// Limits the search `e` to the elements for which `deciding` can hold, without building its set, which may be huge.
+    fn narrowed_stream(&self, e: &Expr, deciding: &Expr) -> Option<Expr> {
+        let (name, set, _) = as_simple_loop(e).filter(|_| self.is_pure(e))?;
+        let mut narrowed = e.clone();
+        *as_loop_mut(&mut narrowed)?.0[0].set = self.stream_candidates(name, set, deciding)?;
+
+        // The candidates may fail at an operand that the written search never reaches.
+        Some(self.or_else(narrowed, e.clone()))
     }
 
     /// Lowers an intersection or difference whose operands are views or differ in type.

@@ -5,6 +5,7 @@
 //! a range only has to contain every match.
 
 use super::build::set_of;
+use super::membership::Mismatch;
 use super::terms::{builtin, children, conjuncts, is_name, is_same, mentions, mirrored};
 use super::{Intrinsic, Planner};
 use crate::base::operators::Op;
@@ -82,16 +83,86 @@ impl Planner<'_> {
             _ => predicate.clone(),
         };
 
-        // A limit may exclude an element only if the conjuncts before it cannot fail for that element.
         let tests = conjuncts(&normalized);
-        let usable = tests
-            .iter()
-            .take_while(|test| self.fails_uniformly(test, name, set));
-        let usable: Vec<_> = usable.copied().collect();
+        let usable = self.usable_tests(name, set, &tests);
 
         self.listed_candidates(name, set, &usable)
             .or_else(|| self.range(name, set, &usable, tests.len()))
             .or_else(|| self.listed_ranges(name, set, &usable))
+    }
+
+    /// Returns the leading `tests` that may exclude an element, because none before them can fail for just that element.
+    fn usable_tests<'e>(&self, name: BoundId, set: &Expr, tests: &[&'e Expr]) -> Vec<&'e Expr> {
+        let usable = tests
+            .iter()
+            .take_while(|test| self.fails_uniformly(test, name, set));
+        usable.copied().collect()
+    }
+
+    /// Returns the [candidates](Self::candidates) of a power set, function set, record set or product without building
+    /// it. Their evaluation may fail where the search would not.
+    pub(super) fn stream_candidates(
+        &self,
+        name: BoundId,
+        set: &Expr,
+        predicate: &Expr,
+    ) -> Option<Expr> {
+        let ty = self.bound_type(name);
+        if self.element_type(set)? != ty || !self.is_comparable(&ty) {
+            return None;
+        }
+
+        let tests = self.usable_tests(name, set, &conjuncts(predicate));
+        let Some(listed) = self.typed_list(name, &self.name(name), &tests) else {
+            return self.narrowed_factors(name, set, &tests);
+        };
+
+        // The operands of the set are evaluated even if the list is empty.
+        let mut definitions = Vec::new();
+        let mut set = self.copy(set);
+        self.pin(&mut set, &mut definitions);
+
+        let candidate = self.declare("candidate", ty);
+        let mut is_member = self.member(&self.name(candidate), set, Mismatch::Fails);
+        self.lower(&mut is_member);
+        Some(self.let_in(definitions, self.filter(candidate, listed, is_member)))
+    }
+
+    /// Limits each factor of a product or record set to the values that `tests` list for its component.
+    fn narrowed_factors(&self, name: BoundId, set: &Expr, tests: &[&Expr]) -> Option<Expr> {
+        let element = self.name(name);
+        let components: Vec<_> = match &set.kind {
+            ExprKind::RecordSet(fields) => fields
+                .iter()
+                .map(|(field, _)| self.field(&element, *field))
+                .collect::<Option<_>>()?,
+            ExprKind::Builtin(op, _) if op.id == Op::Product => self.items(&element)?,
+            _ => return None,
+        };
+
+        let mut lists = components
+            .iter()
+            .map(|component| self.typed_list(name, component, tests));
+        let mut narrowed = set.clone();
+        let mut has_changed = false;
+        narrowed.each_child_mut(&mut |factor| {
+            let ty = self.ty(factor);
+            if let Some(listed) = lists
+                .next()
+                .flatten()
+                .filter(|listed| self.ty(listed) == ty)
+            {
+                *factor = self.intrinsic(Intrinsic::Common, vec![factor.clone(), listed], ty);
+                has_changed = true;
+            }
+        });
+        has_changed.then_some(narrowed)
+    }
+
+    /// Returns the [list](Self::shortest_list) for `subject`, if its elements have the type of `subject`.
+    fn typed_list(&self, name: BoundId, subject: &Expr, tests: &[&Expr]) -> Option<Expr> {
+        self.shortest_list(name, subject, tests)
+            .filter(|list| self.ty(list) == set_of(self.ty(subject)))
     }
 
     /// Returns `index`, preceded by the operands of `tests` that can fail for every `name`.
@@ -163,11 +234,8 @@ impl Planner<'_> {
     /// Returns the candidates for a test of the first component, such as `x[1] \in T` or `x[1] = a \/ x[1] = b`.
     fn listed_ranges(&self, name: BoundId, set: &Expr, tests: &[&Expr]) -> Option<Expr> {
         let first = self.components(&self.name(name)).into_iter().next()?;
-        let wanted = self.shortest_list(name, &first, tests)?;
-        if self.ty(&wanted) != set_of(self.ty(&first))
-            || !self.is_comparable(&self.ty(&first))
-            || !self.is_cheap(set)
-        {
+        let wanted = self.typed_list(name, &first, tests)?;
+        if !self.is_comparable(&self.ty(&first)) || !self.is_cheap(set) {
             return None;
         }
 
