@@ -100,6 +100,23 @@ EXTENDS Naturals, Sequences
 }
 
 #[test]
+fn senders_with_mixed_ids_get_the_cause_and_a_remedy() {
+    let model = r#"---- MODULE m ----
+EXTENDS Naturals, Sequences
+(* --mpcal M {
+  import ReliableLink;
+  archetype Sender(ref net[_]) { send: net[1] := 1; }
+  variables net = [n \in {1} |-> <<>>];
+  process (a = 1) == instance Sender(ref net[_]) mapping net[_] via ReliableLink;
+  process (b = "b") == instance Sender(ref net[_]) mapping net[_] via ReliableLink;
+} *)
+===="#;
+    for flags in ENGINES {
+        project(model, "").expect(&format!("verify {flags} m.tla"), 1, "use ids of one kind");
+    }
+}
+
+#[test]
 fn a_walk_offers_crashes() {
     let project = server("TRUE", "");
     fs::write(project.path("stdin"), "1\n").unwrap();

@@ -361,7 +361,35 @@ impl ModelContext {
 
     /// Returns the failure of the next step of `process`.
     fn step_failure(&self, process: &Process, message: &str) -> Failure {
-        Failure::Step(format!("{} at {}: {message}", self.name(process), process.label()).into())
+        let advice = self.advice(message);
+        Failure::Step(
+            format!(
+                "{} at {}: {message}{advice}",
+                self.name(process),
+                process.label()
+            )
+            .into(),
+        )
+    }
+
+    /// Returns the text to append to a step's error `message`. It is empty unless the step has compared two process ids
+    /// of different kinds, which a standard macro does out of the user's sight.
+    pub(crate) fn advice(&self, message: &str) -> &'static str {
+        let ids = || self.first.iter().filter_map(Process::id);
+        let compares_ids =
+            message
+                .split_once(" cannot be compared")
+                .is_some_and(|(operands, _)| {
+                    ids()
+                        .filter_map(|right| operands.strip_suffix(&format!(" and {right}")))
+                        .any(|rest| ids().any(|left| rest.ends_with(&format!(" {left}"))))
+                });
+
+        if !compares_ids {
+            return "";
+        }
+        "\nhelp: both values are process ids, which a standard macro compares if the processes share it, as the senders \
+         to one inbox do; use ids of one kind, or a constant that the configuration makes a model value"
     }
 
     /// Returns the display name of `process`, such as `Client(1)`, made of the archetype and the process id.

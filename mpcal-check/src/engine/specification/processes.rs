@@ -153,7 +153,14 @@ impl SpecificationContext {
     ) -> Failure {
         self.shown_view()
             .and_then(|view| view.step_failure(evaluator, &self.sources, error))
-            .unwrap_or_else(|| Failure::Step(self.message(error).into()))
+            .unwrap_or_else(|| {
+                let message = self.message(error);
+                let advice = self
+                    .view
+                    .get()
+                    .map_or("", |view| view.model.advice(&message));
+                Failure::Step((message + advice).into())
+            })
     }
 
     /// Returns the status of a translation's current state, which has no step.
