@@ -61,6 +61,8 @@ Drain(left) == IF BagCardinality(left) = 0 THEN 0 ELSE 1 + Drain(left (-) SetToB
     branch: n := (IF b THEN table ELSE q)[k]; \* O(1)
     vacant: n := Cardinality((s \X s) \ pairs); \* O(|s| * matches)
     listed: n := Cardinality({e \in pairs : e[1] \in {k, 2}}); \* O(matches)
+    factor: b := \E r \in [from : s, to : s] : r.from = k /\ r.to * r.to = k; \* O(|s|)
+    candidate: b := \E part \in SUBSET s : part = {k}; \* O(1)
     subtract: bag := bag (-) SetToBag({k}); \* O(once(bag))
     discard: n := CopiesIn(k, bag (-) SetToBag({k})); \* O(|bag|)
     copies: b := \E x \in s : CopiesIn(Append(q, x), SetToBag({q})) = x; \* O(|q| * |s|) !
