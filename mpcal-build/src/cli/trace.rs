@@ -244,20 +244,21 @@ impl Show {
             return Ok(Exit::Success);
         }
         let steps = recording.processes.iter().flat_map(|process| {
-            process
-                .steps
-                .iter()
-                .map(|step| (step, &process.archetype, &process.id, 0))
+            process.steps.iter().enumerate().map(move |(at, step)| {
+                let is_last = at + 1 == process.steps.len();
+                let is_killed = is_last && process.was_killed && step.called.is_none();
+                (step, &process.archetype, &process.id, 0, is_killed)
+            })
         });
         let refusals = recording
             .refusals
             .iter()
-            .map(|r| (&r.step, &r.archetype, &r.id, r.times));
+            .map(|r| (&r.step, &r.archetype, &r.id, r.times, false));
         let mut all: Vec<_> = steps.chain(refusals).collect();
         all.sort_by_key(|(step, ..)| step.time);
         let first = all.first().map_or(0, |(step, ..)| step.time);
         let mut clocks = clocks::VectorClocks::default();
-        for (step, archetype, id, refused) in all {
+        for (step, archetype, id, refused, is_killed) in all {
             let line = match format {
                 MessageFormat::Human => {
                     let time = match step.time {
@@ -284,7 +285,11 @@ impl Show {
                 }
                 MessageFormat::Json => {
                     let clock = clocks.advance(&format!("{archetype}({id})"), step);
-                    lines::format_step(archetype, id, step, &json!({ "clock": clock }))
+                    let mut extra = json!({ "clock": clock });
+                    if is_killed {
+                        extra["killed"] = json!(true);
+                    }
+                    lines::format_step(archetype, id, step, &extra)
                 }
             };
             print(&line, format)?;

@@ -266,6 +266,12 @@ fn a_killed_node_is_validated_with_its_cluster_file() {
             "{flags}: {output}"
         );
     }
+
+    let lines = mpcal_build("trace show --message-format json .").run_in(directory.path());
+    fs::write(directory.path().join("run.jsonl"), lines.stdout).expect("the file can be written");
+    mpcal_build("trace check --crashes --cluster cluster.toml m.tla run.jsonl")
+        .run_in(directory.path())
+        .assert_exit(0, "matches all 2 steps");
 }
 
 /// A restarted process has lost its local variables, provided that the model has a step that resets them.

@@ -41,6 +41,9 @@ pub(super) fn format_step(archetype: &str, id: &Value, step: &Step, extra: &Json
     if let Some(called) = step.called {
         line["called"] = json!(called);
     }
+    if step.starts_again {
+        line["restart"] = json!(if step.forgets { "volatile" } else { "durable" });
+    }
     for (name, value) in extra.as_object().into_iter().flatten() {
         line[name.as_str()] = value.clone();
     }
@@ -86,6 +89,12 @@ pub(super) fn read(files: &[(String, Vec<u8>)]) -> Result<Vec<ProcessLog>, Strin
             processes.len() - 1
         });
         processes[at].steps.push(step);
+
+        if let Some(killed) = fields.get("killed") {
+            processes[at].was_killed |= killed
+                .as_bool()
+                .ok_or_else(|| at_line("`killed` is not a Boolean".to_owned()))?;
+        }
     }
     for ProcessLog {
         archetype,
@@ -96,7 +105,7 @@ pub(super) fn read(files: &[(String, Vec<u8>)]) -> Result<Vec<ProcessLog>, Strin
     {
         steps.sort_by_key(|step| (step.time, step.called));
         // An operation that never returned may or may not have taken effect, like the last step of a killed process.
-        *was_killed = steps.last().is_some_and(has_not_returned);
+        *was_killed |= steps.last().is_some_and(has_not_returned);
         if steps.iter().rev().skip(1).any(has_not_returned) {
             return Err(format!(
                 "{archetype}({id}) has several operations that never returned: record the operations after the first under a new process id"
@@ -141,6 +150,8 @@ fn parse_step(fields: &Map<String, Json>) -> Result<(String, Value, Step), Strin
             "time",
             "accesses",
             "clock",
+            "restart",
+            "killed",
         ],
     )?;
     let field = |name: &str| fields.get(name).filter(|value| !value.is_null());
@@ -175,12 +186,28 @@ fn parse_step(fields: &Map<String, Json>) -> Result<(String, Value, Step), Strin
             return Err(format!("{access} has no `value`"));
         }
     }
+
+    // Either field would let a crash undo an operation that has returned.
+    if called.is_some() && field("restart").or(field("killed")).is_some() {
+        return Err("an operation with `called` cannot have `restart` or `killed`".to_owned());
+    }
+
     let id = from_json(required("id")?)?;
-    Ok((
-        text("archetype")?.to_owned(),
-        id,
-        Step::new(text("label")?, called, time, &accesses),
-    ))
+    let archetype = text("archetype")?.to_owned();
+    let mut step = Step::new(text("label")?, called, time, &accesses);
+    if let Some(restart) = field("restart") {
+        step.starts_again = true;
+        step.forgets = match restart.as_str() {
+            Some("volatile") => true,
+            Some("durable") => false,
+            _ => {
+                return Err(format!(
+                    "`restart` is {restart}, not \"volatile\" or \"durable\""
+                ))
+            }
+        };
+    }
+    Ok((archetype, id, step))
 }
 
 fn parse_access(json: &Json) -> Result<Access, String> {
