@@ -265,11 +265,9 @@ pub fn validate_run(
     };
 
     // A crash branch may reset more than a node crash does, such as the variable of the model's own macro.
+    // It cannot overturn a refutation, since a model without such a branch would then keep its volatile variables.
     let validation = attempt(has_node_crashes)?;
-    let is_stuck = matches!(
-        validation.verdict,
-        Verdict::Unexplained(_) | Verdict::Open(_)
-    );
+    let is_stuck = matches!(validation.verdict, Verdict::Open(_));
     if is_stuck && has_node_crashes && has_restart && model.program().may_have_crash_branches() {
         let with_branches = attempt(false)?;
         if matches!(

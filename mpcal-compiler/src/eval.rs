@@ -38,6 +38,7 @@ mod opaque;
 mod open_sets;
 mod paths;
 mod predicate;
+mod private_macros;
 mod process_encoding;
 mod process_map;
 mod program;

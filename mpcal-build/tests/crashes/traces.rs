@@ -26,6 +26,22 @@ EXTENDS Naturals, Sequences, TLC
 } *)
 ====";
 
+const TELLERS: &str = r"---- MODULE m ----
+EXTENDS Naturals
+(* --mpcal M {
+  mapping macro Ticket { read { $variable := $variable + 1; yield $variable; } write { skip; } }
+  mapping macro Display { read { yield 0; } write { yield $variable; } }
+  archetype Teller(ref ticket[_], ref total, ref display) variables count = 0; {
+    serve: while (TRUE) {
+      either { count := count + 1; display := 10 * ticket[self] + count; } or { total := total + 1; display := total; };
+    };
+  }
+  variables ticket = <<0, 0>>; total = 0; display = 0;
+  process (teller \in 1..2) == instance Teller(ref ticket[_], ref total, ref display)
+    mapping ticket[_] via Ticket mapping display via Display;
+} *)
+====";
+
 const LOSSY: &str = "LossyLink(ref faults)";
 
 /// Parses a read such as `net.2=5` or a write such as `lease:=true`. Any other word is the status of a call.
@@ -148,9 +164,44 @@ fn an_undone_step_must_be_possible() {
         "1 2 1>11 2>99",
         "1 2 2>21",
         "1 1>11 0",
+        "1 0 !2",
+        "1 2 1>11 0>12 !2>31",
     ] {
         assert!(bank("DurableLink", run).is_err(), "{run}");
     }
+}
+
+/// Returns a step of [`TELLERS`] that draws the ticket `number` as its `count`th since the start.
+fn draw(number: u8, count: u8) -> String {
+    format!("Teller 1 serve ticket.1={number} display:={number}{count};")
+}
+
+#[test]
+fn an_undone_step_must_agree_with_a_private_macro() {
+    let run = |undone| format!("{}{}!{}", draw(1, 1), draw(undone, 2), draw(2, 1));
+    let (undone, unchecked) = validate(TELLERS, &run(2)).unwrap();
+    assert!(
+        undone == 1 && unchecked[0].ends_with("did not leave the node"),
+        "{unchecked:?}"
+    );
+    assert!(validate(TELLERS, &run(7)).is_err());
+}
+
+#[test]
+fn a_last_step_with_output_must_have_seen_a_reachable_state() {
+    let add = |id: u8, old: u8| {
+        let new = old + 1;
+        format!("Teller {id} serve total={old} total:={new} display:={new};")
+    };
+    assert_eq!(validate(TELLERS, &(add(1, 0) + &add(2, 0))).unwrap().0, 1);
+    assert!(validate(TELLERS, &(add(1, 0) + &add(2, 200))).is_err());
+}
+
+#[test]
+fn a_custom_macro_does_not_let_a_restart_keep_volatile_variables() {
+    let run = |count| format!("{}!{}", draw(1, 1), draw(2, count));
+    assert_eq!(validate(TELLERS, &run(1)), Ok((0, Vec::new())));
+    assert!(validate(TELLERS, &run(2)).is_err());
 }
 
 #[test]

@@ -305,7 +305,20 @@ impl<'m> Messages<'m> {
 
     /// Returns the reads of a message that no recorded step sends: the step, the index of the access, and the mailbox.
     pub(super) fn unsent(&self) -> impl Iterator<Item = (Event, usize, &Location)> {
-        let reads = self.unsent.iter().map(|at| &self.receives[*at].transfer);
+        self.unsent_from(Event::new(0, 0))
+    }
+
+    /// Returns the [unsent](Self::unsent) reads of the step `first` and all later ones.
+    pub(super) fn unsent_from(
+        &self,
+        first: Event,
+    ) -> impl Iterator<Item = (Event, usize, &Location)> {
+        let start = self
+            .unsent
+            .partition_point(|at| self.receives[*at].transfer.step < first);
+        let reads = self.unsent[start..]
+            .iter()
+            .map(|at| &self.receives[*at].transfer);
         reads.map(|read| {
             (
                 read.step,

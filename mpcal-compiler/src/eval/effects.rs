@@ -247,7 +247,7 @@ impl Program {
     }
 
     /// Returns `true` if a read through this mapping macro assigns no variable, so that all its paths have one outcome.
-    fn is_pure_read(&self, mapping: MappingMacroId) -> bool {
+    pub(super) fn is_pure_read(&self, mapping: MappingMacroId) -> bool {
         let mut is_pure = true;
         for step in &self.normal.mapping_macros[mapping.index()].read {
             step.each(&mut |step| {

@@ -123,7 +123,7 @@ impl Program {
     }
 
     /// Returns `true` if a mapping macro may assign the global `variable` by its name.
-    fn is_named_in_macro(&self, variable: VariableId) -> bool {
+    pub(super) fn is_named_in_macro(&self, variable: VariableId) -> bool {
         let mut is_named = self.model.is_assigned_by_macro(variable);
         for step in self
             .normal
@@ -197,7 +197,7 @@ impl Program {
         })
     }
 
-    fn each_step_of<'p>(&'p self, archetype: usize, visit: &mut dyn FnMut(&'p Step)) {
+    pub(super) fn each_step_of<'p>(&'p self, archetype: usize, visit: &mut dyn FnMut(&'p Step)) {
         self.normal.archetypes[archetype]
             .sections
             .iter()
@@ -205,7 +205,7 @@ impl Program {
     }
 
     /// Returns `true` if the archetype passes `variable` to a procedure by `ref`.
-    fn is_passed_on(&self, archetype: usize, variable: VariableId) -> bool {
+    pub(super) fn is_passed_on(&self, archetype: usize, variable: VariableId) -> bool {
         let is_variable = |argument: &Argument| matches!(argument, Argument::Ref(passed, ..) if *passed == variable);
         let mut is_passed = false;
         for section in &self.normal.archetypes[archetype].sections {

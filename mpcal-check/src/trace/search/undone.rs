@@ -6,10 +6,12 @@ use std::rc::Rc;
 use foldhash::{HashMap, HashSet};
 use mpcal_compiler::eval::{AccessKind, Process};
 use mpcal_compiler::trees::Standard;
+use mpcal_values::Value;
 
 use super::{Cut, PathSummary, TraceSearch};
 use crate::engine::interpreted::trace_state::TraceState;
 use crate::trace::contradiction::isolated_step;
+use crate::trace::messages::value_in;
 use crate::trace::schedule::Event;
 use crate::trace::Step;
 
@@ -23,6 +25,20 @@ pub(super) struct UndoneChecks {
     passed: HashMap<Event, Rc<Process>>,
     /// The checks that have ended early, for lack of a value.
     undecided: HashSet<Event>,
+    /// The values of the private variables from which their macros were last replayed, with the result.
+    replays: HashMap<Event, (Vec<Value>, Option<bool>)>,
+    /// For each process and global variable, `true` unless the variable is private to the process.
+    skipped: HashMap<usize, Vec<bool>>,
+}
+
+/// Returns `true` if `message` is in one of the queues of a standard link's `mailbox`.
+fn holds(mailbox: &Value, message: &Value) -> bool {
+    let is_queued = |queue: &Value| matches!(queue, Value::Seq(items) if items.iter().any(|item| item == message));
+    match mailbox {
+        Value::Seq(queues) => queues.iter().any(is_queued),
+        Value::Function(queues) => queues.iter().any(|(_, queue)| is_queued(queue)),
+        _ => false,
+    }
 }
 
 impl TraceSearch<'_> {
@@ -41,13 +57,14 @@ impl TraceSearch<'_> {
                 .0
                 .is_empty();
         }
-        if self.undone_checks.passed.get(&first) == Some(local) {
-            return true;
-        }
 
         let count = self.logs.in_doubt_count(process, first.index());
-        if self.reads_unsent(first, count) {
+        if self.reads_unsent(first, count, state) || !self.private_macros_allow(first, count, state)
+        {
             return false;
+        }
+        if self.undone_checks.passed.get(&first) == Some(local) {
+            return true;
         }
 
         // The steps may have read what other undone steps wrote, which is not in `state`.
@@ -70,35 +87,96 @@ impl TraceSearch<'_> {
         true
     }
 
-    /// Returns `true` if `step` ends its log, and no other process or custom resource can have kept it from committing.
+    /// Returns `true` if `step` ends its log and must match in full, like a step that has committed.
     fn is_independent(&self, step: Event) -> bool {
-        self.logs.next_restart(step.lane(), step.index()).is_none()
-            && self.logs.step(step).accesses().iter().all(|access| {
-                match self.model.access_kind(step.lane(), access) {
-                    AccessKind::Plain { is_shared, .. } => !is_shared,
-                    AccessKind::Standard(_) => access.value.is_some(),
-                    AccessKind::Custom => false,
+        if self.logs.next_restart(step.lane(), step.index()).is_some() {
+            return false;
+        }
+
+        let mut is_contended = false;
+        let mut has_output = false;
+        for access in self.logs.step(step).accesses() {
+            match self.model.access_kind(step.lane(), &access) {
+                AccessKind::Plain { is_shared, .. } => is_contended |= is_shared,
+                AccessKind::Standard(_) | AccessKind::Custom if access.value.is_none() => {
+                    return false
                 }
+                AccessKind::Standard(standard) => has_output |= standard == Standard::Replies,
+                AccessKind::Custom => {
+                    is_contended = true;
+                    has_output |= access.is_write;
+                }
+            }
+        }
+
+        // A step that lost a conflict has still seen a consistent state, which is worth a search if the step has output.
+        // With crash branches, that state may stem from the undone steps of another process on the node.
+        let is_state_reachable =
+            || self.logs.has_node_crashes || self.logs.restarts.iter().all(Vec::is_empty);
+        !is_contended || has_output && is_state_reachable()
+    }
+
+    /// Returns `true` if one of the `count` steps from `first` reads a message that is neither in `state` nor in a log,
+    /// although all senders have one.
+    fn reads_unsent(&self, first: Event, count: usize, state: &TraceState) -> bool {
+        let program = self.model.program();
+        let is_recorded = |link| {
+            (0..self.logs.steps.len()).all(|sender| {
+                self.logs.steps[sender].is_some()
+                    || !program.can_write(self.model.process(sender), link)
+            })
+        };
+
+        let end = Event::new(first.lane(), first.index() + count);
+        let reads = self.problem.causality.messages.unsent_from(first);
+        reads
+            .take_while(|(step, ..)| *step < end)
+            .filter(|(_, _, (link, _))| program.is_network(*link) && is_recorded(*link))
+            .any(|(step, position, location)| {
+                let message = &self.logs.step(step).accesses()[position].value;
+                let mailbox = value_in(&state.globals, location);
+                !mailbox
+                    .zip(message.as_ref())
+                    .is_some_and(|(mailbox, message)| holds(mailbox, message))
             })
     }
 
-    /// Returns `true` if one of the `count` steps from `first` reads a message that is in no log, although all senders
-    /// have complete logs.
-    fn reads_unsent(&self, first: Event, count: usize) -> bool {
+    /// Returns `false` if a macro that no other process influences forbids one of the `count` steps from `first`.
+    fn private_macros_allow(&mut self, first: Event, count: usize, state: &TraceState) -> bool {
         let program = self.model.program();
-        let steps = first..Event::new(first.lane(), first.index() + count);
-        self.problem
-            .causality
-            .messages
-            .unsent()
-            .any(|(step, _, (link, _))| {
-                steps.contains(&step)
-                    && program.is_network(*link)
-                    && (0..self.logs.steps.len()).all(|sender| {
-                        self.logs.is_complete(sender)
-                            || !program.can_write(self.model.process(sender), *link)
-                    })
-            })
+        let local = &state.processes[first.lane()];
+        let UndoneChecks {
+            replays, skipped, ..
+        } = &mut self.undone_checks;
+        let skipped = &*skipped.entry(first.lane()).or_insert_with(|| {
+            let open = self.problem.open.iter().enumerate();
+            open.map(|(at, is_open)| *is_open || !program.is_private(local, at))
+                .collect()
+        });
+
+        let values = state.globals.iter().zip(skipped);
+        let private: Vec<_> = values
+            .filter(|(_, is_skipped)| !**is_skipped)
+            .map(|(value, _)| value.clone())
+            .collect();
+        if private.is_empty() {
+            return true;
+        }
+
+        if replays
+            .get(&first)
+            .is_none_or(|(start, _)| *start != private)
+        {
+            let steps = &self.logs.of(first.lane())[first.index()..][..count];
+            let result = program.macros_allow(
+                &state.globals,
+                local,
+                steps.iter().map(Step::accesses),
+                skipped,
+            );
+            replays.insert(first, (private, result));
+        }
+        replays[&first].1 != Some(false)
     }
 
     /// Describes the accesses that the behaviour of `path` leaves unchecked.
@@ -114,17 +192,17 @@ impl TraceSearch<'_> {
                 .iter()
                 .flat_map(Step::accesses)
             {
-                if self.model.access_kind(process, &access)
-                    == AccessKind::Standard(Standard::Replies)
-                {
-                    unchecked.add(
-                        archetype,
-                        &access,
-                        "the step was rolled back, which assumes that no client got the reply",
-                    );
+                let kind = self.model.access_kind(process, &access);
+                let reason = if kind == AccessKind::Standard(Standard::Replies) {
+                    "the step was rolled back, which assumes that no client got the reply"
+                } else if kind == AccessKind::Custom && access.is_write {
+                    "the step was rolled back, which assumes that the write did not leave the node"
                 } else if is_undecided || !access.is_write {
-                    unchecked.add(archetype, &access, "the step was rolled back");
-                }
+                    "the step was rolled back"
+                } else {
+                    continue;
+                };
+                unchecked.add(archetype, &access, reason);
             }
         }
         unchecked.descriptions()
