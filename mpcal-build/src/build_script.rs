@@ -615,7 +615,7 @@ impl Config {
         compilation: &Compilation,
         modules: Vec<PathBuf>,
     ) -> Result<Compiled, Error> {
-        let rust = compilation.rust().map(str::to_owned);
+        let rust = compilation.rust_for_nodes().map(str::to_owned);
         let report = deny::warn_unknown(&self.deny) + &compilation.report(false);
         match rust.filter(|_| !compilation.has_errors()) {
             Some(rust) => Ok(Compiled {

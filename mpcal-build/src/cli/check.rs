@@ -95,7 +95,7 @@ impl Check {
             Some(BackEnd::Pluscal) => compilation.rewritten().is_some(),
             None => compilation.is_translatable(),
         };
-        let rust = self.only == Some(BackEnd::Pluscal) || compilation.rust().is_some();
+        let rust = self.only == Some(BackEnd::Pluscal) || compilation.rust_for_nodes().is_some();
 
         if self.only.is_none() {
             compilation.check_contracts();

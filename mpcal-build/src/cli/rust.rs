@@ -45,8 +45,9 @@ impl Rust {
         self.invariant.iter().for_each(|name| {
             config.invariant(name);
         });
-        let compilation = match report::compile(&config, &self.file, format, |c| c.rust().is_some())
-        {
+        let compilation = match report::compile(&config, &self.file, format, |c| {
+            c.rust_for_nodes().is_some()
+        }) {
             Ok(compilation) => compilation,
             Err(exit) => return exit,
         };

@@ -156,6 +156,22 @@ fn the_initial_value_of_a_standard_link_is_evaluated() {
 }
 
 #[test]
+fn a_build_reports_an_initial_value_that_nodes_ignore() {
+    let warnings = |edits: &[(&str, &str)]| {
+        let model = project(LOG, edits);
+        let compiled = mpcal_build::Config::new().compile_file(model.path("M.tla"));
+        compiled.unwrap().warnings
+    };
+    let seeded = ("Empty(Ids)", "[Empty(Ids) EXCEPT ![2] = <<7>>]");
+    let unconfigured = ("ASSUME TRUE", "CONSTANT Other");
+    let widened = ("(Ids)", r"(Ids \cup Other)");
+
+    assert!(warnings(&[seeded]).contains("contract-violation"));
+    assert!(warnings(&[seeded, unconfigured, widened]).contains("unchecked-initial-value"));
+    assert!(!warnings(&[unconfigured, widened]).contains("initial value"));
+}
+
+#[test]
 fn a_predicate_uses_the_definitions_of_its_library() {
     let edits = [
         ("Empty(Ids)", r"[n \in Ids |-> <<>>]"),

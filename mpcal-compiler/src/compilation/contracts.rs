@@ -3,6 +3,7 @@
 use super::Compilation;
 use crate::base::diagnostic::Diagnostics;
 use crate::base::source::Span;
+use crate::front::check::unchecked_initial_values;
 use crate::front::configuration::configure;
 use crate::front::resolve::resolve;
 use crate::ir::contract::PlacementRule;
@@ -15,16 +16,22 @@ use crate::syntax::ast::{Stmt, StmtKind};
 
 impl Compilation {
     /// Calls `check` once, and keeps its diagnostics. `check` receives a variant of the model in which a read through a
-    /// macro with an `initial` clause yields that predicate.
+    /// macro with an `initial` clause yields that predicate. It returns `None` if it cannot evaluate the model.
     ///
     /// Only this variant resolves the predicates, so they affect neither generated code nor the model's hash.
     pub(crate) fn with_contract_model(
         &self,
-        check: impl FnOnce(Trees, &Scenario, &mut Diagnostics) + Send,
+        check: impl FnOnce(Trees, &Scenario, &mut Diagnostics) -> Option<()> + Send,
     ) {
         self.memoize(&self.contract_check, |out| {
-            check(self.contract_model(out)?, &self.scenario, out);
-            Some(())
+            let evaluated = self.contract_model(out).and_then(|trees| check(trees, &self.scenario, out));
+            if evaluated.is_none() && !out.has_errors() {
+                let help = "write the value as the contract does, or configure constants that give an initial state";
+                for warning in unchecked_initial_values(&self.sources, &self.normal()?.model) {
+                    out.push(warning.help(help));
+                }
+            }
+            evaluated
         });
     }
 

@@ -3,7 +3,7 @@
 use super::Compilation;
 use crate::back::pluscal;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
-use crate::front::check::warn_renamed_in_model;
+use crate::front::check::{unchecked_initial_values, warn_renamed_in_model};
 use crate::ir::translated::TranslatedItem;
 
 impl Compilation {
@@ -33,6 +33,7 @@ impl Compilation {
                     | "dropped-reply"
                     | "early-exit"
                     | "unassigned-variable"
+                    | "unchecked-initial-value"
                     | "unchecked-member"
                     | "impossible-label"
                     | "override-reach"
@@ -40,6 +41,28 @@ impl Compilation {
             )
         });
         warnings
+    }
+
+    /// Returns the [generated code](Self::rust), and reports each initial value that its nodes may ignore.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn rust_for_nodes(&self) -> Option<&str> {
+        let rust = self.rust()?;
+        let warnings = unchecked_initial_values(&self.sources, self.model()?);
+        if !warnings.is_empty() {
+            #[cfg(feature = "interpret")]
+            self.check_contracts();
+
+            // This query has a result already if there is an interpreter.
+            self.memoize(&self.contract_check, |out| {
+                let help = "write the value as the contract does, or enable the feature `interpret` of `mpcal-build`";
+                for warning in warnings {
+                    out.push(warning.help(help));
+                }
+                Some(())
+            });
+        }
+        Some(rust)
     }
 
     /// Warns of the formulas that use the written name of a renamed item. Returns all items of the translation.

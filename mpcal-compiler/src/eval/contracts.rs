@@ -30,19 +30,13 @@ impl Compilation {
     #[doc(hidden)]
     pub fn check_contracts(&self) {
         self.with_contract_model(|trees, scenario, out| {
-            // A missing constant, or an initial value that fails, is an error of the search.
             let constants = super::configured_constants(self).collect();
-            let Ok(program) = Program::new(trees.model, trees.normal, &constants) else {
-                return;
-            };
-            let Ok(states) = initial_states(&program) else {
-                return;
-            };
+            let program = Program::new(trees.model, trees.normal, &constants).ok()?;
+            let states = initial_states(&program).ok()?;
 
             check_initial_values(self.sources(), &program, &states, out);
-            if let Some(state) = states.first() {
-                check_placement(&program, state, scenario, out);
-            }
+            check_placement(&program, states.first()?, scenario, out);
+            Some(())
         });
     }
 }

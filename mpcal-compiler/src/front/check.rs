@@ -25,6 +25,7 @@ mod seam;
 mod standard_mapping;
 mod unassigned_variable;
 mod unchecked_crash;
+mod unchecked_initial_value;
 mod unchecked_member;
 mod volatile_resource;
 mod yield_paths;
@@ -42,6 +43,7 @@ pub(super) use renamed_name::warn_renamed_in_spec;
 pub(crate) use requests::check_requests;
 pub(crate) use unassigned_variable::warn_unassigned_variables;
 pub(crate) use unchecked_crash::warn_unchecked_crashes;
+pub(crate) use unchecked_initial_value::unchecked_initial_values;
 pub(crate) use unchecked_member::warn_unchecked_members;
 pub(crate) use volatile_resource::warn_volatile_resources;
 

@@ -132,7 +132,7 @@ fn generate_rust(model: &Path, config: &Config, format: MessageFormat) -> Result
     let mut config = config.clone();
     config.deployment(true);
     let compilation = report::compile(&config, model, format, |compilation| {
-        compilation.rust().is_some()
+        compilation.rust_for_nodes().is_some()
     })?;
     Ok(compilation
         .rust()
