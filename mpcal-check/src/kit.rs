@@ -35,7 +35,7 @@ mod execution;
 pub use self::compat::{Forbidden, Kit, Tried};
 use std::fmt::{self, Display};
 use std::future::{ready, Future};
-use std::io;
+use std::io::{self, Write};
 use std::marker::PhantomData;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -63,6 +63,8 @@ pub struct RefinementTest<M: Model, T: MappingMacro> {
     is_never_full: bool,
     has_guards: bool,
     reads_after_writes: bool,
+    resets_in_crash: bool,
+    untested_clauses: Vec<&'static str>,
     max_accesses: usize,
     faults: Faults,
     auxiliary_nodes: Vec<AuxiliaryNode>,
@@ -123,6 +125,8 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
             is_never_full: false,
             has_guards: false,
             reads_after_writes: true,
+            resets_in_crash: false,
+            untested_clauses: Vec::new(),
             max_accesses: case::MAX_ACCESSES,
             faults,
             auxiliary_nodes: Vec::new(),
@@ -218,8 +222,9 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
 
     /// Tests the resource against the `@contract` of the mapping macro `name` in `compilation`.
     ///
-    /// The test injects crashes if the contract says that the macro holds across them. A critical section reads after its
-    /// own write unless the contract excludes that.
+    /// The test injects crashes if the contract says that the macro holds across them, or that they reset the resource.
+    /// A critical section reads after its own write unless the contract excludes that. A test that passes names the
+    /// clauses that it does not cover on standard error.
     ///
     /// # Panics
     /// If the model has no such macro.
@@ -241,6 +246,8 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
         };
 
         self.reads_after_writes = contract.allows_read_after_write();
+        self.resets_in_crash = contract.resets_in_crash();
+        self.untested_clauses = contract.untested_clauses();
         if contract.holds_across_crashes() {
             self.with_crashes()
         } else {
@@ -366,6 +373,7 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
                 self.is_never_full,
                 self.max_accesses,
             );
+            case.follows_crash = self.resets_in_crash && seed.is_multiple_of(2);
             if !self.reads_after_writes {
                 case.move_reads_first();
             }
@@ -373,7 +381,7 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
                 case.add_guards();
             }
 
-            match self.run_case(&case, &mut environment, &make()) {
+            match self.run_case(&case, &mut environment, &make) {
                 CaseResult::Allowed { sections, faults } => {
                     summary.explained += 1;
                     summary.sections += sections;
@@ -382,7 +390,7 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
                 CaseResult::Inconclusive => summary.open += 1,
                 CaseResult::Forbidden { faults, report } => {
                     let report = self.shrink(case, faults, report, |case| {
-                        self.run_case(case, &mut environment, &make())
+                        self.run_case(case, &mut environment, &make)
                     });
                     return Err(RefinementViolation(format!(
                         "the resource does not refine the mapping macro `{name}`\n{report}"
@@ -397,6 +405,12 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
                  macro's variables",
                 summary.open, self.cases
             )));
+        }
+
+        // `RefinementSummary` is exhaustive, so it cannot gain a field. Unlike `eprintln!`, this shows in a passing test.
+        if !self.untested_clauses.is_empty() {
+            let clauses = self.untested_clauses.join("`, `");
+            let _ = writeln!(io::stderr(), "note: the test of `{name}` does not cover these clauses of its contract: `{clauses}`");
         }
         Ok(summary)
     }
@@ -433,7 +447,7 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
         &self,
         case: &Case<T>,
         environment: &mut Environment<T>,
-        open: &O,
+        make: &impl Fn() -> O,
     ) -> CaseResult
     where
         R: MappingMacro<Index = T::Index, Read = T::Read, Write = T::Write>,
@@ -447,8 +461,15 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
             .map(|user| user.id.clone())
             .collect();
         let (history, run) =
-            execution::execute(case, &ids, &self.faults, &self.auxiliary_nodes, open);
-        let history_text = execution::format_history(&ids, &history);
+            execution::execute(case, &ids, &self.faults, &self.auxiliary_nodes, make);
+        let mut history_text = execution::format_history(&ids, &history);
+        if case.follows_crash {
+            history_text.insert_str(
+                0,
+                "  all processes have run these steps and crashed, which must reset the resource\n",
+            );
+        }
+
         let faults = run.plan.0.len();
         let report = |reason: &str| CaseResult::Forbidden {
             faults,

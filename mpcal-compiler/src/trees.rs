@@ -15,4 +15,5 @@ pub use crate::middle::infer::{
     MappingUse, OperatorType, RefType, TypedLocation, TypedModel, Types,
 };
 pub use crate::syntax::ast::{Fairness, Quantifier, SeamEnd};
+#[doc(hidden)]
 pub use crate::syntax::contract::Contract;

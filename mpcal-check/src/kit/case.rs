@@ -75,6 +75,8 @@ pub(super) struct Case<T: MappingMacro> {
     /// The faults to inject. The seed determines a list of random faults, and this field selects some of them by index.
     /// `None` selects all. Shrinking a failing test case narrows the selection.
     pub(super) faults: Option<Vec<usize>>,
+    /// `true` if the sections run twice, with a crash of all processes in between. Only the second run is checked.
+    pub(super) follows_crash: bool,
 }
 
 impl<T: MappingMacro> Case<T> {
@@ -131,6 +133,7 @@ impl<T: MappingMacro> Case<T> {
             seed,
             sections,
             faults: None,
+            follows_crash: false,
         }
     }
 
@@ -165,6 +168,7 @@ impl<T: MappingMacro> Case<T> {
             seed: self.seed,
             sections: self.sections.clone(),
             faults: self.faults.clone(),
+            follows_crash: self.follows_crash,
         };
         let faults = smaller.faults.get_or_insert_default();
         if !remove_chunk(&mut smaller.sections, &mut at) && !remove_chunk(faults, &mut at) {

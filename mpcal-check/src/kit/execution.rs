@@ -17,7 +17,7 @@ use tokio::time::sleep;
 use super::case::{Case, PlannedSection};
 use super::AuxiliaryNode;
 use crate::engine::compiled::environment::{EventOutcome, History, ResourceEvent};
-use mpcal_sim::simulation::{Faults, Run, Simulation};
+use mpcal_sim::simulation::{Fault, Faults, Run, Simulation};
 
 /// An upper bound on the duration of any random fault.
 const MAX_FAULT_DURATION: Duration = Duration::from_secs(10);
@@ -25,6 +25,10 @@ const MAX_FAULT_DURATION: Duration = Duration::from_secs(10);
 /// The time, in simulated seconds, that a test waits for progress after fault injection has ended. If no critical
 /// section begins or ends for this long, the unfinished sections count as blocked forever.
 const QUIESCENCE_SECONDS: u32 = 60;
+
+/// The time at which all processes crash in a case that [has such a crash](Case::follows_crash), and its duration.
+const CRASH_TIME: Duration = Duration::from_secs(60);
+const DOWNTIME: Duration = Duration::from_secs(2);
 
 /// A log of the critical sections that each process runs on the resource under test, with the values that it read. The
 /// log is later checked against the mapping macro. Processes are identified by their indices.
@@ -37,6 +41,14 @@ struct HistoryRecorder<T: MappingMacro> {
 }
 
 impl<T: MappingMacro> HistoryRecorder<T> {
+    fn new(process_count: usize) -> Self {
+        Self {
+            clock: 0,
+            history: (0..process_count).map(|_| Vec::new()).collect(),
+            begun: vec![0; process_count],
+        }
+    }
+
     fn begin(&mut self, process: usize, section: &PlannedSection<T>) {
         self.clock += 1;
         self.begun[process] += 1;
@@ -90,7 +102,7 @@ pub(super) fn execute<T, R, E, F, O>(
     ids: &[Value],
     faults: &Faults,
     auxiliary_nodes: &[AuxiliaryNode],
-    open: &O,
+    make: &impl Fn() -> O,
 ) -> (History<T>, Run<()>)
 where
     T: MappingMacro,
@@ -99,12 +111,12 @@ where
     F: Future<Output = Result<R, E>> + Send + 'static,
     O: Fn(Value) -> F + Clone + Send + 'static,
 {
-    let history = ids.iter().map(|_| Vec::new()).collect();
-    let recorder = Arc::new(Mutex::new(HistoryRecorder::<T> {
-        clock: 0,
-        history,
-        begun: vec![0; ids.len()],
-    }));
+    let recorder = Arc::new(Mutex::new(HistoryRecorder::<T>::new(ids.len())));
+    let open = Arc::new(Mutex::new(make()));
+
+    // The crash of all processes also loses a resource in their shared memory.
+    let reopen = case.follows_crash.then(make);
+
     let mut simulation = Simulation::new(case.seed);
     simulation.only(case.faults.clone());
     simulation.faults(faults.clone());
@@ -120,11 +132,15 @@ where
         let recorder = recorder.clone();
         let open = open.clone();
         let id = id.clone();
-        simulation.node(format!("process {id}"), move || {
+        let name = format!("process {id}");
+        if case.follows_crash {
+            simulation.fault(CRASH_TIME, Fault::Kill(name.clone(), DOWNTIME));
+        }
+        simulation.node(name, move || {
             let sections = sections.clone();
             let recorder = recorder.clone();
             let id = id.clone();
-            let open = open.clone();
+            let open = open.lock().clone();
             async move {
                 recorder.lock().restart(n);
                 let resource = open(id.clone())
@@ -141,6 +157,12 @@ where
     let during = faults.during;
     let total = case.sections.len();
     let run = simulation.run(|_| async move {
+        if let Some(reopen) = reopen {
+            sleep(CRASH_TIME + DOWNTIME / 2).await;
+            *observed.lock() = HistoryRecorder::new(ids.len());
+            *open.lock() = reopen;
+        }
+
         sleep(during + MAX_FAULT_DURATION).await;
         let mut quiet = 0;
         let mut clock = 0;

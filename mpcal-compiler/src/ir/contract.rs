@@ -16,6 +16,7 @@ pub(crate) fn violation(span: Span, message: impl Into<String>) -> Diagnostic {
 
 impl Model {
     /// Returns the contract of a mapping macro of this model.
+    #[doc(hidden)]
     #[must_use]
     pub fn contract(&self, mapping: &MappingMacro) -> &Contract {
         static UNDECLARED: LazyLock<Contract> = LazyLock::new(Contract::default);

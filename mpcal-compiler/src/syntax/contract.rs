@@ -120,6 +120,30 @@ impl Contract {
             Some(CrashRule::Resets) | None => false,
         }
     }
+
+    /// Returns `true` if a crash returns the node's part of the resource to its initial value.
+    #[must_use]
+    pub fn resets_in_crash(&self) -> bool {
+        self.crash == Some(CrashRule::Resets)
+    }
+
+    /// Returns the declared clauses that a refinement test does not cover.
+    #[must_use]
+    pub fn untested_clauses(&self) -> Vec<&'static str> {
+        let loses_silently = self.crash == Some(CrashRule::Loses) && !self.holds_across_crashes();
+        let clauses = [
+            ("write", self.write != WriteEffect::Immediate),
+            ("reread", self.repeats_answer),
+            ("placement", !self.placement.is_empty()),
+            ("crash", loses_silently),
+            ("exit", !self.exit.is_empty()),
+            ("assumes", !self.assumptions.is_empty()),
+        ];
+        clauses
+            .into_iter()
+            .filter_map(|(name, is_untested)| is_untested.then_some(name))
+            .collect()
+    }
 }
 
 /// Returns `true` if `line`, the text of a comment, is the first one after the clauses of a contract.

@@ -267,6 +267,22 @@ fn lease_timers_refine_their_macros() {
     );
 }
 
+#[test]
+fn a_crash_must_reset_a_lease() {
+    let leases = || contract_test::<LeaseOverLeases>(AMPLE, "Lease");
+    assert_passes(leases().check_nodes(|_: i64| opened(HolderTimer::new(&LeaseConfig::default()))));
+
+    let held_after_restart = async |_: i64| {
+        let has_restarted = host::disk().exists("node.wal".as_ref())?;
+        Wal::open("node.wal", &WalConfig::default())?;
+        io::Result::Ok(Dummy::<(), _>::new(has_restarted))
+    };
+    assert_fails(
+        leases().cases(40).try_nodes(held_after_restart),
+        "must reset the resource",
+    );
+}
+
 /// Returns the requests of a client that sends `request` again and again.
 fn repeated(request: i64) -> Ready<io::Result<RequestQueue<i64>>> {
     let client = ClientHandle::<i64, i64>::new(4);
