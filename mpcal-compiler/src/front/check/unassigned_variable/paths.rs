@@ -98,21 +98,19 @@ impl Paths {
     /// Records that `variable` may be unassigned.
     pub(super) fn unassign(&mut self, variable: VariableId) {
         self.assign(variable, None);
-        self.copy(None, Name::Variable(variable));
+        if let Some(constants) = self.0.get(&None).cloned() {
+            self.0.insert(Some(Name::Variable(variable)), constants);
+        }
     }
 
+    /// Records a read. It precedes its whole statement, so no flag in that statement guards it.
     pub(super) fn read(&mut self, parameter: VariableId, bound: BoundId) {
-        self.copy(
-            Some(Name::Variable(parameter)),
-            Name::Read(parameter, bound),
-        );
-    }
-
-    fn copy(&mut self, from: Option<Name>, to: Name) {
-        match self.0.get(&from).cloned() {
-            Some(constants) => self.0.insert(Some(to), constants),
-            None => self.0.remove(&Some(to)),
-        };
+        let name = Some(Name::Read(parameter, bound));
+        if self.may_lack(parameter) {
+            self.0.insert(name, Constants::new());
+        } else {
+            self.0.remove(&name);
+        }
     }
 
     /// Returns the value of `e` on the paths that leave `name` unassigned, if it is known.
