@@ -1,6 +1,7 @@
 //! The contracts of mapping macros, and the ids of joining members.
 
 mod replies;
+mod unassigned;
 
 use crate::project::Project;
 

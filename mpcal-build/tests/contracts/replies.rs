@@ -2,7 +2,7 @@
 
 use super::{assert_silent, project, CORRECT, ENGINES};
 
-const WARNING: &str = "warning[ambiguous-reply]";
+const WARNING: &str = "warning[dropped-reply]";
 const ASSUMPTION: &str = "`server` answers each call before";
 
 const SERVER: &str = r"
@@ -11,6 +11,18 @@ archetype Server(ref requests, ref replies) variables open = 0; {
   serve: while (TRUE) {
     either { await open = 0; open := open + requests; }
     or { await open > 0; replies := open; open := open - 1; };
+  };
+}
+variables requests = 2, replies = {};
+process (server = 1) == instance Server(ref requests, ref replies)
+  mapping requests via Requests({1}) mapping replies via Replies;";
+
+/// A server that answers each request only when it reads the next.
+const LAGGING: &str = r"
+import Requests, Replies;
+archetype Server(ref requests, ref replies) variables last = 0; {
+  serve: while (TRUE) {
+    with (next = requests) { if (last > 0) { replies := last; }; last := next; };
   };
 }
 variables requests = 2, replies = {};
@@ -26,17 +38,48 @@ fn a_search_finds_overlapping_calls() {
         for engine in ENGINES {
             model.expect(engine, 0, WARNING);
         }
-        model.expect("verify --deny strict M.tla", 1, "error[ambiguous-reply]");
+    }
+}
+
+/// A released program may `send` the requests that the search takes for calls.
+#[test]
+fn a_dropped_reply_is_strict_from_edition_2() {
+    let strict = "verify --deny strict M.tla";
+    let overlap = ("await open = 0", "await open < 2");
+    project(SERVER, &[overlap]).expect(strict, 0, WARNING);
+
+    let edition = ("ASSUME TRUE", r"\* @edition: 2;");
+    project(SERVER, &[overlap, edition]).expect(strict, 1, "error[dropped-reply]");
+}
+
+#[test]
+fn a_reply_that_may_reach_a_newer_caller_is_an_assumption() {
+    let unused_ids = [
+        ("Requests({1})", "Requests({[requestId |-> requests]})"),
+        ("next = requests", "next = requests.requestId"),
+    ];
+    for edits in [&[][..], &unused_ids] {
+        let model = project(LAGGING, edits);
+        for engine in ENGINES {
+            model.expect(engine, 0, ASSUMPTION);
+        }
     }
 }
 
 #[test]
+fn a_request_that_a_crash_can_erase_is_an_assumption() {
+    project(SERVER, &[]).expect(ENGINES[2], 0, ASSUMPTION);
+
+    let durable = ("archetype Server", "\\* @durable\narchetype Server");
+    let report = project(SERVER, &[durable]).expect(ENGINES[2], 0, CORRECT);
+    assert!(!report.contains(ASSUMPTION), "{report}");
+}
+
+#[test]
 fn replies_that_a_node_can_pair_are_not_reported() {
-    let refuses_at_once =
-        "either { await open > 0; replies := requests; } or { await open + 1 < 2;";
     let cases: [&[_]; 3] = [
         &[],
-        &[("either { await open = 0;", refuses_at_once)],
+        &[("await open = 0", "await open + 1 < 2")],
         &[
             ("await open = 0;", ""),
             ("replies := open", "replies := [requestId |-> open]"),

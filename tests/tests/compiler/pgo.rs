@@ -255,7 +255,14 @@ const UNTYPED: &[(&str, &str, &str)] = &[
     ("replicated_kv", "`val`", "a recursive record"),
 ];
 
-/// Every system compiles to Rust, and the only warnings are the expected ones about untyped variables.
+/// The variables that some path puts into a record before it assigns them, each with its system.
+const UNASSIGNED: &[(&str, &str)] = &[
+    ("pbkvs", "`respBody`"),
+    ("pbkvs", "`respTyp`"),
+    ("replicated_kv", "`ok`"),
+];
+
+/// Every system compiles to Rust, and the only warnings are the expected ones about untyped and unassigned variables.
 #[test]
 #[ignore = "needs PGO_CHECKOUT: cargo xtask corpus"]
 fn systems_compile_to_rust() {
@@ -268,6 +275,11 @@ fn systems_compile_to_rust() {
         let (succeeded, report) = run(directory.path(), &["rust", name(path), "-o", "out.rs"]);
         let is_known = |line: &str| {
             let stem = name(path).trim_end_matches(".tla");
+            if line.starts_with("warning[unassigned-variable]") {
+                return UNASSIGNED
+                    .iter()
+                    .any(|(system, variable)| *system == stem && line.contains(variable));
+            }
             UNTYPED.iter().any(|(s, v, _)| {
                 *s == stem && line.starts_with("warning[untyped]") && line.contains(v)
             })

@@ -1,0 +1,77 @@
+//! The uses of unassigned variables that stop a node, although the checker continues.
+
+use super::{assert_silent, project, ENGINES};
+
+const WARNING: &str = "warning[unassigned-variable]";
+
+const COLLECTOR: &str = r"
+procedure Fill(ref target) { fill: target := 1; return; }
+procedure Wrap(item) { wrap: print {item}; return; }
+archetype Collector(ref shared) variables x, copy = 0, seen = {},
+  has = FALSE; {
+  receive: either { x := 1; has := TRUE; } or { skip; };
+  collect: seen := {x};
+}
+variables shared;
+process (collector = 1) == instance Collector(ref shared);";
+
+const USE: &str = "seen := {x};";
+
+#[test]
+fn every_engine_warns() {
+    let model = project(COLLECTOR, &[]);
+    for engine in ENGINES {
+        model.expect(engine, 0, WARNING);
+    }
+}
+
+#[test]
+fn the_warning_is_strict_from_edition_2() {
+    let strict = "check --deny strict M.tla";
+    project(COLLECTOR, &[]).expect(strict, 0, WARNING);
+
+    let edition = ("ASSUME TRUE", r"\* @edition: 2;");
+    project(COLLECTOR, &[edition]).expect(strict, 1, "error[unassigned-variable]");
+}
+
+#[test]
+fn each_use_that_stops_only_a_node_is_reported() {
+    let uses = [
+        "print [field |-> x];",
+        "print Append(<<1>>, x);",
+        "copy := x; later: seen := {copy};",
+        "shared := x;",
+        "seen := {shared, 1};",
+        "copy := IF copy > 0 THEN shared + 1 ELSE 0;",
+        "with (alias = x) { has := alias = 1; };",
+        "call Wrap(x);",
+        "if (~has) { seen := {x}; };",
+    ];
+    for statement in uses {
+        project(COLLECTOR, &[(USE, statement)]).expect("check M.tla", 0, WARNING);
+    }
+}
+
+#[test]
+fn guarded_and_tolerated_uses_are_not_reported() {
+    let uses = [
+        "await has; seen := {x};",
+        "seen := IF x # defaultInitValue THEN {x} ELSE {};",
+        "if (x = 1) { seen := {x}; };",
+        "call Fill(ref x); later: seen := {x};",
+        "copy := x; print x; has := x = 1;",
+        "seen := {x + 1};",
+    ];
+    for statement in uses {
+        assert_silent(&project(COLLECTOR, &[(USE, statement)]));
+    }
+}
+
+#[test]
+fn a_durable_flag_does_not_guard_a_volatile_variable() {
+    let edits = [
+        ("has = FALSE", "\\* @durable\nhas = FALSE"),
+        (USE, "await has; seen := {x};"),
+    ];
+    project(COLLECTOR, &edits).expect("check M.tla", 0, WARNING);
+}
