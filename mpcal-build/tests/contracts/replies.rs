@@ -67,6 +67,17 @@ fn a_reply_that_may_reach_a_newer_caller_is_an_assumption() {
 }
 
 #[test]
+fn a_relayed_id_needs_no_assumption() {
+    let edits = [
+        ("Requests({1})", "Requests({[requestId |-> requests]})"),
+        ("last = 0", "last = [requestId |-> 0]"),
+        ("last > 0", "last.requestId > 0"),
+    ];
+    let report = project(LAGGING, &edits).expect(ENGINES[2], 0, CORRECT);
+    assert!(!report.contains(ASSUMPTION), "{report}");
+}
+
+#[test]
 fn a_request_that_a_crash_can_erase_is_an_assumption() {
     project(SERVER, &[]).expect(ENGINES[2], 0, ASSUMPTION);
 

@@ -12,6 +12,7 @@ use mpcal_values::Value;
 use super::paths::{PathAccess, PathFinder};
 use super::program::{Program, State};
 use crate::base::diagnostic::Diagnostic;
+use crate::base::edition::Edition;
 use crate::base::source::Span;
 use crate::compilation::Compilation;
 use crate::ir::normal::Normal;
@@ -19,9 +20,13 @@ use crate::ir::requests::overlap;
 use crate::ir::resolved::{Model, Standard};
 use crate::ir::storage::ProcessStorage;
 use crate::ir::trees::Trees;
+use crate::ir::types::Type;
+use crate::middle::infer::TypedModel;
 
 /// The number of transitions after which the search gives up.
 const MAX_TRANSITION_COUNT: usize = 2_000;
+
+const ID_FIELD: &str = "requestId";
 
 impl Compilation {
     /// Searches for dropped replies, and adds them to the diagnostics. Returns the names of the other process
@@ -31,6 +36,17 @@ impl Compilation {
         self.memoize_reply_check(|out| {
             let trees = self.normal()?;
             let mut suspects = suspects(trees, self.crash_count().is_some_and(|count| count > 0));
+
+            // Only its type shows that a relayed reply has an id. Other models need not pay for type inference.
+            let mentions_id = self
+                .sources()
+                .files()
+                .any(|file| file.text.contains(ID_FIELD));
+            if mentions_id && !suspects.is_empty() {
+                if let Some(typed) = self.typed_in(Edition::of(self.sources())) {
+                    suspects.retain(|declaration, _| !always_replies_with_id(&typed, *declaration));
+                }
+            }
             if suspects.is_empty() {
                 return None;
             }
@@ -95,6 +111,24 @@ fn suspects(Trees { model, normal }: &Trees, has_crashes: bool) -> BTreeMap<usiz
     suspects
 }
 
+fn always_replies_with_id(typed: &TypedModel, declaration: usize) -> bool {
+    let TypedModel {
+        model,
+        normal,
+        types,
+    } = typed;
+    let storage = ProcessStorage::new(model, normal, &model.processes[declaration]);
+
+    let replies = storage.mapped_via(Standard::Replies);
+    let resource = replies
+        .first()
+        .and_then(|stored| types.refs.get(&stored.parameter));
+    let Some(Type::Record(record)) = resource.map(|resource| &resource.write) else {
+        return false;
+    };
+    types.records[*record].always_has_field(&ID_FIELD.into())
+}
+
 /// Returns `true` if a crash can change the label of a process, or one of its plain variables.
 fn has_volatile_state(model: &Model, normal: &Normal, storage: &ProcessStorage<'_>) -> bool {
     let position = storage.process.archetype.index();
@@ -140,7 +174,7 @@ impl Callers {
             }
 
             // The model does not say whether a reply is meant for the latest caller or for an earlier one.
-            let has_id = access.value.field("requestId").is_ok();
+            let has_id = access.value.field(ID_FIELD).is_ok();
             suspect.may_overlap |= !has_id && (self.count > 1 || !self.is_next_known);
 
             if has_id {
