@@ -108,13 +108,15 @@ impl Planner<'_> {
         predicate: &Expr,
     ) -> Option<Expr> {
         let ty = self.bound_type(name);
-        if self.element_type(set)? != ty || !self.is_comparable(&ty) {
+        if self.element_type(set)? != ty {
             return None;
         }
 
         let tests = self.usable_tests(name, set, &conjuncts(predicate));
         let Some(listed) = self.typed_list(name, &self.name(name), &tests) else {
-            return self.narrowed_factors(name, set, &tests);
+            return self
+                .narrowed_factors(name, set, &tests)
+                .filter(|_| self.is_comparable(&ty));
         };
 
         // The operands of the set are evaluated even if the list is empty.
