@@ -88,8 +88,12 @@ fn crashes_are_checked_after_the_compiled_code() {
     let [compiled, interpreted] = ["--compiled --crashes 1", "--crashes 1"]
         .map(|flags| verify(directory.path(), "PROPERTY NothingIsLost", flags));
 
-    assert_eq!((compiled.0, interpreted.0), (Some(1), Some(1)));
-    assert!(compiled.1.contains("NodeCrash"), "{}", compiled.1);
+    assert_eq!((compiled.0, interpreted.0), (Some(0), Some(0)));
+    assert!(
+        compiled.1.ends_with("50 distinct, depth 9"),
+        "{}",
+        compiled.1
+    );
 }
 
 #[test]
