@@ -466,13 +466,8 @@ impl<'e> Direct<'e> {
             }
             ExprKind::Quantified(quantifier, bindings, body) => {
                 let decisive = *quantifier == Quantifier::Exists;
-
-                // As in `mpcal-eval`, the first name changes fastest. The order decides whether an error is reached.
-                let mut groups = self.groups(bindings)?;
-                groups.reverse();
-                let is_decided = self.any_of(&groups, &mut Vec::new(), &mut |this, _| {
-                    Ok(this.truth(body)? == decisive)
-                })?;
+                let is_decided =
+                    self.any(bindings, &mut |this, _| Ok(this.truth(body)? == decisive))?;
                 Value::Bool(is_decided == decisive)
             }
             _ => return Err(Declined),

@@ -21,10 +21,9 @@ use crate::base::operators::{Op, Operator, Runtime};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::front::community;
-use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind, Model, OperatorId, VariableId};
+use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, OperatorId, VariableId};
 use crate::ir::scenario::ACCESS_KEY;
 use crate::ir::terms::{builtin_of, term, Lower};
-use crate::syntax::ast::Quantifier;
 
 /// The place where the translated expressions are evaluated.
 pub(super) enum Target<'p> {
@@ -256,10 +255,6 @@ impl<'p> Lowering<'p> {
                     .map_or(ChoiceOrder::Sorted, |watch| watch.order_of(e));
                 TermKind::Choose(self.binder(binding), self.boxed(body), order)
             }
-            ExprKind::Quantified(quantifier, bindings, body) => {
-                let body = self.expr(body);
-                self.quantified(*quantifier, bindings, body, span).kind
-            }
             ExprKind::Opaque(_, why) => {
                 unsupported(&format!("this expression is not supported here: {why}"))
             }
@@ -434,26 +429,6 @@ impl<'p> Lowering<'p> {
         }
         let body = TermKind::Builtin(Builtin::LibraryCall, [vec![whole], names].concat());
         TermKind::Let(definitions, Box::new(term(body, span)))
-    }
-
-    /// Returns one quantifier for each bound, so that the last name changes fastest, as in the generated Rust.
-    pub(super) fn quantified(
-        &mut self,
-        quantifier: Quantifier,
-        bindings: &[Binding],
-        body: Term,
-        span: Span,
-    ) -> Term {
-        let form = if quantifier == Quantifier::Exists {
-            TermKind::Exists
-        } else {
-            TermKind::ForAll
-        };
-        self.binders(bindings)
-            .into_iter()
-            .rfold(body, |body, binder| {
-                term(form(vec![binder], Box::new(body)), span)
-            })
     }
 }
 

@@ -19,7 +19,6 @@ use crate::base::stack::with_stack;
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::{Clause, ClauseBinding, Formula, Role};
 use crate::ir::terms::{term, Lower};
-use crate::syntax::ast::Quantifier;
 
 /// One formula that a TLC configuration asks the checker to evaluate. Each operator that the configuration lists, such
 /// as an invariant, temporal property or constraint, is split into one such formula per conjunct.
@@ -209,12 +208,12 @@ pub(super) fn lower(
         .given
         .iter()
         .rfold(formula, |body, given| match given {
-            ClauseBinding::Each(binding) => lowering.quantified(
-                Quantifier::ForAll,
-                std::slice::from_ref(binding),
-                body,
-                span,
-            ),
+            ClauseBinding::Each(binding) => {
+                let binders = lowering.binders(std::slice::from_ref(binding));
+                binders.into_iter().rfold(body, |body, binder| {
+                    term(TermKind::ForAll(vec![binder], Box::new(body)), span)
+                })
+            }
             ClauseBinding::Is(name, e) => {
                 let definition = lowering.definition(Symbol::default(), &[], e);
                 term(
