@@ -152,6 +152,8 @@ pub(crate) struct Machine {
     pub(crate) is_pinned: bool,
     /// `true` to detect differences from TLC.
     pub(crate) is_watching: bool,
+    /// `true` inside a [prediction](Self::predict_failure).
+    is_predicting: bool,
     /// The difference that the running operation has noticed.
     noticed: Option<Difference>,
     /// One bit for each kind of difference that an enclosing term has yet to record.
@@ -212,6 +214,7 @@ impl Machine {
             is_mpcal: Marks::of(spec).is_some(),
             is_pinned: false,
             is_watching: dialect == Dialect::Rust,
+            is_predicting: false,
             noticed: None,
             withheld: 0,
             recorded: HashSet::default(),

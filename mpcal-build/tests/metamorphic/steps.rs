@@ -89,6 +89,18 @@ fn the_order_of_a_quantifier_is_reported_if_it_decides_a_failure() {
 }
 
 #[test]
+fn elements_that_only_tlc_visits_cannot_stop_a_search() {
+    for step in [
+        r"assert \E i, j \in 0..1 : i + j = 1 /\ LET RECURSIVE R(_) R(n) == n = 0 \/ R(n - 1) IN R(y - i)",
+        r"await \A i \in 0..2 : i # 1 /\ LET RECURSIVE R(_) R(n) == n = 0 \/ R(n - 1) IN R(y - i)",
+        r"assert LET RECURSIVE R(_) R(n) == n > 2^29 \/ \E i, j \in 0..1 : i # j /\ R(2 * n + i) IN R(y + 1)",
+    ] {
+        println!("{step}");
+        expect_on_each_engine(&project(step), 0, "no error was found");
+    }
+}
+
+#[test]
 fn properties_and_plain_pluscal_follow_tlc() {
     for (header, statement) in [("mpcal", "skip"), ("algorithm", "f[2] := 1")] {
         let text = format!(

@@ -193,9 +193,14 @@ impl<'s> Compiler<'s> {
                 };
             }
 
-            if matches!(m.catch(|m| bounds.are_small(m))?, Ok(true))
-                && m.catch(|m| product(m, &bounds, &body))?.is_ok() != outcome.is_ok()
-            {
+            let fails_in_tlc = m.predict_failure(|m| {
+                let is_small = bounds.are_small(m)?;
+                if is_small {
+                    product(m, &bounds, &body)?;
+                }
+                Ok(is_small)
+            })?;
+            if fails_in_tlc == Some(outcome.is_ok()) {
                 m.attribute(Difference::QuantifierOrder, location);
             }
             outcome.map_err(|error| m.raise(error))?;

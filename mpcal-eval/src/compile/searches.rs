@@ -104,17 +104,16 @@ impl NestedSearch {
         })
     }
 
-    /// Repeats the search in TLC's order. Returns `Some(true)` if it fails, and `None` if it has too many instances.
+    /// Repeats the search in TLC's order. Returns `Some(true)` if it fails, and `None` if it is too costly.
     fn fails_in_tlc(&self, m: &mut Machine) -> Eval<Option<bool>> {
-        let outcome = m.catch(|m| {
+        m.predict_failure(|m| {
             let is_small = self.bounds.are_small(m)?;
             if is_small {
                 self.bounds
                     .any_reclaiming(m, |m| Ok(self.body.truth(m)? == self.is_exists))?;
             }
             Ok(is_small)
-        })?;
-        Ok(outcome.map_or(Some(true), |is_small| is_small.then_some(false)))
+        })
     }
 }
 

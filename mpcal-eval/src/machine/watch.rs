@@ -7,10 +7,13 @@
 //! A cache must not hide a difference that has yet to be recorded, so the memo tables store nothing while one is
 //! withheld.
 
-use super::{Eval, Machine, Operation, NEXT, NOW};
+use super::{ErrorKind, Eval, Machine, Operation, NEXT, NOW};
 use crate::difference::Difference;
 use crate::spec::{ChoiceOrder, Location};
 use crate::value::{Kind, ValueId};
+
+/// The [work](Machine::work) after which a [prediction](Machine::predict_failure) is abandoned.
+const PREDICTION_BUDGET: u64 = 1 << 16;
 
 impl Machine {
     #[cold]
@@ -54,6 +57,42 @@ impl Machine {
             found.for_each(|(difference, _)| self.attribute(*difference, location));
         }
         result
+    }
+
+    /// Runs `work`, which only predicts an error of TLC and so must not end the search. Returns `Some(true)` if it
+    /// fails, and `None` if it is too costly or returns `false`.
+    pub(crate) fn predict_failure(
+        &mut self,
+        work: impl FnOnce(&mut Self) -> Eval<bool>,
+    ) -> Eval<Option<bool>> {
+        // Nested predictions would double the cost at each level of a recursion.
+        if self.is_predicting || !self.is_watching {
+            return Ok(None);
+        }
+
+        let depth = self.stack.len();
+        let differences = (self.noticed, self.withheld);
+        let outer_limit = self.work_limit;
+        let limit = outer_limit.min(self.work + PREDICTION_BUDGET);
+
+        self.work_limit = limit;
+        self.is_predicting = true;
+        let result = work(self);
+        self.is_predicting = false;
+        self.work_limit = outer_limit;
+        (self.noticed, self.withheld) = differences;
+
+        let error = match result {
+            Ok(has_run) => return Ok(has_run.then_some(false)),
+            Err(failed) => self.take_error(failed),
+        };
+        if error.kind == ErrorKind::Stopped && !(limit..outer_limit).contains(&self.work) {
+            return Err(self.raise(error));
+        }
+
+        self.stack.truncate(depth);
+        let is_abandoned = matches!(error.kind, ErrorKind::Stopped | ErrorKind::Recursion);
+        Ok((!is_abandoned).then_some(true))
     }
 
     /// Notices the difference that `find` returns for two values. Only the answer `None` is cached.
