@@ -154,6 +154,8 @@ pub(crate) struct Machine {
     pub(crate) is_watching: bool,
     /// `true` inside a [prediction](Self::predict_failure).
     is_predicting: bool,
+    /// The part of [`work`](Self::work) that predictions have done.
+    predicted_work: u64,
     /// The difference that the running operation has noticed.
     noticed: Option<Difference>,
     /// One bit for each kind of difference that an enclosing term has yet to record.
@@ -215,6 +217,7 @@ impl Machine {
             is_pinned: false,
             is_watching: dialect == Dialect::Rust,
             is_predicting: false,
+            predicted_work: 0,
             noticed: None,
             withheld: 0,
             recorded: HashSet::default(),

@@ -15,6 +15,9 @@ use crate::value::{Kind, ValueId};
 /// The [work](Machine::work) after which a [prediction](Machine::predict_failure) is abandoned.
 const PREDICTION_BUDGET: u64 = 1 << 16;
 
+/// The work that all predictions may do before they are limited to a sixteenth of the total.
+const PREDICTION_ALLOWANCE: u64 = 1 << 20;
+
 impl Machine {
     #[cold]
     pub(crate) fn notice(&mut self, difference: Difference) {
@@ -65,20 +68,23 @@ impl Machine {
         &mut self,
         work: impl FnOnce(&mut Self) -> Eval<bool>,
     ) -> Eval<Option<bool>> {
+        let is_over_share = self.predicted_work > PREDICTION_ALLOWANCE + self.work / 16;
         // Nested predictions would double the cost at each level of a recursion.
-        if self.is_predicting || !self.is_watching {
+        if self.is_predicting || is_over_share || !self.is_watching {
             return Ok(None);
         }
 
         let depth = self.stack.len();
         let differences = (self.noticed, self.withheld);
         let outer_limit = self.work_limit;
-        let limit = outer_limit.min(self.work + PREDICTION_BUDGET);
+        let start = self.work;
+        let limit = outer_limit.min(start + PREDICTION_BUDGET);
 
         self.work_limit = limit;
         self.is_predicting = true;
         let result = work(self);
         self.is_predicting = false;
+        self.predicted_work += self.work.saturating_sub(start);
         self.work_limit = outer_limit;
         (self.noticed, self.withheld) = differences;
 
