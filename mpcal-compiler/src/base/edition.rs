@@ -16,6 +16,7 @@ const STRICT_SINCE_EDITION_2: &[&str] = &[
     "override-reach",
     "renamed-name",
     "unassigned-variable",
+    "unchecked-initial-value",
     "unchecked-member",
 ];
 
