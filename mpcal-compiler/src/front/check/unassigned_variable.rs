@@ -26,6 +26,7 @@ pub(crate) fn warn_unassigned_variables(model: &Model, normal: &Normal, out: &mu
             normal,
             storage: &storage,
             solution: Solution::default(),
+            worklist: BTreeSet::new(),
             findings: &mut findings,
         };
         analysis.run();
@@ -60,6 +61,8 @@ struct Analysis<'a> {
     normal: &'a Normal,
     storage: &'a ProcessStorage<'a>,
     solution: Solution,
+    /// The critical sections whose entries have changed since their last visit.
+    worklist: BTreeSet<(BodyId, usize)>,
     findings: &'a mut Findings,
 }
 
@@ -75,16 +78,19 @@ impl<'a> Analysis<'a> {
             .collect();
         self.enter(None, 0, start);
 
+        // A change of `exits` or `volatile` can affect any section, so each round starts with all of them.
         loop {
             let before = self.solution.clone();
-            for (&(body, position), paths) in &before.entries {
+            self.worklist.extend(before.entries.keys());
+            while let Some((body, position)) = self.worklist.pop_first() {
+                let mut paths = self.solution.entries[&(body, position)].clone();
+
                 // A crash can separate a durable flag from the volatile variable that it guards.
                 if body.is_none() && !storage.is_durable && storage.recovers() {
                     let restarted = self.start(&globals, paths.clone(), &|id| storage.loses(id));
                     self.enter(None, 0, restarted);
                 }
 
-                let mut paths = paths.clone();
                 for parameter in &before.volatile {
                     paths.unassign(*parameter);
                 }
@@ -185,11 +191,13 @@ impl<'a> Analysis<'a> {
     }
 
     fn enter(&mut self, body: BodyId, position: usize, paths: Paths) {
-        self.solution
-            .entries
-            .entry((body, position))
-            .or_default()
-            .join(paths);
+        let entry = self.solution.entries.entry((body, position)).or_default();
+        let before = entry.clone();
+        entry.join(paths);
+
+        if *entry != before {
+            self.worklist.insert((body, position));
+        }
     }
 
     /// Continues at `jump`, or returns from `body` if there is none.
