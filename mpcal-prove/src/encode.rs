@@ -16,6 +16,7 @@ mod operators;
 mod recursion;
 mod scope;
 mod strictness;
+mod subscripts;
 mod system;
 
 use std::cell::RefCell;

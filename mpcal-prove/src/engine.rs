@@ -65,6 +65,8 @@ pub(crate) struct Settings {
 pub(crate) enum Goal {
     /// The invariant with this name holds after the step.
     Lemma(Arc<str>),
+    /// The initial state or the step satisfies the property with this name.
+    Property(Arc<str>),
     /// The step's evaluation does not fail, because this condition holds.
     NoFailure(&'static str),
 }
@@ -254,7 +256,7 @@ impl<'p> Engine<'p> {
 
         // A lemma has many clauses, which mostly fail together.
         let is_alike = |known: &&Open| known.step == open.step && known.goal == open.goal;
-        let is_repeated = obligation.lemma.is_some()
+        let is_repeated = !matches!(open.goal, Goal::NoFailure(_))
             && summary.open.iter().filter(is_alike).count() >= MAX_REPORTS;
         if is_repeated || summary.open.contains(&open) {
             return;

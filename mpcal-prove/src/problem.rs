@@ -16,12 +16,13 @@ use mpcal_compiler::{Source, Sources, Span, SpecCompilation};
 use mpcal_eval::spec::{Builtin, DefinitionId, NamedTerm, Spec, Term, TermKind};
 use mpcal_values::Value;
 
+pub(crate) use self::properties::Property;
 pub(crate) use self::types::Type;
 use crate::options::{annotated_names, Options};
 use crate::report::Error;
 use crate::terms::{outside_subscript, span};
 
-/// A specification whose invariants are to be proved for all values of `constants`.
+/// A specification whose invariants and properties are to be proved for all values of `constants`.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Problem {
     pub(crate) spec: Spec,
@@ -30,9 +31,9 @@ pub(crate) struct Problem {
     pub(crate) assumptions: Vec<String>,
     /// A sentence for each part of the configuration that a proof leaves out.
     pub(crate) notes: Vec<String>,
-    /// The properties that are not invariants.
+    /// The properties that a proof omits, in whole or in part.
     pub(crate) skipped_properties: Vec<String>,
-    /// The conjuncts of those properties that a finite behaviour may violate, each with its property's name.
+    /// The omitted conjuncts that a finite behaviour may violate, each with its property's name.
     pub(crate) skipped_safety: Vec<NamedTerm>,
     /// The indices of the ghost variables.
     pub(crate) ghosts: Vec<usize>,
@@ -100,7 +101,7 @@ impl Problem {
                 .definitions
                 .iter()
                 .map(|definition| &*definition.name);
-            require_known("`--lemma`", "invariant", lemma, names.collect())?;
+            require_known("`--lemma`", "invariant or property", lemma, names.collect())?;
         }
 
         constants::declare(&mut problem, compilation, &pins).map_err(located)?;
@@ -120,8 +121,9 @@ impl Problem {
         &self.spec.definitions[constant.definition.0 as usize].name
     }
 
+    /// Returns `true` if there are obligations besides those of the invariants.
     pub(crate) fn has_checks_to_prove(&self) -> bool {
-        !self.assumes_no_failures || !self.ghosts.is_empty()
+        !self.assumes_no_failures || !self.ghosts.is_empty() || !self.spec.properties.is_empty()
     }
 
     /// Removes the entries that only restrict or describe a search.

@@ -16,7 +16,7 @@ use crate::engine::{Engine, Goal, Open, Settings, Summary, Unsupported, Vacuity}
 use crate::evaluation::initial_state;
 use crate::options::Options;
 use crate::problem::Problem;
-use crate::replay::{search, Instance, Refutation, SearchResult};
+use crate::replay::{mapped_step, search, Instance, Refutation, SearchResult};
 use crate::report::{Counterexample, Error, Report, Verdict};
 use crate::solver::Solvers;
 use crate::terms::span;
@@ -150,12 +150,8 @@ impl<'p> Prover<'p> {
     ) -> Self {
         let report = Report {
             verdict: Verdict::Unknown,
-            invariants: problem
-                .spec
-                .invariants
-                .iter()
-                .map(|invariant| invariant.name.to_string())
-                .collect(),
+            invariants: problem.titles(&problem.spec.invariants),
+            properties: problem.titles(&problem.spec.properties),
             assumptions: problem.assumptions.clone(),
             skipped_properties: problem.skipped_properties.clone(),
             lemmas: Vec::new(),
@@ -252,6 +248,7 @@ impl<'p> Prover<'p> {
     fn report_false(&mut self, found: Counterexample, failing: Option<Span>) {
         self.report.verdict = Verdict::False;
         self.report.summary = found.failure.to_string();
+        self.report.notes.extend(mapped_step(&found));
 
         let error = Diagnostic::error(
             "not-proved",
@@ -273,17 +270,20 @@ impl<'p> Prover<'p> {
             .explanation
             .as_ref()
             .and_then(|explanation| explanation.steps.last());
-        let mut invariants = self.problem.spec.invariants.iter();
-        let invariant = invariants.find(|invariant| {
-            matches!(
-                &found.failure,
-                Failure::Invariant(name) | Failure::Evaluation(name, _) if *name == invariant.name
-            )
-        });
+        let spec = &self.problem.spec;
+        let mut claims = spec.invariants.iter().chain(&spec.properties);
+        let claim = match &found.failure {
+            Failure::Invariant(name) | Failure::Evaluation(name, _) => {
+                claims.find(|claim| claim.name == *name)
+            }
+            // The action is the last part of a property.
+            Failure::Property(name, _) => claims.rfind(|claim| claim.name == *name),
+            Failure::Step(_) => None,
+        };
 
         failing
             .or(innermost.map(|step| step.excerpt.span))
-            .or(invariant.map(|invariant| span(invariant.term.location)))
+            .or(claim.map(|claim| span(claim.term.location)))
             .or_else(|| self.position_in(&found.failure.to_string()))
             .unwrap_or_default()
     }
@@ -316,11 +316,13 @@ impl<'p> Prover<'p> {
 
         refutation.shrink();
         let found = refutation.counterexample(sources);
+        self.report.notes.extend(mapped_step(&found));
         let step = &refutation.violation.step;
         self.report.verdict = Verdict::NotInductive;
         self.report.summary = match &found.failure {
             Failure::Invariant(name) => format!("{step} does not preserve {name}"),
-            failure @ (Failure::Property(..) | Failure::Step(_) | Failure::Evaluation(..)) => {
+            Failure::Property(name, _) => format!("{step} does not satisfy {name}"),
+            failure @ (Failure::Step(_) | Failure::Evaluation(..)) => {
                 format!("{step} can fail: {failure}")
             }
         };
@@ -377,6 +379,9 @@ impl<'p> Prover<'p> {
                 }
                 Goal::Lemma(name) => {
                     format!("cannot show that {} preserves {name}", obligation.step)
+                }
+                Goal::Property(name) => {
+                    format!("cannot show that {} satisfies {name}", obligation.step)
                 }
                 Goal::NoFailure(condition) => {
                     format!("cannot show that {condition}, in {}", obligation.step)
@@ -475,7 +480,7 @@ impl<'p> Prover<'p> {
         }
 
         self.report.verdict = Verdict::Proved;
-        self.report.summary = match &self.report.invariants[..] {
+        self.report.summary = match &self.report.claims()[..] {
             [] if self.options.assumes_no_failures => {
                 "nothing (the configuration lists no invariant)".to_owned()
             }
@@ -490,7 +495,7 @@ impl<'p> Prover<'p> {
             let at = self.first_line(span(property.term.location));
             let message = format!("cannot prove the safety property {}", property.name);
             let error = Diagnostic::error("not-proved", at, message)
-                .because("this does not have the form `[]P` for a state predicate `P`")
+                .because("this is not a state predicate `P`, `[]P` or `[][A]_v`")
                 .help("check it with `verify`, and name what to prove with `--invariant`");
             self.report.diagnostics.push(error);
             names.push(&*property.name);

@@ -1,29 +1,31 @@
 //! The replay of a solver's witness in the evaluator.
 //!
 //! A witness may be spurious. It counts only if the assumptions and all invariants hold in its state, and the evaluator
-//! finds a step from there that violates an invariant or fails.
+//! finds a step from there that violates an invariant or a property, or fails.
 
 mod finite;
 mod instance;
+mod mapping;
 mod search;
 mod shrink;
 
 use std::time::{Duration, Instant};
 
-use mpcal_check::{Component, ComponentValue, Explanation, Failure, State};
+use mpcal_check::{Action, Component, ComponentValue, Explanation, Failure, State};
 use mpcal_compiler::Sources;
 use mpcal_eval::spec::{Builtin, Location, Term, TermKind};
 use mpcal_eval::{Check, ErrorKind, Evaluator, Program};
 use mpcal_values::Value;
 
 pub(crate) use self::instance::Instance;
+pub(crate) use self::mapping::mapped_step;
 pub(crate) use self::search::{search, SearchResult};
 use crate::engine::{Goal, Open, Witness};
 use crate::evaluation::{find_initial, initial_state, values};
 use crate::options::Options;
 use crate::problem::Problem;
 use crate::report::Counterexample;
-use crate::terms::{apply, behaviour, literal, rewrite_steps, term};
+use crate::terms::{apply, behaviour, is_temporal, literal, rewrite_steps, term};
 
 /// The time after which shrinking stops.
 const SHRINKING_TIME: Duration = Duration::from_secs(3);
@@ -60,7 +62,7 @@ pub(crate) struct Refutation {
 pub(crate) struct Violation {
     /// The action with its arguments.
     pub(crate) step: String,
-    /// The state that violates an invariant, or `None` if the step fails.
+    /// The state after the step, or `None` if the step fails.
     after: Option<Vec<Value>>,
     pub(crate) failure: Failure,
     /// The term whose evaluation fails.
@@ -72,7 +74,7 @@ struct Stepper {
     /// The instance without its other steps, in which a failure would end the evaluation early.
     instance: Instance,
     step: String,
-    /// The invariant to check first.
+    /// The invariant or property to check first.
     lemma: Option<String>,
     counts_failures: bool,
 }
@@ -85,7 +87,11 @@ impl Refutation {
         open: &Open,
         witness: &Witness,
     ) -> Option<Self> {
-        let instance = Instance::of_witness(problem, witness)?;
+        let mut instance = Instance::of_witness(problem, witness)?;
+        if let Goal::Property(name) = &open.goal {
+            instance.approximate(name);
+        }
+
         let mut stepper = Stepper::new(instance.clone(), open, options);
         let violation = match &witness.state {
             Some(state) => stepper.violation_after(state),
@@ -165,13 +171,18 @@ impl Refutation {
             });
         }
 
-        let violated = spec
+        let violated: Vec<_> = spec
             .invariants
             .iter()
-            .find(|invariant| *failure == Failure::Invariant(invariant.name.clone()));
+            .chain(&spec.properties)
+            .filter(|claim| *failure == Failure::Invariant(claim.name.clone()))
+            .map(|claim| &claim.term)
+            .collect();
         let last: Vec<_> = after.iter().flatten().cloned().map(Some).collect();
         let explanation = violated
-            .and_then(|invariant| mpcal_eval::explain(spec, &[&invariant.term], &[], &last));
+            .into_iter()
+            .filter(|claim| !is_temporal(&spec.definitions, claim))
+            .find_map(|predicate| mpcal_eval::explain(spec, &[predicate], &[], &last));
 
         Counterexample {
             constants: self.instance.constants.clone(),
@@ -222,7 +233,7 @@ impl Stepper {
         }
 
         let lemma = match &open.goal {
-            Goal::Lemma(name) => Some(name.to_string()),
+            Goal::Lemma(name) | Goal::Property(name) => Some(name.to_string()),
             Goal::NoFailure(_) => None,
         };
         Self {
@@ -237,9 +248,9 @@ impl Stepper {
 
     fn initial_violation(&self) -> Option<Violation> {
         let found = find_initial(&self.instance.spec, &mut |program, evaluator, _| {
-            let mut invariants = self.invariants(program).into_iter();
-            let violation = invariants.find_map(|invariant| {
-                self.judge(invariant, evaluator.holds(invariant.predicate))
+            let mut claims = self.claims(program, true).into_iter();
+            let violation = claims.find_map(|(claim, is_action)| {
+                self.judge(claim, is_action, evaluator.holds(claim.predicate))
             })?;
             Some(Violation {
                 after: Some(values(evaluator)),
@@ -263,7 +274,7 @@ impl Stepper {
         evaluator: &mut Evaluator,
         state: &[u32],
     ) -> Option<Violation> {
-        let invariants = self.invariants(program);
+        let invariants = &program.checks().invariants;
         if invariants
             .iter()
             .any(|invariant| evaluator.holds(invariant.predicate) != Ok(true))
@@ -279,12 +290,15 @@ impl Stepper {
             return failure;
         }
 
-        for invariant in invariants {
+        for (claim, is_action) in self.claims(program, false) {
             for successor in 0..evaluator.successors().len() {
                 evaluator.select(successor);
-                let Some(violation) =
-                    self.judge(invariant, evaluator.holds_next(invariant.predicate))
-                else {
+                let holds = if is_action {
+                    evaluator.holds(claim.predicate)
+                } else {
+                    evaluator.holds_next(claim.predicate)
+                };
+                let Some(violation) = self.judge(claim, is_action, holds) else {
                     continue;
                 };
 
@@ -304,22 +318,41 @@ impl Stepper {
         failure
     }
 
-    fn invariants<'p>(&self, program: &'p Program) -> Vec<&'p Check> {
-        let mut invariants: Vec<_> = program.checks().invariants.iter().collect();
-        invariants.sort_by_key(|invariant| self.lemma.as_deref() != Some(&*invariant.name));
-        invariants
+    /// Returns the claims about an initial state or else about a step, each with `true` if it is an action.
+    fn claims<'p>(&self, program: &'p Program, is_initial: bool) -> Vec<(&'p Check, bool)> {
+        let checks = program.checks();
+        let properties = if is_initial {
+            &checks.initial
+        } else {
+            &checks.steps
+        };
+
+        let mut claims: Vec<_> = checks
+            .invariants
+            .iter()
+            .map(|claim| (claim, false))
+            .collect();
+        claims.extend(properties.iter().map(|claim| (claim, !is_initial)));
+        claims.sort_by_key(|(claim, _)| self.lemma.as_deref() != Some(&*claim.name));
+        claims
     }
 
     fn judge(
         &self,
-        invariant: &Check,
+        claim: &Check,
+        is_action: bool,
         holds: Result<bool, mpcal_eval::Error>,
     ) -> Option<Violation> {
         match holds {
             Ok(true) => None,
-            Ok(false) => Some(self.violation(Failure::Invariant(invariant.name.clone()), None)),
+            Ok(false) if is_action => {
+                // The violation names the step. An index would make the failures of shrunk states differ.
+                let action = Action { process: 0, way: 0 };
+                Some(self.violation(Failure::Property(claim.name.clone(), action), None))
+            }
+            Ok(false) => Some(self.violation(Failure::Invariant(claim.name.clone()), None)),
             Err(mut error) => {
-                error.message = format!("{} has no value: {}", invariant.name, error.message);
+                error.message = format!("{} has no value: {}", claim.name, error.message);
                 self.failure(error)
             }
         }

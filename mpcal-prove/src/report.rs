@@ -58,9 +58,11 @@ pub struct Report {
     pub verdict: Verdict,
     /// The names of the invariants.
     pub invariants: Vec<String>,
+    /// The names of the action properties and refinements.
+    pub properties: Vec<String>,
     /// A sentence for each fact on which the proof rests.
     pub assumptions: Vec<String>,
-    /// The configuration's properties that a proof does not cover.
+    /// The configuration's properties that a proof does not cover, or only in part.
     pub skipped_properties: Vec<String>,
     /// The name and the definition of each [suggested](crate::Options::suggest_time) lemma. The verdict covers them.
     pub lemmas: Vec<(String, String)>,
@@ -94,6 +96,19 @@ impl Report {
     #[track_caller]
     pub fn expect_proved(&self) {
         assert!(self.verdict == Verdict::Proved, "{self}");
+    }
+
+    /// Returns the names of the invariants and the properties. A property with a conjunct `[]P` may be in both lists.
+    pub(crate) fn claims(&self) -> Vec<&str> {
+        let others = self
+            .properties
+            .iter()
+            .filter(|name| !self.invariants.contains(name));
+        self.invariants
+            .iter()
+            .chain(others)
+            .map(String::as_str)
+            .collect()
     }
 
     fn write_lemmas(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -160,7 +175,7 @@ impl fmt::Display for Report {
         }
         if self.verdict == Verdict::Proved {
             write_list(
-                "Not proved, because they are not invariants",
+                "Not proved, because they are not safety properties",
                 &self.skipped_properties,
                 f,
             )?;

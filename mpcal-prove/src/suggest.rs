@@ -58,6 +58,9 @@ impl Obstacle {
         }
 
         let mut message = "a random walk violates an invariant".to_owned();
+        if !instance.spec.properties.is_empty() {
+            message += " or a property";
+        }
         for (index, (name, value)) in instance.constants.iter().enumerate() {
             let separator = if index == 0 { " with" } else { "," };
             message += &format!("{separator} {name} = {value}");
@@ -180,12 +183,7 @@ impl Suggestion {
     pub fn annotate(self, report: &mut Report) {
         if report.verdict == Verdict::Proved {
             let is_given = |name: &&str| self.lemmas.iter().all(|(suggested, _)| suggested != name);
-            let given: Vec<_> = report
-                .invariants
-                .iter()
-                .map(String::as_str)
-                .filter(is_given)
-                .collect();
+            let given: Vec<_> = report.claims().into_iter().filter(is_given).collect();
             let claim = if given.is_empty() {
                 "no step fails"
             } else {

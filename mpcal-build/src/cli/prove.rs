@@ -51,7 +51,7 @@ pub(super) struct Prove {
     /// The time limit for that search.
     #[arg(long, value_name = "TIME", default_value = "300s", value_parser = parse_duration, requires = "suggest")]
     suggest_time: Duration,
-    /// Try only the obligations of this invariant, assuming all of them. This option can be repeated.
+    /// Try only the obligations of this invariant or property, assuming all invariants. This option can be repeated.
     #[arg(long, value_name = "NAME")]
     lemma: Vec<String>,
     /// Try only the obligations of this step, or of `Init`. This option can be repeated.

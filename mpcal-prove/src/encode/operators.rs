@@ -130,7 +130,16 @@ impl<'p> Encoder<'p> {
             }
 
             Builtin::Prime => self.primed(&operands[0], scope),
-            Builtin::Unchanged => self.is_unchanged(&operands[0], scope).into(),
+            Builtin::Unchanged if self.is_in_action => {
+                self.is_unchanged(&operands[0], scope).into()
+            }
+            Builtin::Unchanged => self.stutters(&operands[0], scope).into(),
+            Builtin::ActionOrStutter if !self.is_in_action => {
+                self.subscripted(operands, true, scope).into()
+            }
+            Builtin::ActionAndChange if !self.is_in_action => {
+                self.subscripted(operands, false, scope).into()
+            }
             Builtin::Assert => {
                 let condition = self.truth(&operands[0], scope);
 

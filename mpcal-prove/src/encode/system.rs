@@ -13,7 +13,7 @@ use mpcal_eval::spec::{Behaviour, Builtin, Location, Term, TermKind};
 use super::actions::{Executor, Failure, Path};
 use super::scope::Scope;
 use super::Encoder;
-use crate::problem::Problem;
+use crate::problem::{Problem, Property};
 use crate::smt::{clauses, Formula};
 use crate::symbolic::{Context, Kind, Origin, Shape, Symbolic, Unsupported};
 use crate::terms::reachable;
@@ -31,7 +31,7 @@ pub(crate) struct Relation {
     pub(crate) steps: Vec<(Arc<str>, Location)>,
 }
 
-/// The claim that a state predicate evaluates to `TRUE`.
+/// The claim that a state predicate or an action evaluates to `TRUE`.
 pub(crate) struct Claim {
     /// The closed conjuncts, each with the term that it comes from.
     pub(crate) clauses: Vec<(Formula, Location)>,
@@ -195,9 +195,41 @@ impl<'p> System<'p> {
         predicate: &'p Term,
         state: &[Symbolic],
     ) -> Result<Claim, Unsupported> {
-        let encoder = &mut self.encoder;
-        encoder.reset(Some(state));
+        self.encoder.reset(Some(state));
+        self.claim_of(predicate)
+    }
 
+    pub(crate) fn properties(&self) -> Vec<Property<'p>> {
+        self.encoder.problem.properties()
+    }
+
+    /// Returns the paths that must satisfy `property`, each with the state that it leads to.
+    pub(crate) fn paths_for(&self, property: Property<'_>) -> Vec<(Path, Vec<Symbolic>)> {
+        if property.is_initial {
+            self.initial.paths.clone()
+        } else {
+            self.next.paths.clone()
+        }
+    }
+
+    /// Returns the claim that the path to the state `after` satisfies `property`.
+    pub(crate) fn property_claim(
+        &mut self,
+        property: Property<'p>,
+        after: &[Symbolic],
+    ) -> Result<Claim, Unsupported> {
+        if property.is_initial {
+            return self.claim(property.formula, after);
+        }
+
+        self.encoder.reset(Some(&self.state));
+        self.encoder.next = after.iter().cloned().map(Some).collect();
+        self.claim_of(property.formula)
+    }
+
+    /// Returns the claim that `predicate` holds for the encoder's values of the variables.
+    fn claim_of(&mut self, predicate: &'p Term) -> Result<Claim, Unsupported> {
+        let encoder = &mut self.encoder;
         let mut result = Vec::new();
         for (term, scope) in encoder.conjuncts(predicate, &Scope::default()) {
             encoder

@@ -20,7 +20,7 @@ use crate::solver::{Answer, Solvers, Tactic};
 /// The time limit of one query.
 const SECONDS: u64 = 3;
 
-/// The index of a lemma, or `None` for the claim that no step fails.
+/// The index of a lemma, or `None` for the claim that no step fails and that the properties hold.
 pub(crate) type Target = Option<usize>;
 
 /// The question whether a target holds in all instances within a bound.
@@ -110,13 +110,17 @@ impl<'p> Explorer<'p> {
             &system.next
         };
         let Some(term) = term else {
-            return Some(
-                relation
-                    .failures
-                    .iter()
-                    .map(|failure| failure.guard & !failure.check.condition)
-                    .collect(),
-            );
+            let mut violations: Vec<_> = relation
+                .failures
+                .iter()
+                .map(|failure| failure.guard & !failure.check.condition)
+                .collect();
+            violations.extend(property_violations(
+                system,
+                query.is_initial,
+                assumes_checks,
+            )?);
+            return Some(violations);
         };
 
         let mut violations = Vec::new();
@@ -221,6 +225,27 @@ impl<'p> Explorer<'p> {
             variables_in(system, violations[violated]),
         ))
     }
+}
+
+/// Returns the condition under which each initial path, or else each step, violates each property.
+fn property_violations(
+    system: &mut System<'_>,
+    is_initial: bool,
+    assumes_checks: bool,
+) -> Option<Vec<Formula>> {
+    let mut properties = system.properties();
+    properties.retain(|property| property.is_initial == is_initial);
+
+    let mut violations = Vec::new();
+    for property in properties {
+        for (path, after) in system.paths_for(property) {
+            let claim = system.property_claim(property, &after).ok()?;
+            let conclusion = Formula::all(claim.clauses.iter().map(|clause| clause.0));
+            let passed = Formula::all(path.passed.iter().copied().filter(|_| assumes_checks));
+            violations.push(path.guard() & passed & !conclusion);
+        }
+    }
+    Some(violations)
 }
 
 /// Returns the members of `lemmas` that the unsatisfiable core at the end of `output` lists.

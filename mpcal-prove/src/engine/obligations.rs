@@ -1,5 +1,7 @@
 //! The obligations of an inductive proof: each path establishes each lemma, and passes each of its checks.
 
+mod properties;
+
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -28,7 +30,7 @@ pub(super) struct Hypothesis {
 #[derive(Clone)]
 pub(super) struct Conjunct {
     formula: Formula,
-    /// Further checks that are assumed once the conjunct is an obligation of its own.
+    /// Further facts that are assumed once the conjunct is an obligation of its own.
     passed: Rc<[Formula]>,
     goal: Goal,
     location: Location,
@@ -236,6 +238,7 @@ impl<'p> Encoding<'p> {
                 })?);
             }
         }
+        obligations.extend(self.for_properties(settings)?);
 
         if !settings.assumes_no_failures {
             obligations

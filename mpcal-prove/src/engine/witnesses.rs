@@ -6,7 +6,7 @@ use mpcal_eval::spec::Location;
 
 use super::obligations::{Encoding, Obligation};
 use super::observation::{Assignment, Observer};
-use super::{Engine, Open, Witness};
+use super::{Engine, Goal, Open, Witness};
 use crate::smt::cardinality::Strength;
 use crate::smt::print::Script;
 use crate::smt::{term_count, Formula, Sort};
@@ -24,10 +24,10 @@ const MAX_QUERY_BYTES: usize = 8 << 20;
 /// The time limit of one query.
 const SECONDS: u64 = 4;
 
-/// The steps and lemmas that have been searched.
+/// The steps and goals that have been searched.
 #[derive(Default)]
 pub(super) struct Searches {
-    known: Vec<(Arc<str>, Option<Location>, Option<usize>)>,
+    known: Vec<(Arc<str>, Option<Location>, Option<Goal>)>,
     doubtful_count: usize,
     other_count: usize,
 }
@@ -57,8 +57,15 @@ impl<'p> Engine<'p> {
         confirm: &mut dyn FnMut(&Open, &Witness) -> bool,
     ) -> Option<Open> {
         obligations.iter().find_map(|obligation| {
-            let branch = obligation.lemma.map(|_| obligation.open().step_location);
-            let key = (Arc::clone(&obligation.step), branch, obligation.lemma);
+            // One search covers all checks of a step.
+            let open = obligation.open();
+            let is_claim = !matches!(open.goal, Goal::NoFailure(_));
+            let branch = is_claim.then_some(open.step_location);
+            let key = (
+                Arc::clone(&obligation.step),
+                branch,
+                is_claim.then_some(open.goal),
+            );
             let (count, limit) = if obligation.is_doubtful {
                 (&mut searches.doubtful_count, MAX_DOUBTFUL)
             } else {
@@ -81,6 +88,12 @@ impl<'p> Engine<'p> {
         confirm: &mut dyn FnMut(&Open, &Witness) -> bool,
     ) -> Option<Open> {
         let keeps_checks = self.settings.assumes_no_failures;
+        let goal = target.open().goal;
+        let property = self.problem.properties().into_iter().find(|property| {
+            property.is_initial == target.is_initial
+                && goal == Goal::Property(Arc::clone(property.name))
+        });
+
         for bound in BOUNDS {
             let start = term_count();
             let encoding = self.bounded(bound)?;
@@ -93,9 +106,11 @@ impl<'p> Engine<'p> {
             let selects = |step: &str, location| {
                 *step == *target.step && branch.is_none_or(|wanted| wanted == location)
             };
-            let whole = encoding
-                .for_goal(target.is_initial, target.lemma, &selects)
-                .ok()?;
+            let whole = match property {
+                Some(property) => encoding.for_property(property, &selects),
+                None => encoding.for_goal(target.is_initial, target.lemma, &selects),
+            }
+            .ok()?;
 
             let mut parts: Vec<_> = whole.iter().flat_map(Obligation::split).collect();
             parts

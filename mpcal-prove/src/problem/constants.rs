@@ -157,6 +157,7 @@ fn evaluate(spec: &Spec, constant: DefinitionId) -> Option<Value> {
     let single = Spec {
         assumptions: Vec::new(),
         invariants: Vec::new(),
+        properties: Vec::new(),
         behaviour: behaviour(init, literal(Value::Bool(false))),
         ..spec.clone()
     };
@@ -236,7 +237,7 @@ fn visit_formulas<'s>(spec: &'s Spec, inference: &mut Inference<'s>) {
         Some(Behaviour::InitAndNext(init, next)) => formulas.extend([init, next]),
         None => {}
     }
-    for formula in formulas {
+    for formula in formulas.into_iter().chain(&spec.properties) {
         inference.formula(&formula.term);
     }
 }

@@ -1,83 +1,105 @@
-//! The division of each `PROPERTY` into invariants, liveness, and safety that the prover cannot show.
+//! The division of each `PROPERTY` into invariants, initial predicates, actions, liveness, and unsupported safety.
 
-use mpcal_eval::spec::{Builtin, Definition, LocalId, Parameter, Term, TermKind};
+mod conjuncts;
+
+use std::sync::Arc;
+
+use mpcal_eval::spec::{Builtin, Definition, LocalId, NamedTerm, Parameter, Term, TermKind};
 use mpcal_values::Value;
 
+use self::conjuncts::Role;
 use super::Problem;
-use crate::terms::{apply, conjuncts, is_temporal, named, reachable, MAX_EXPANSIONS};
+use crate::terms::{apply, named, term, MAX_EXPANSIONS};
 
-/// Turns each conjunct that means `[]P` into an invariant, and records the others as skipped.
-pub(super) fn classify(problem: &mut Problem) {
-    for property in std::mem::take(&mut problem.spec.properties) {
-        let definitions = &problem.spec.definitions;
-        let is_temporal = |part: &Term| is_temporal(definitions, part);
+/// The initial predicate or the action of a property. A refinement has one of each, under the same name.
+#[derive(Clone, Copy)]
+pub(crate) struct Property<'p> {
+    pub(crate) name: &'p Arc<str>,
+    /// `true` if `formula` must hold in each initial state, and `false` if on each step.
+    pub(crate) is_initial: bool,
+    pub(crate) formula: &'p Term,
+}
 
-        let mut predicates = Vec::new();
-        let mut others = Vec::new();
-        for part in conjuncts(definitions, &property.term, &is_temporal) {
-            match invariant(definitions, part, 0) {
-                Some(predicate) => predicates.push(predicate),
-                None => others.push(part),
+impl<'p> Property<'p> {
+    /// Reads an entry that [`classify`] has left in the specification.
+    fn of(entry: &'p NamedTerm) -> Self {
+        let mut property = Self {
+            name: &entry.name,
+            is_initial: true,
+            formula: &entry.term,
+        };
+        if let TermKind::Builtin(Builtin::Always, step) = &entry.term.kind {
+            if let TermKind::Builtin(Builtin::ActionOrStutter, operands) = &step[0].kind {
+                property.is_initial = false;
+                property.formula = &operands[0];
             }
         }
-
-        let mut name = property.name.to_string();
-        if let Some(&safety) = others
-            .iter()
-            .find(|part| !is_liveness(definitions, part, &[], true, 0))
-        {
-            problem.skipped_safety.push(named(&name, safety.clone()));
-        }
-        if !others.is_empty() {
-            problem.skipped_properties.push(name.clone());
-            name = format!("{name} (its invariant part)");
-        }
-        if !predicates.is_empty() {
-            let invariant = named(&name, apply(Builtin::And, predicates));
-            problem.spec.invariants.push(invariant);
-        }
+        property
     }
 }
 
-/// Returns the state predicate `P` for which `formula` means `[]P`, if its form shows one.
-fn invariant(definitions: &[Definition], formula: &Term, depth: usize) -> Option<Term> {
-    let predicate = |part: &Term| (!is_temporal(definitions, part)).then(|| part.clone());
-    let is_constant = |set: &Term| {
-        !reachable(definitions, set).any(|part| matches!(part.kind, TermKind::Variable(_)))
-    };
+impl Problem {
+    pub(crate) fn properties(&self) -> Vec<Property<'_>> {
+        self.spec.properties.iter().map(Property::of).collect()
+    }
 
-    let kind = match &formula.kind {
-        TermKind::Builtin(Builtin::Always, operands) => return predicate(&operands[0]),
-        TermKind::Call(id, arguments) if arguments.is_empty() && depth < MAX_EXPANSIONS => {
-            return invariant(definitions, &definitions[id.0 as usize].body, depth + 1);
+    /// Returns the names under which a report lists `entries`. They say if the proof omits a part of a property.
+    pub(crate) fn titles(&self, entries: &[NamedTerm]) -> Vec<String> {
+        let mut titles: Vec<_> = entries.iter().map(|entry| entry.name.to_string()).collect();
+        titles.dedup();
+        for title in &mut titles {
+            if self.skipped_properties.contains(title) {
+                title.push_str(" (its safety part)");
+            }
         }
-        TermKind::Builtin(Builtin::Not, operands) => {
-            let TermKind::Builtin(Builtin::Eventually, goal) = &operands[0].kind else {
-                return None;
-            };
-            TermKind::Builtin(Builtin::Not, vec![predicate(&goal[0])?])
+        titles
+    }
+}
+
+/// Turns each conjunct that means `[]P` into an invariant, and records those that cannot be proved as skipped. Each
+/// remaining entry of the specification's properties is a state predicate or has the form `[][A]_v`.
+pub(super) fn classify(problem: &mut Problem) {
+    let variables = (0..problem.spec.variables.len()).map(|index| term(TermKind::Variable(index)));
+    let variables = apply(Builtin::Tuple, variables.collect());
+
+    for property in std::mem::take(&mut problem.spec.properties) {
+        let name = &*property.name;
+        let parts = conjuncts::split(&problem.spec.definitions, &property.term);
+        let conjunction = |wanted: Role| {
+            let selected = parts.iter().filter(|(role, _)| *role == wanted);
+            let terms: Vec<_> = selected.map(|(_, part)| part.clone()).collect();
+            (!terms.is_empty()).then(|| named(name, apply(Builtin::And, terms)))
+        };
+        let count = |wanted: Role| parts.iter().filter(|(role, _)| *role == wanted).count();
+
+        problem.spec.invariants.extend(conjunction(Role::Invariant));
+        problem.spec.properties.extend(conjunction(Role::Initial));
+        if let Some(mut action) = conjunction(Role::Step) {
+            // A counterexample does not say which conjunct it violates.
+            if count(Role::Step) > 1 {
+                action.term.location = property.term.location;
+            }
+
+            // Each conjunct keeps its own subscript, so this one changes nothing.
+            let step = apply(
+                Builtin::ActionOrStutter,
+                vec![action.term, variables.clone()],
+            );
+            let always = apply(Builtin::Always, vec![step]);
+            problem.spec.properties.push(named(name, always));
         }
-        TermKind::Builtin(Builtin::And, operands) => {
-            let parts = operands
-                .iter()
-                .map(|part| invariant(definitions, part, depth));
-            TermKind::Builtin(Builtin::And, parts.collect::<Option<_>>()?)
+
+        problem
+            .skipped_safety
+            .extend(conjunction(Role::Unsupported));
+        if count(Role::Liveness) + count(Role::Unsupported) > 0 {
+            problem.skipped_properties.push(name.to_owned());
         }
-        // Outside `[]`, a set that reads a variable has its value of the initial state.
-        TermKind::ForAll(binders, body)
-            if binders.iter().all(|binder| is_constant(&binder.set)) =>
-        {
-            TermKind::ForAll(
-                binders.clone(),
-                Box::new(invariant(definitions, body, depth)?),
-            )
+        if (1..parts.len()).contains(&count(Role::Liveness)) {
+            let note = format!("the fairness and liveness conjuncts of {name} are not proved");
+            problem.notes.push(note);
         }
-        _ => return None,
-    };
-    Some(Term {
-        kind,
-        location: formula.location,
-    })
+    }
 }
 
 /// An argument or a `LET` definition in a scope.

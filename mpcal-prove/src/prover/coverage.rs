@@ -259,7 +259,9 @@ fn broken_induction(
         let refutation = Refutation::confirm(problem, options, open, witness);
 
         // A configured operator may fail for arguments that never occur, which says nothing about its type.
-        if let Some(Failure::Invariant(name)) = refutation.map(|found| found.violation.failure) {
+        if let Some(Failure::Invariant(name) | Failure::Property(name, _)) =
+            refutation.map(|found| found.violation.failure)
+        {
             reason = Some(format!("{name} is not inductive there"));
         }
         reason.is_some()

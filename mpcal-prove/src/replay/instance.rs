@@ -1,6 +1,6 @@
 //! [`Instance`], a problem with values for its constants, which the evaluator and the model checker can run.
 
-use mpcal_eval::spec::{Builtin, Spec, Term, TermKind};
+use mpcal_eval::spec::{Builtin, NamedTerm, Spec, Term, TermKind};
 use mpcal_values::Value;
 
 use super::finite::{relevant_numbers, Slack, Truncation};
@@ -14,9 +14,11 @@ pub(crate) struct Instance {
     pub(crate) spec: Spec,
     pub(crate) constants: Vec<(String, Value)>,
     pub(super) next: Term,
+    /// The properties that `spec` lacks, because their finite forms may have violations that they have not.
+    approximate_properties: Vec<NamedTerm>,
     /// `true` if each violation in a behaviour of this instance is one of the problem.
     pub(crate) is_sound: bool,
-    /// `true` if, in addition, the invariants and assumptions have their exact meaning.
+    /// `true` if, in addition, the invariants, properties and assumptions have their exact meaning.
     pub(crate) is_exact: bool,
 }
 
@@ -57,13 +59,14 @@ impl Instance {
             };
         }
 
-        // A choice matters where it meets a number of the state, or one that an invariant names.
+        // A choice matters where it meets a number of the state, or one that an invariant or a property names.
         let mut values = witness.constants.clone();
         values.extend(witness.state.iter().flatten().cloned());
         for part in spec
             .invariants
             .iter()
-            .flat_map(|invariant| reachable(&spec.definitions, &invariant.term))
+            .chain(&spec.properties)
+            .flat_map(|claim| reachable(&spec.definitions, &claim.term))
         {
             if let TermKind::Literal(value) = &part.kind {
                 values.push(value.clone());
@@ -99,6 +102,16 @@ impl Instance {
         })
     }
 
+    /// Adds the parts of the property `name` that can only be approximated, if it has any.
+    pub(super) fn approximate(&mut self, name: &str) {
+        for property in &self.approximate_properties {
+            if *property.name == *name {
+                self.spec.properties.push(property.clone());
+                self.is_sound = false;
+            }
+        }
+    }
+
     fn new(mut spec: Spec, constants: Vec<(String, Value)>, values: Vec<Value>) -> Option<Self> {
         let (mut init, mut next) = init_and_next(&spec)?;
         let numbers = relevant_numbers(values);
@@ -116,11 +129,26 @@ impl Instance {
         }
 
         let is_sound = truncation.is_sound;
+
+        let mut approximate_properties = Vec::new();
+        for mut property in std::mem::take(&mut spec.properties) {
+            // A pass judges each definition only once, so each property needs its own.
+            let mut truncation = Truncation::new(&mut spec.definitions, &numbers);
+            is_weakened |= truncation.visit(&mut property.term, Slack::Weaker);
+            if truncation.is_sound {
+                spec.properties.push(property);
+            } else {
+                is_weakened = true;
+                approximate_properties.push(property);
+            }
+        }
+
         spec.behaviour = behaviour(init, next.clone());
         Some(Self {
             spec,
             constants,
             next,
+            approximate_properties,
             is_sound,
             is_exact: is_sound && !is_weakened,
         })

@@ -20,7 +20,7 @@ pub(crate) enum SearchResult {
     Inconclusive,
 }
 
-/// Looks for a behaviour of `instance` that violates an invariant or fails, for up to `time`.
+/// Looks for a behaviour of `instance` that violates an invariant or a property, or fails, for up to `time`.
 pub(crate) fn search(
     instance: &Instance,
     compilation: &SpecCompilation,
@@ -64,7 +64,7 @@ pub(crate) fn search(
         let is_exhaustive = report.is_exhaustive();
 
         if let Verdict::Violated(Some(failure), states) = report.verdict {
-            let is_real = matches!(failure, Failure::Invariant(_))
+            let is_real = matches!(failure, Failure::Invariant(_) | Failure::Property(..))
                 || !(options.assumes_no_failures || is_limitation(&failure.to_string()));
             if !is_real {
                 break;

@@ -22,14 +22,15 @@ const MAX_WALK_LENGTH: usize = 80;
 /// The number of steps for each requested state, after which the walks end.
 const STEPS_PER_STATE: usize = 12;
 
-/// Returns the initial predicate, the next-state relation and the invariants.
+/// Returns the initial predicate, the next-state relation, the invariants and the properties.
 pub(super) fn formulas(spec: &Spec) -> Vec<Term> {
     let relations = init_and_next(spec).into_iter().flat_map(<[Term; 2]>::from);
     relations
         .chain(
             spec.invariants
                 .iter()
-                .map(|invariant| invariant.term.clone()),
+                .chain(&spec.properties)
+                .map(|claim| claim.term.clone()),
         )
         .collect()
 }
@@ -67,6 +68,7 @@ pub(super) fn constants(instance: &Spec, ids: &BTreeSet<DefinitionId>) -> Consta
     let mut spec = Spec {
         assumptions: Vec::new(),
         invariants: Vec::new(),
+        properties: Vec::new(),
         ..instance.clone()
     };
     let mut evaluate = |ids: &[DefinitionId]| {
@@ -112,7 +114,7 @@ pub(super) fn start_at(spec: &mut Spec, state: &[Value]) {
     spec.behaviour = init_and_next(spec).and_then(|(_, next)| behaviour(init, next));
 }
 
-/// Returns up to `count` reachable states of an instance, or `None` if one violates an invariant.
+/// Returns up to `count` reachable states of an instance, or `None` if a walk violates an invariant or a property.
 pub(super) fn walk(
     spec: &Spec,
     constants: &Constants,
@@ -164,6 +166,12 @@ pub(super) fn walk(
             let Some(successor) = choose_successor(&mut evaluator, &weights, &mut random) else {
                 break;
             };
+            evaluator.select(successor);
+            let mut actions = program.checks().steps.iter();
+            if actions.any(|action| evaluator.holds(action.predicate) == Ok(false)) {
+                return None;
+            }
+
             for [slot, id] in evaluator.changes(successor) {
                 state[*slot as usize] = *id;
             }

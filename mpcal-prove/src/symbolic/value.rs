@@ -282,7 +282,7 @@ impl Symbolic {
     }
 
     /// Returns the reason of an opaque value at any depth.
-    pub(super) fn find_opaque(&self) -> Option<Rc<Unsupported>> {
+    pub(crate) fn find_opaque(&self) -> Option<Rc<Unsupported>> {
         let mut children = self.0.iter().flat_map(|case| case.part.children());
         self.as_opaque()
             .or_else(|| children.find_map(|(_, child)| child.find_opaque()))

@@ -44,6 +44,7 @@ fn as_json(proof: &Report, sources: &Sources) -> Json {
         "result": proof.verdict.to_string(),
         "error": (proof.verdict != Verdict::Proved).then_some(&proof.summary),
         "invariants": proof.invariants,
+        "properties": proof.properties,
         "lemmas": Vec::from_iter(proof.lemmas.iter().map(|(_, definition)| definition)),
         "not_checked": proof.skipped_properties,
         "assumptions": proof.assumptions,
