@@ -6,7 +6,9 @@ mod constants;
 mod ghosts;
 mod inference;
 mod properties;
+mod sentinels;
 mod types;
+mod unbounded;
 mod unifier;
 
 use std::sync::atomic::AtomicBool;
@@ -93,6 +95,8 @@ impl Problem {
             interrupt: options.interrupt,
             ..Self::default()
         };
+        unbounded::add_sets(&mut problem.spec);
+        let chosen = sentinels::extract(&mut problem.spec, compilation);
         problem.remove_bounds();
         properties::classify(&mut problem);
         for lemma in &options.only_lemmas {
@@ -107,6 +111,7 @@ impl Problem {
         constants::declare(&mut problem, compilation, &pins).map_err(located)?;
         problem.describe(compilation);
         constants::separate_model_values(&mut problem, compilation);
+        sentinels::declare(&mut problem, chosen, compilation);
 
         let ghosts = annotated_names(configuration, "@ghost");
         for ghost in &ghosts {

@@ -180,6 +180,8 @@ impl<'o> Assignment<'o> {
     fn name(&mut self, index: usize, stem: &str) -> &str {
         let text = &self.texts[index];
         if !self.names.contains_key(text) {
+            // A chosen sentinel may be named by its text, or through an instance.
+            let stem = stem.split([' ', '!']).next().unwrap_or(stem);
             let mut candidates = (1..).map(|number| format!("{stem}{number}"));
             let unused =
                 candidates.find(|candidate| self.names.values().all(|known| known != candidate));

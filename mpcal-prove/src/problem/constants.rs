@@ -4,6 +4,8 @@
 //! behaviour, in this order. It is then widened until it has the configured value, and every value that an assumption
 //! `C \in S` allows.
 
+mod sentinels;
+
 use mpcal_compiler::diagnostic::Diagnostic;
 use mpcal_compiler::proof::AnnotatedType;
 use mpcal_compiler::SpecCompilation;
@@ -20,7 +22,7 @@ use crate::terms::{
 };
 
 /// PlusCal's value of an uninitialized variable.
-const UNSET: &str = "defaultInitValue";
+pub(super) const UNSET: &str = "defaultInitValue";
 
 /// Adds the symbolic constants to `problem`, and an assumption for each type and each pin.
 pub(super) fn declare(
@@ -250,6 +252,12 @@ fn assign_types(
     let mut inference = Inference::new(spec);
     for (constant, annotation) in constants.iter().zip(annotations) {
         seed(&mut inference, constant, annotation.as_ref())?;
+
+        let is_untyped =
+            annotation.is_none() && constant.sample.is_none() && constant.parameters.is_empty();
+        if is_untyped && sentinels::is_sentinel(spec, constant.definition) {
+            inference.sentinels.insert(constant.definition, Vec::new());
+        }
     }
     visit_formulas(spec, &mut inference);
 

@@ -20,6 +20,8 @@ pub(super) struct Inference<'s> {
     pub(super) types: Unifier,
     /// The parameters and the result of each symbolic constant.
     pub(super) constants: HashMap<DefinitionId, (Vec<NodeId>, NodeId)>,
+    /// The constants that each use may compare with another type, with the type at each use.
+    pub(super) sentinels: HashMap<DefinitionId, Vec<NodeId>>,
     variables: HashMap<usize, NodeId>,
     locals: HashMap<LocalId, NodeId>,
     local_definitions: HashMap<LocalId, &'s Definition>,
@@ -33,6 +35,7 @@ impl<'s> Inference<'s> {
             spec,
             types: Unifier::default(),
             constants: HashMap::new(),
+            sentinels: HashMap::new(),
             variables: HashMap::new(),
             locals: HashMap::new(),
             local_definitions: HashMap::new(),
@@ -182,6 +185,12 @@ impl<'s> Inference<'s> {
     }
 
     fn call(&mut self, id: DefinitionId, arguments: &'s [Term]) -> NodeId {
+        if let Some(uses) = self.sentinels.get_mut(&id) {
+            let used = self.types.unknown();
+            uses.push(used);
+            return used;
+        }
+
         let arguments = self.all(arguments);
         let Some((parameters, result)) = self.constants.get(&id) else {
             return self.expand(&self.spec.definitions[id.0 as usize], &arguments);

@@ -14,7 +14,7 @@ use crate::base::symbol::Symbol;
 use crate::front::configuration::value;
 use crate::front::modules::contexts::{merges_variables, ContextId, Contexts, Use, ROOT};
 use crate::front::modules::program::{
-    unbounded_set, Definition, EntityId, EntityKind, Program, Subscripted,
+    unbounded_set, Definition, EntityId, EntityKind, Program, Subscripted, UNBOUNDED,
 };
 use crate::ir::resolved::{BoundId, Expr, ExprKind};
 use crate::ir::terms::{builtin_of, term, Lower};
@@ -41,11 +41,16 @@ pub(super) struct Instantiator<'p> {
     ids: HashMap<(ContextId, EntityId), DefinitionId>,
     queue: VecDeque<Pending>,
     local_count: u32,
+    /// `true` if only the missing set of an unbounded quantifier is unsupported, so that the prover can read its body.
+    pub(super) keeps_unbounded: bool,
 }
 
 impl Lower for Instantiator<'_> {
     fn lower(&mut self, e: &Expr) -> Term {
-        let kind = match &unbounded_set(e).unwrap_or(e).kind {
+        let opaque = unbounded_set(e).filter(|set| {
+            !(self.keeps_unbounded && matches!(set.kind, ExprKind::Opaque(_, UNBOUNDED)))
+        });
+        let kind = match &opaque.unwrap_or(e).kind {
             ExprKind::Call(entity, arguments) => {
                 let arguments = self.all(arguments);
                 self.application(*entity, arguments, e.span)
@@ -92,6 +97,7 @@ impl<'p> Instantiator<'p> {
             ids: HashMap::new(),
             queue: VecDeque::new(),
             local_count: program.locals.len() as u32,
+            keeps_unbounded: false,
         }
     }
 

@@ -38,6 +38,7 @@ pub(super) fn build(
         .map(|id| program.entity(*id).name)
         .collect();
     let mut instantiator = Instantiator::new(program, overrides, &variables);
+    instantiator.keeps_unbounded = proof.is_some();
     let mut spec = Spec {
         variables: variables.iter().map(|name| (**name).into()).collect(),
         ..Spec::default()
