@@ -9,6 +9,7 @@ mod actions;
 mod binders;
 mod constants;
 mod eager;
+mod enabled;
 mod expressions;
 mod library;
 mod membership;

@@ -86,6 +86,8 @@ pub(super) struct Executor<'e, 'p> {
     pub(super) observed: Vec<usize>,
     /// `true` while the new value of a ghost variable is evaluated.
     pub(super) is_in_ghost_update: bool,
+    /// `true` for the operand of `ENABLED`, which passes all of its checks on to the enclosing formula.
+    pub(super) is_in_enabled: bool,
 }
 
 impl<'p> Executor<'_, 'p> {
@@ -102,7 +104,7 @@ impl<'p> Executor<'_, 'p> {
         let guard = path.guard();
 
         // A ghost update is no part of the model, so assuming its checks would remove real steps.
-        let assumes_no_failures = self.encoder.problem.assumes_no_failures;
+        let assumes_no_failures = self.encoder.problem.assumes_no_failures && !self.is_in_enabled;
         let is_assumed = assumes_no_failures && !self.is_in_ghost_update;
         let passed: Rc<[Formula]> = if assumes_no_failures && self.is_in_ghost_update {
             path.passed.as_slice().into()
@@ -141,15 +143,27 @@ impl<'p> Executor<'_, 'p> {
             .unwrap_or_else(|reason| Part::Opaque(reason).into())
     }
 
-    /// Returns an arbitrary element of `set`, and the path on which it is one.
+    /// Records that the evaluation fails at the end of `path`, because `claim` is false there.
+    pub(super) fn fail(&mut self, mut path: Path, location: Location, claim: &'static str) {
+        self.on(&mut path, location, |encoder| {
+            encoder.check(false.into(), claim)
+        })
+        .ok();
+    }
+
+    /// Returns an arbitrary value that has the `relation` `\in` or `\subseteq` to `set`, and the path on which it does.
     fn pick(
         &mut self,
+        relation: Builtin,
         set: &'p Term,
         scope: &Scope<'p>,
         mut path: Path,
     ) -> Option<(Symbolic, Path)> {
         let chosen = self.on(&mut path, set.location, |encoder| {
-            let elements = encoder.set(set, scope);
+            let mut elements = encoder.set(set, scope);
+            if relation == Builtin::SubsetOrEqual {
+                elements = encoder.cx.power_set(&elements);
+            }
             encoder.cx.any_element(elements)
         });
         match chosen {
@@ -178,7 +192,7 @@ impl<'p> Executor<'_, 'p> {
             let element;
             (element, path) = match only_element(binder) {
                 Some(term) => (self.value(term, scope, &mut path), path),
-                None => self.pick(&binder.set, scope, path)?,
+                None => self.pick(Builtin::In, &binder.set, scope, path)?,
             };
 
             inner = match self.on(&mut path, binder.set.location, |encoder| {
@@ -303,11 +317,8 @@ impl<'p> Executor<'_, 'p> {
                 self.arms(arms.iter().map(|(guard, body)| (guard, body)), scope, path);
             match (other, rest) {
                 (Some(body), rest) => paths.extend(self.branch(body, scope, rest)),
-                (None, Some(mut rest)) => {
-                    self.on(&mut rest, term.location, |encoder| {
-                        encoder.check(false.into(), "an arm of the `CASE` applies")
-                    })
-                    .ok();
+                (None, Some(rest)) => {
+                    self.fail(rest, term.location, "an arm of the `CASE` applies")
                 }
                 (None, None) => {}
             }
@@ -330,12 +341,15 @@ impl<'p> Executor<'_, 'p> {
                 None => paths.extend(rest),
             }
             Some(paths)
-        } else if matches!(operator, Builtin::Equal | Builtin::In) {
+        } else if matches!(
+            operator,
+            Builtin::Equal | Builtin::In | Builtin::SubsetOrEqual
+        ) {
             let variable = self
                 .target(&operands[0], scope)
                 .filter(|index| path.next[*index].is_none())?;
-            let assigned = if *operator == Builtin::In {
-                self.pick(&operands[1], scope, path)
+            let assigned = if matches!(operator, Builtin::In | Builtin::SubsetOrEqual) {
+                self.pick(*operator, &operands[1], scope, path)
             } else {
                 self.is_in_ghost_update = self.encoder.problem.ghosts.contains(&variable);
                 let value = self.value(&operands[1], scope, &mut path);
@@ -350,6 +364,15 @@ impl<'p> Executor<'_, 'p> {
             };
             path.next[variable] = Some(value);
             Some(vec![path])
+        } else if *operator == Builtin::ActionAndChange {
+            let mut paths = Vec::new();
+            for mut end in self.execute(&operands[0], scope, path) {
+                let has_changed = self.on(&mut end, term.location, |encoder| {
+                    !encoder.is_unchanged(&operands[1], scope)
+                });
+                paths.extend(end.with(has_changed.unwrap_or(true.into())));
+            }
+            Some(paths)
         } else if *operator == Builtin::ActionOrStutter {
             let mut paths = self.branch(&operands[0], scope, Some(path.clone()));
             paths.extend(self.unchanged(&operands[1], scope, path));

@@ -154,10 +154,7 @@ impl<'p> Encoder<'p> {
             }
             Builtin::Native(_) => self.native(operator, operands, scope),
 
-            Builtin::Enabled => cx.reject(
-                "cannot reason about `ENABLED`",
-                "write the action's guard instead",
-            ),
+            Builtin::Enabled => self.enabled(operands, scope),
             Builtin::Compose
             | Builtin::ActionOrStutter
             | Builtin::ActionAndChange

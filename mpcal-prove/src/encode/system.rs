@@ -360,11 +360,22 @@ impl<'p> Encoder<'p> {
         let mut executor = Executor {
             observed: self.observed_variables(),
             is_in_ghost_update: false,
+            is_in_enabled: false,
             encoder: self,
             failures: Vec::new(),
             steps: Vec::new(),
         };
-        let ends = executor.conjunction(conjuncts.into_iter(), start);
+        let mut ends = executor.conjunction(conjuncts.into_iter(), start);
+
+        // The evaluator fails on a branch that leaves a variable unassigned, so the lemmas must exclude it. That is
+        // never assumed, because TLA+ allows any value there. A gap may hide an assignment.
+        let encoder = &executor.encoder;
+        if current.is_some() && !encoder.problem.assumes_no_failures && encoder.gaps.is_empty() {
+            for path in ends.extract_if(.., |path| path.next.iter().any(Option::is_none)) {
+                let location = path.location;
+                executor.fail(path, location, "the step assigns every variable");
+            }
+        }
         let Executor {
             failures, steps, ..
         } = executor;
