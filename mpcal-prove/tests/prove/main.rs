@@ -11,6 +11,7 @@ mod environment;
 mod examples;
 mod ghosts;
 mod harness;
+mod idioms;
 mod mutants;
 mod operators;
 mod oracle;

@@ -347,7 +347,7 @@ fn an_unsupported_guard_may_hold() {
     assert_unproved_with(
         r"VARIABLE x
           Init == x = 0
-          Next == ~(ENABLED (x = 5)) /\ x' = 1
+          Next == ~(ToString(x) = ToString(5)) /\ x' = 1
           Inv == x = 0",
         "",
         &assuming_no_failures(),
