@@ -2,6 +2,8 @@
 //!
 //! `MPCAL_NIGHTLY=1` tries three seeds instead of one.
 
+mod tlaps_bench;
+
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use std::{env, fs};

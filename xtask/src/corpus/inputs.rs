@@ -29,11 +29,16 @@ pub(super) const TLA_MC: &str = "TLA_MC";
 pub(super) const LIBRARY: &str = "TLA_LIBRARY";
 
 /// The file inputs, as (environment variable, default path within the checkouts directory, how to obtain it).
-const PATHS: [(&str, &str, &str); 19] = [
+const PATHS: [(&str, &str, &str); 20] = [
     (
         "ENDIVE_CHECKOUT",
         "endive",
         "clone https://github.com/will62794/endive",
+    ),
+    (
+        "TLAPS_BENCH_CHECKOUT",
+        "tlaps-bench",
+        "clone https://github.com/specula-org/tlaps-bench, and check out d58b9ea",
     ),
     (
         EXAMPLES,
