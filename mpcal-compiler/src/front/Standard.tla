@@ -4,6 +4,10 @@
 \* The mapping macros use operators of Naturals, Sequences and TLC, which the importer extends as far as it needs them.
 \* The last three macros are intrinsics: the compiler implements them, and ignores their bodies.
 
+\* The set of the messages that are on their way to one receiver of a standard link, as in `InTransit(net[n])`.
+InTransit(inbox) ==
+  UNION {{inbox[sender][position] : position \in DOMAIN inbox[sender]} : sender \in DOMAIN inbox}
+
 (*
 --mpcal Standard {
 

@@ -167,6 +167,11 @@ impl Linker<'_> {
     ) -> Option<()> {
         let from = &bundled::source_of(import);
         let mut library = self.read_library(from, package, &importer.extended)?;
+        let import = &if bundled::is_standard(from) {
+            bundled::select_operators(&mut library.units, import, self.out)
+        } else {
+            import.clone()
+        };
         self.select_items(&mut library, import)?;
         if self.linked.is_some() && sharing::is_too_large(&mut library) {
             self.out.push(library::too_many_modules(&from.module));

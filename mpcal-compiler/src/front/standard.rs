@@ -1,4 +1,4 @@
-//! The standard library: the mapping macros and the statements that a model can `import`.
+//! The standard library: the mapping macros, statements and operators that a model can `import`.
 //!
 //! The library is the bundled module `Standard.tla`, which [`imports`](super::imports) links like any other. This module
 //! finds its items, and extracts their documentation for editors.
@@ -23,6 +23,11 @@ pub(crate) fn find(name: &str) -> Option<Standard> {
         .find(|standard| standard.name() == name)
 }
 
+/// Returns `true` if the standard library has an operator with this name.
+pub(crate) fn is_operator(name: &str) -> bool {
+    Importable::find(name).is_some_and(|item| item.header.starts_with(name))
+}
+
 /// An item that a model can `import`, with its documentation.
 ///
 /// # Examples
@@ -45,6 +50,11 @@ impl Importable {
     /// Returns all items of the standard library.
     pub fn all() -> impl Iterator<Item = Self> {
         TEXT.lines().enumerate().filter_map(|(line, text)| {
+            if let Some(header) = text.strip_suffix(" ==") {
+                let name = header.split('(').next()?;
+                return Some(Self { name, header, line });
+            }
+
             let (header, _) = text.trim_start().split_once(" {")?;
             let signature = header
                 .trim_start_matches("mapping ")

@@ -4,9 +4,9 @@ use super::library::too_many_modules;
 use super::Linker;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Source;
-use crate::front::standard::{MODULE, TEXT};
+use crate::front::standard::{is_operator, MODULE, TEXT};
 use crate::syntax;
-use crate::syntax::ast::{is_standard_statement, Block, Import, ImportSource, Module, Name};
+use crate::syntax::ast::{is_standard_statement, Block, Import, ImportSource, Module, Name, Unit};
 
 /// Returns the `from` clause of `import`, which is `from Standard` by default.
 pub(super) fn source_of(import: &Import) -> ImportSource {
@@ -45,6 +45,32 @@ impl Linker<'_> {
         }
         self.standard.clone()
     }
+}
+
+/// Removes the standard library's operators that `import` does not list, and returns the import of the other items.
+///
+/// Other libraries bring all their definitions, but a new standard operator must not take a name from a model.
+pub(super) fn select_operators(
+    units: &mut Vec<Unit>,
+    import: &Import,
+    out: &mut Diagnostics,
+) -> Import {
+    let mut rest = import.clone();
+    let mut listed = Vec::new();
+    for item in rest
+        .items
+        .extract_if(.., |item| is_operator(&item.name.text))
+    {
+        listed.push(item.name.text);
+        if item.local.text != item.name.text {
+            let message = format!("the operator `{}` cannot be renamed", item.name.text);
+            let error = Diagnostic::error("unknown-import", item.local.span, message);
+            out.push(error.help("remove the `as` clause"));
+        }
+    }
+
+    units.retain(|unit| matches!(unit, Unit::Definition(it) if listed.contains(&it.name.text)));
+    rest
 }
 
 /// Prepares the items that `import` has selected from the standard library's `block`.

@@ -237,15 +237,16 @@ impl DeclarationCollector<'_> {
             .filter(|import| library_of(import).is_none());
         for item in standard.flat_map(|import| &import.items) {
             let name = &item.local;
-            self.add(
-                name,
-                if is_standard_statement(&item.name.text) {
-                    Kind::Macro
-                } else {
-                    Kind::MappingMacro
-                },
-                name.span,
-            );
+            let (kind, scope) = if is_standard_statement(&item.name.text) {
+                (Kind::Macro, block.span)
+            } else if crate::front::standard::is_operator(&item.name.text) {
+                (Kind::Operator, rest)
+            } else {
+                (Kind::MappingMacro, block.span)
+            };
+            self.scope = scope;
+            self.add(name, kind, name.span);
+            self.scope = block.span;
             self.names.imports.insert(name.span, item.name.text);
         }
         for m in &block.macros {
