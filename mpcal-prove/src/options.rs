@@ -51,6 +51,8 @@ pub struct Options {
     pub interrupt: Option<&'static AtomicBool>,
     /// The properties that stay although `invariants` replaces the configuration's list.
     pub(crate) properties: Vec<String>,
+    /// The invariants of mapping macros that an earlier attempt could not prove.
+    pub(crate) dropped_invariants: Vec<String>,
 }
 
 impl Default for Options {
@@ -74,6 +76,7 @@ impl Default for Options {
             dump: None,
             interrupt: None,
             properties: Vec::new(),
+            dropped_invariants: Vec::new(),
         }
     }
 }

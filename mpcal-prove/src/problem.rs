@@ -5,6 +5,7 @@
 mod constants;
 mod ghosts;
 mod inference;
+mod macro_invariants;
 mod properties;
 mod sentinels;
 mod types;
@@ -37,6 +38,8 @@ pub(crate) struct Problem {
     pub(crate) skipped_properties: Vec<String>,
     /// The omitted conjuncts that a finite behaviour may violate, each with its property's name.
     pub(crate) skipped_safety: Vec<NamedTerm>,
+    /// The names of the invariants that come from mapping macros, and not from the user.
+    pub(crate) macro_invariants: Vec<String>,
     /// The indices of the ghost variables.
     pub(crate) ghosts: Vec<usize>,
     /// `true` if the model's steps are assumed not to fail. Ghost updates never are.
@@ -98,6 +101,7 @@ impl Problem {
         unbounded::add_sets(&mut problem.spec);
         let chosen = sentinels::extract(&mut problem.spec, compilation);
         problem.remove_bounds();
+        problem.add_macro_invariants(compilation, &options.dropped_invariants);
         properties::classify(&mut problem);
         for lemma in &options.only_lemmas {
             let names = problem

@@ -42,24 +42,32 @@ pub fn prove_compilation(
     progress: &mut (dyn FnMut(usize, usize) + Send),
 ) -> Result<Report, Error> {
     let start = Instant::now();
-    let (mut report, doubts, solvers) = supervise(options, |settings| {
-        let problem = Problem::new(compilation, configuration, options)?;
-        let solvers = Solvers::find().map_err(Error::new)?;
+    let options = &mut options.clone();
+    let (mut report, doubts, solvers) = loop {
+        let (result, unproved) = supervise(options, |settings| {
+            let problem = Problem::new(compilation, configuration, options)?;
+            let solvers = Solvers::find().map_err(Error::new)?;
 
-        let mut prover = Prover::new(&problem, compilation, options, &solvers);
-        match Engine::new(&problem, settings, &solvers) {
-            Ok(engine) => prover.run(engine, progress),
-            Err(_) if is_interrupted(options) => {
-                prover.report.summary = "the proof was interrupted".to_owned()
+            let mut prover = Prover::new(&problem, compilation, options, &solvers);
+            match Engine::new(&problem, settings, &solvers) {
+                Ok(engine) => prover.run(engine, progress),
+                Err(_) if is_interrupted(options) => {
+                    prover.report.summary = "the proof was interrupted".to_owned()
+                }
+                Err(unsupported) => prover.give_up(&[], &[unsupported]),
             }
-            Err(unsupported) => prover.give_up(&[], &[unsupported]),
+
+            let unproved = prover.unproved_macro_invariants();
+            let doubts = coverage::doubts(&problem, compilation);
+            Ok(((prover.report, doubts, solvers), unproved))
+        })?;
+
+        // The other obligations have assumed these invariants, so none of their results stands.
+        if unproved.is_empty() || is_interrupted(options) {
+            break result;
         }
-        Ok((
-            prover.report,
-            coverage::doubts(&problem, compilation),
-            solvers,
-        ))
-    })?;
+        options.dropped_invariants.extend(unproved);
+    };
 
     if report.verdict == Verdict::Proved {
         let gap = coverage::check(
@@ -139,6 +147,10 @@ struct Prover<'p> {
     compilation: &'p SpecCompilation,
     options: &'p Options,
     report: Report,
+    /// The goals of the open obligations.
+    open_goals: Vec<Goal>,
+    /// `true` if an unsupported construct has prevented all obligations. It may be a value that an invariant reads.
+    has_failed_to_encode: bool,
 }
 
 impl<'p> Prover<'p> {
@@ -150,7 +162,11 @@ impl<'p> Prover<'p> {
     ) -> Self {
         let report = Report {
             verdict: Verdict::Unknown,
-            invariants: problem.titles(&problem.spec.invariants),
+            invariants: problem
+                .titles(&problem.spec.invariants)
+                .into_iter()
+                .filter(|name| !problem.is_macro_invariant(name))
+                .collect(),
             properties: problem.titles(&problem.spec.properties),
             assumptions: problem.assumptions.clone(),
             skipped_properties: problem.skipped_properties.clone(),
@@ -170,7 +186,20 @@ impl<'p> Prover<'p> {
             compilation,
             options,
             report,
+            open_goals: Vec::new(),
+            has_failed_to_encode: false,
         }
+    }
+
+    /// Returns the invariants of mapping macros that may be the reason why there is no proof.
+    fn unproved_macro_invariants(&self) -> Vec<String> {
+        let mut names = self.problem.macro_invariants.clone();
+        if let Some(found) = &self.report.counterexample {
+            names.retain(|name| found.concerns(name));
+        } else if !self.has_failed_to_encode {
+            names.retain(|name| self.open_goals.contains(&Goal::Lemma(name.as_str().into())));
+        }
+        names
     }
 
     fn run(&mut self, mut engine: Engine<'_>, progress: &mut dyn FnMut(usize, usize)) {
@@ -362,6 +391,9 @@ impl<'p> Prover<'p> {
         if self.search(None, self.options.search_time) {
             return;
         }
+
+        self.open_goals = open.iter().map(|open| open.goal.clone()).collect();
+        self.has_failed_to_encode = self.report.obligation_count == 0 && !unsupported.is_empty();
 
         for construct in unsupported {
             let error = Diagnostic::error(

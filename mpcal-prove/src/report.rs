@@ -50,6 +50,13 @@ pub struct Counterexample {
     pub spec: Spec,
 }
 
+impl Counterexample {
+    /// Returns `true` if `invariant` is the one that is false or has no value.
+    pub(crate) fn concerns(&self, invariant: &str) -> bool {
+        matches!(&self.failure, Failure::Invariant(name) | Failure::Evaluation(name, _) if **name == *invariant)
+    }
+}
+
 /// The result of a proof. `Display` prints it with its assumptions or its counterexample.
 #[derive(Debug)]
 #[non_exhaustive]

@@ -8,6 +8,7 @@ use crate::back::pluscal::{self, Translation};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::edition::Edition;
 use crate::base::source::{MappedText, Source};
+use crate::front::imports::invariants;
 use crate::ir::origins::Origins;
 use crate::ir::trees::Trees;
 use crate::middle::infer::TypedModel;
@@ -95,7 +96,7 @@ impl Compilation {
             } else {
                 TargetLanguage::Tla
             };
-            crate::back::tla::translate(
+            let mut text = crate::back::tla::translate(
                 &self.sources,
                 file,
                 modules,
@@ -103,7 +104,16 @@ impl Compilation {
                 crashes.as_ref(),
                 language,
                 out,
-            )
+            )?;
+
+            if self.scenario.unbounded_except.is_some() {
+                text.append(invariants::definitions(
+                    &self.sources,
+                    &file.block,
+                    &self.normal()?.model,
+                ));
+            }
+            Some(text)
         };
         self.memoize(&self.tla, find).ok()
     }

@@ -23,6 +23,7 @@ InTransit(inbox) ==
   \* @contract
   \*   indices: 1;
   \*   initial: $variable = <<>>;
+  \*   invariant: \A sender \in DOMAIN $variable : $variable[sender] # <<>>;
   \*   delivery: reliable;
   \*   placement: fixed;
   \*   crash: loses;
@@ -52,6 +53,7 @@ InTransit(inbox) ==
   \* @contract
   \*   indices: 1;
   \*   initial: $variable = <<>>;
+  \*   invariant: \A sender \in DOMAIN $variable : $variable[sender] # <<>>;
   \*   delivery: reliable;
   \*   placement: fixed;
   \*   crash: loses;
@@ -83,6 +85,7 @@ InTransit(inbox) ==
   \* @contract
   \*   indices: 1;
   \*   initial: $variable = <<>>;
+  \*   invariant: \A sender \in DOMAIN $variable : $variable[sender] # <<>>;
   \*   delivery: lossy;
   \*   crash: loses;
   mapping macro LossyLink(ref budget) {
@@ -118,6 +121,7 @@ InTransit(inbox) ==
   \* @contract
   \*   indices: 1;
   \*   initial: $variable = <<>>;
+  \*   invariant: \A sender \in DOMAIN $variable : $variable[sender] # <<>>;
   \*   delivery: lossy;
   \*   crash: loses;
   mapping macro ReorderingLink(ref budget) {
@@ -166,6 +170,7 @@ InTransit(inbox) ==
   \* @contract
   \*   indices: 1;
   \*   initial: $variable = <<>>;
+  \*   invariant: \A sender \in DOMAIN $variable : $variable[sender] # <<>>;
   \*   delivery: reliable;
   \*   placement: fixed;
   \*   crash: keeps;

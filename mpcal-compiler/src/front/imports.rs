@@ -15,6 +15,7 @@ mod duplicates;
 mod free_names;
 mod hints;
 mod importer;
+pub(crate) mod invariants;
 mod library;
 mod occurrences;
 mod selection;

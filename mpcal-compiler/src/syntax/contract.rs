@@ -20,9 +20,10 @@ use crate::base::source::{Source, Span};
 /// The line that starts the annotation.
 pub(crate) const MARKER: &str = "@contract";
 
-const CLAUSES: [&str; 9] = [
+const CLAUSES: [&str; 10] = [
     "indices",
     "initial",
+    "invariant",
     "write",
     "reread",
     "delivery",
@@ -39,6 +40,8 @@ pub struct Contract {
     pub(crate) indices: Option<Vec<usize>>,
     /// The predicate that `$variable` satisfies initially.
     pub(crate) initial: Option<Expr>,
+    /// The predicate about `$variable` that a proof adds to its lemmas.
+    pub(crate) invariant: Option<Expr>,
     pub(crate) write: WriteEffect,
     /// `true` if a second read in one step repeats the first answer.
     pub(crate) repeats_answer: bool,
@@ -252,6 +255,7 @@ impl<'s> ClauseParser<'s> {
         match name {
             "indices" => self.contract.indices = Some(self.numbers(value)),
             "initial" => self.contract.initial = self.predicate(value),
+            "invariant" => self.contract.invariant = self.predicate(value),
             "write" => {
                 let effects = [
                     ("immediate", WriteEffect::Immediate),

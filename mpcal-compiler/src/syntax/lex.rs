@@ -158,7 +158,7 @@ pub(crate) fn lex(
 }
 
 /// Splits the given bytes of `source` into tokens.
-pub(super) fn lex_range(source: &Source, bytes: Range<usize>, out: &mut Diagnostics) -> Vec<Token> {
+pub(crate) fn lex_range(source: &Source, bytes: Range<usize>, out: &mut Diagnostics) -> Vec<Token> {
     lex_within(source, bytes, LexerStop::TextEnd, out).tokens
 }
 

@@ -126,6 +126,8 @@ pub(super) fn check(
         }
 
         if let Some(mut instance) = Instance::of_samples(&problem) {
+            let invariants = &mut instance.spec.invariants;
+            invariants.retain(|invariant| !problem.is_macro_invariant(&invariant.name));
             instance
                 .spec
                 .constraints

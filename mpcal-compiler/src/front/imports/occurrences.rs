@@ -333,7 +333,8 @@ impl Tree for MappingMacro {
             self.parameters.visit(visitor);
             self.read.visit(visitor);
             self.write.visit(visitor);
-            if let Some(predicate) = &mut self.contract.initial {
+            let contract = &mut self.contract;
+            for predicate in contract.initial.iter_mut().chain(&mut contract.invariant) {
                 predicate.visit(visitor);
             }
         }

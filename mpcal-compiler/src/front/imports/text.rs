@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, HashMap};
 
 use super::occurrences::{is_identifier, Tree};
 use super::substitution::is_argument;
+use crate::base::diagnostic::Diagnostics;
 use crate::base::source::{MappedText, Mapping, Sources, Span};
-use crate::syntax::ast::{Definition, Name, Unit};
-use crate::syntax::lex::{Token, TokenKind};
+use crate::syntax::ast::{Definition, Expr, Name, Unit};
+use crate::syntax::lex::{lex_range, Token, TokenKind};
 
 /// A printer of units, which lexes each file once.
 pub(super) struct Printer<'s> {
@@ -120,6 +121,18 @@ impl<'s> Printer<'s> {
         }
         printed
     }
+}
+
+/// Returns the text of a contract's predicate, with the names that it now has.
+pub(super) fn predicate(sources: &Sources, predicate: &mut Expr) -> String {
+    // The predicate is in a comment, so it is not among the file's tokens.
+    let span = predicate.span;
+    let file = sources.file(span);
+    let tokens = lex_range(file, file.range(span), &mut Diagnostics::default());
+
+    let mut printer = Printer::new(sources);
+    printer.tokens.insert(file.end(), tokens);
+    printer.renamed("", span, predicate).text
 }
 
 fn within(tokens: &[Token], span: Span) -> &[Token] {

@@ -1,5 +1,7 @@
 //! The sections of a configuration that name formulas, such as `SPECIFICATION` and `INVARIANT`.
 
+use std::collections::BTreeMap;
+
 use mpcal_eval::spec::{Behaviour, LocalId, NamedTerm, Spec, TermKind};
 
 use super::instantiate::Instantiator;
@@ -8,6 +10,7 @@ use super::symbolic::Bindings;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
 use crate::front::configuration::{Configuration, SectionEntry};
+use crate::front::imports::invariants;
 use crate::front::modules::level::Level;
 use crate::front::modules::program::{term, Program};
 use crate::ir::resolved::{Expr, ExprKind};
@@ -109,6 +112,19 @@ pub(super) fn build(
             if let TermKind::Call(definition, _) = call.kind {
                 proof.constants.push((definition, span));
             }
+        }
+
+        let declared: BTreeMap<_, _> = module
+            .names
+            .iter()
+            .filter_map(|(name, member)| Some((invariants::title(name)?, member.entity)))
+            .collect();
+        for (title, id) in declared {
+            let call = term(ExprKind::Call(id, Vec::new()), program.entity(id).span);
+            proof.macro_invariants.push(NamedTerm {
+                name: title.into(),
+                term: instantiator.lower(&call),
+            });
         }
     }
 

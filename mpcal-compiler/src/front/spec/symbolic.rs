@@ -5,7 +5,7 @@
 
 use std::rc::Rc;
 
-use mpcal_eval::spec::DefinitionId;
+use mpcal_eval::spec::{DefinitionId, NamedTerm};
 
 use crate::base::operators::Op;
 use crate::base::source::Span;
@@ -25,6 +25,8 @@ pub struct Bindings {
     pub constants: Vec<(DefinitionId, Span)>,
     /// The entries of `CONSTANTS`.
     pub entries: Vec<Entry>,
+    /// The invariants that the contracts of mapping macros declare, which are not proved yet.
+    pub macro_invariants: Vec<NamedTerm>,
     pub(crate) pins: Vec<String>,
 }
 
