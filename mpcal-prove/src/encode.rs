@@ -8,6 +8,7 @@
 mod actions;
 mod binders;
 mod constants;
+mod deadline;
 mod eager;
 mod enabled;
 mod expressions;
@@ -29,6 +30,7 @@ use foldhash::HashMap;
 use mpcal_eval::spec::{Builtin, DefinitionId, Location, Term, TermKind};
 
 pub(crate) use self::actions::{Failure, Path};
+use self::deadline::Deadline;
 use self::scope::Scope;
 use self::strictness::{EntryChecks, Strictness};
 pub(crate) use self::system::{Claim, System};
@@ -114,6 +116,7 @@ struct Encoder<'p> {
     guess_count: usize,
     depth: usize,
     work: usize,
+    deadline: Deadline,
 }
 
 impl<'p> Encoder<'p> {
@@ -144,6 +147,7 @@ impl<'p> Encoder<'p> {
             guess_count: 0,
             depth: 0,
             work: 0,
+            deadline: Deadline::new(problem.timeout),
         }
     }
 
@@ -159,6 +163,7 @@ impl<'p> Encoder<'p> {
         self.result_shapes.clear();
         self.checks.clear();
         self.work = 0;
+        self.deadline = Deadline::new(self.problem.timeout);
     }
 
     fn is_exhausted(&self) -> bool {
@@ -166,7 +171,11 @@ impl<'p> Encoder<'p> {
             .problem
             .interrupt
             .is_some_and(|flag| flag.load(Ordering::Relaxed));
-        is_interrupted || self.depth > MAX_DEPTH || self.work > MAX_WORK || is_arena_full()
+        is_interrupted
+            || self.deadline.has_passed()
+            || self.depth > MAX_DEPTH
+            || self.work > MAX_WORK
+            || is_arena_full()
     }
 
     /// Runs `work` for the term at `location`. Returns the reason instead of its result if an operation was rejected.
@@ -179,11 +188,17 @@ impl<'p> Encoder<'p> {
         let outer_rejection = self.cx.rejection.take();
         let start = self.checks.len();
 
+        self.deadline.update();
         self.work += 1;
         self.depth += 1;
         let result = (!self.is_exhausted()).then(|| work(self));
         self.depth -= 1;
-        if result.is_none() {
+        if result.is_none() && self.deadline.has_passed() {
+            self.cx.reject(
+                "the encoding of this formula has reached its time limit",
+                "simplify it, or try a longer `--timeout`",
+            );
+        } else if result.is_none() {
             self.cx.reject_size();
         }
 

@@ -13,6 +13,7 @@ mod unbounded;
 mod unifier;
 
 use std::sync::atomic::AtomicBool;
+use std::time::Duration;
 
 use mpcal_compiler::diagnostic::{nearest, Diagnostic};
 use mpcal_compiler::{Source, Sources, Span, SpecCompilation};
@@ -48,6 +49,8 @@ pub(crate) struct Problem {
     pub(crate) is_mpcal: bool,
     /// A flag that stops the encoding.
     pub(crate) interrupt: Option<&'static AtomicBool>,
+    /// The time for one obligation, which also limits the encoding.
+    pub(crate) timeout: Duration,
     pub(crate) warnings: Vec<Diagnostic>,
 }
 
@@ -96,6 +99,7 @@ impl Problem {
             assumes_no_failures: options.assumes_no_failures,
             is_mpcal: compilation.has_mpcal_block(),
             interrupt: options.interrupt,
+            timeout: options.timeout,
             ..Self::default()
         };
         unbounded::add_sets(&mut problem.spec);

@@ -13,7 +13,7 @@ use mpcal_compiler::diagnostic::{count_of, Diagnostic, Severity};
 use mpcal_compiler::{Source, Span, SpecCompilation};
 
 use crate::engine::{Engine, Goal, Open, Settings, Summary, Unsupported, Vacuity};
-use crate::evaluation::initial_state;
+use crate::evaluation::{initial_state, set_limits};
 use crate::options::Options;
 use crate::problem::Problem;
 use crate::replay::{mapped_step, search, Instance, Refutation, SearchResult};
@@ -119,6 +119,7 @@ pub(crate) fn supervise<T: Send>(
             .stack_size(STACK_BYTES)
             .spawn_scoped(scope, move || {
                 let _running = running;
+                set_limits(options.timeout, options.interrupt);
                 work(settings)
             });
         let worker =
@@ -229,7 +230,8 @@ impl<'p> Prover<'p> {
         if let Some(refutation) = refutation {
             self.refute(refutation);
         } else if is_interrupted(self.options) {
-            self.give_up(open, unsupported);
+            // An interrupted encoding looks like an unsupported construct.
+            self.give_up(open, &[]);
             self.report.summary =
                 format!("the proof was interrupted after {done_count} of {total} obligations");
         } else if !open.is_empty() || !unsupported.is_empty() {

@@ -287,6 +287,7 @@ impl<'p> Executor<'_, 'p> {
         if std::mem::take(&mut path.is_naming)
             && !self.steps.iter().any(|(name, _)| *name == path.step)
         {
+            self.encoder.deadline.renew();
             self.steps.push((Arc::clone(&path.step), path.location));
         }
     }

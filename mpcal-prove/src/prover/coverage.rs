@@ -7,7 +7,7 @@
 //! If a doubt remains, the report starts with it, because a reader takes "proved" to include the configured instance.
 
 use mpcal_check::Failure;
-use mpcal_compiler::diagnostic::Diagnostic;
+use mpcal_compiler::diagnostic::{Diagnostic, Severity};
 use mpcal_compiler::{Source, Span, SpecCompilation};
 use mpcal_eval::spec::{Builtin, NamedTerm, Spec, Term, TermKind};
 use mpcal_eval::{ErrorKind, SetupError};
@@ -23,6 +23,7 @@ use crate::solver::Solvers;
 use crate::terms::{apply, behaviour, init_and_next, named, reachable, span};
 
 const NOT_COVERED: &str = "the proof does not cover the configured instance";
+const MAYBE_NOT_COVERED: &str = "the proof may not cover the configured instance";
 
 /// An entry of the configuration whose effect the proof may have missed.
 pub(super) struct Doubt {
@@ -121,8 +122,12 @@ pub(super) fn check(
         ) else {
             return Ok(Some(refusal("it does not compile")));
         };
-        if let Some(error) = violated_assumption(configured, general) {
-            return Ok(Some(error));
+        let gap = violated_assumption(configured, general);
+        if gap
+            .as_ref()
+            .is_some_and(|gap| gap.severity == Severity::Error)
+        {
+            return Ok(gap);
         }
 
         if let Some(mut instance) = Instance::of_samples(&problem) {
@@ -155,7 +160,7 @@ pub(super) fn check(
         }
         let problem = evaluating_constraints(problem, configured);
         if problem.is_some_and(|problem| is_proved(&problem, &options, &settings, solvers)) {
-            return Ok(None);
+            return Ok(gap);
         }
 
         let broken = instantiated.as_ref().and_then(|(compilation, options)| {
@@ -168,11 +173,7 @@ pub(super) fn check(
             return Ok(Some(refusal(&reason).help(help)));
         }
 
-        let warning = Diagnostic::warning(
-            "vacuous-proof",
-            first.span,
-            "the proof may not cover the configured instance",
-        );
+        let warning = Diagnostic::warning("vacuous-proof", first.span, MAYBE_NOT_COVERED);
         Ok(Some(with_doubts(warning).help(
             "check that instance with `verify`, or raise `--search-time`",
         )))
@@ -180,6 +181,7 @@ pub(super) fn check(
 }
 
 /// Returns an error for the first assumption of `configured` that is false or fails, at its position in `general`.
+/// If there is none, returns a warning for one whose evaluation has not finished.
 fn violated_assumption(configured: &Spec, general: &Spec) -> Option<Diagnostic> {
     let mut single = Spec {
         variables: configured.variables.clone(),
@@ -189,6 +191,7 @@ fn violated_assumption(configured: &Spec, general: &Spec) -> Option<Diagnostic> 
         ..Spec::default()
     };
 
+    let mut unfinished = None;
     for (assumption, written) in configured.assumptions.iter().zip(&general.assumptions) {
         // A constant without a configured value is an unsupported term, and the checker has no instance then.
         let mut parts = reachable(&configured.definitions, &assumption.term);
@@ -197,11 +200,11 @@ fn violated_assumption(configured: &Spec, general: &Spec) -> Option<Diagnostic> 
         single.assumptions = vec![assumption.clone()];
         let reason = match evaluation::compile(&single) {
             Err(SetupError::FalseAssumption(_)) => "this assumption is false for it".to_owned(),
-            Err(SetupError::Assumption(error))
-                if is_complete
-                    && error.kind != ErrorKind::Stopped
-                    && !is_limitation(&error.message) =>
-            {
+            Err(SetupError::Assumption(error)) if error.kind == ErrorKind::Stopped => {
+                unfinished = Some(span(written.term.location));
+                continue;
+            }
+            Err(SetupError::Assumption(error)) if is_complete && !is_limitation(&error.message) => {
                 error.message
             }
             Ok(_) | Err(_) => continue,
@@ -214,7 +217,13 @@ fn violated_assumption(configured: &Spec, general: &Spec) -> Option<Diagnostic> 
                 .help("give the constants values that satisfy the assumptions"),
         );
     }
-    None
+
+    let warning = Diagnostic::warning("vacuous-proof", unfinished?, MAYBE_NOT_COVERED);
+    Some(
+        warning
+            .because("the evaluation of this assumption has reached a limit")
+            .help("check that instance with `verify`"),
+    )
 }
 
 /// Returns `problem` with the further claim that each constraint of `configured` has a value.

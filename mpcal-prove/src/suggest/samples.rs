@@ -13,7 +13,7 @@ use mpcal_values::Value;
 
 use super::expression::{Constants, State};
 use super::text::is_identifier;
-use crate::evaluation::{initial_state, values, MEMORY_BYTES};
+use crate::evaluation::{compile_until, initial_state, is_interrupted, values};
 use crate::terms::{apply, behaviour, call, init_and_next, is_infinite, literal, reachable, term};
 
 const MAX_INITIAL_STATES: usize = 5_000;
@@ -123,10 +123,7 @@ pub(super) fn walk(
     deadline: Instant,
 ) -> Option<Vec<State>> {
     let mut samples = Vec::new();
-    let mut options = mpcal_eval::Options::default();
-    options.deadline = Some(deadline);
-    options.memory = Some(MEMORY_BYTES);
-    let Ok(program) = Program::new(spec, options).map(Arc::new) else {
+    let Ok(program) = compile_until(spec, deadline).map(Arc::new) else {
         return Some(samples);
     };
 
@@ -137,7 +134,11 @@ pub(super) fn walk(
     let mut random = Rng::with_seed(seed);
     let mut seen = HashSet::default();
     let mut step_count = 0;
-    while seen.len() < count && step_count < count * STEPS_PER_STATE && Instant::now() < deadline {
+    while seen.len() < count
+        && step_count < count * STEPS_PER_STATE
+        && Instant::now() < deadline
+        && !is_interrupted()
+    {
         let Some(mut state) = random.choice(&starts).cloned() else {
             break;
         };
