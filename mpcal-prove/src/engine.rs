@@ -28,7 +28,7 @@ use self::cache::Cache;
 use self::obligations::{Encoding, Obligation};
 use self::portfolio::Portfolio;
 use self::schedule::Attempt;
-pub(crate) use self::vacuity::Vacuity;
+pub(crate) use self::vacuity::{Contradiction, Vacuity};
 use crate::problem::Problem;
 use crate::solver::Solvers;
 pub(crate) use crate::symbolic::Unsupported;

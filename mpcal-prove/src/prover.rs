@@ -1,6 +1,7 @@
 //! The order of a proof: the problem, its obligations, the replay of a witness, a search, and the checks for vacuity
 //! and for the coverage of the configured instance.
 
+mod contradiction;
 mod coverage;
 
 use std::sync::atomic::Ordering;
@@ -453,11 +454,8 @@ impl<'p> Prover<'p> {
                 .unwrap_or_default(),
         );
         let help = "check the `ASSUME` statements, the pins and the initial predicate";
-        if vacuity.is_contradictory {
-            self.report.summary =
-                "the assumptions are contradictory, or allow no initial state".to_owned();
-            let error = Diagnostic::error("vacuous-proof", at, &self.report.summary).help(help);
-            return self.report.diagnostics.push(error);
+        if let Some(core) = &vacuity.contradiction {
+            return self.report_contradiction(core);
         }
 
         let suggested = vacuity
