@@ -5,9 +5,8 @@ use std::path::{Path, PathBuf};
 use mpcal_compiler::{Source, SpecCompilation};
 
 use crate::options::Options;
-use crate::prover::prove_compilation;
 use crate::report::{Error, Report};
-use crate::suggest::Suggestion;
+use crate::suggest::prove_module;
 
 /// Tries to prove the invariants of the module at `path`. Blocks until the solvers have answered.
 ///
@@ -18,7 +17,7 @@ use crate::suggest::Suggestion;
 pub fn prove(path: impl AsRef<Path>, options: &Options) -> Result<Report, Error> {
     let path = path.as_ref();
     let beside = path.with_extension("cfg");
-    let mut source = read(path).map_err(Error::new)?;
+    let source = read(path).map_err(Error::new)?;
     let configuration =
         read(options.configuration.as_ref().unwrap_or(&beside)).map_err(Error::new)?;
 
@@ -36,32 +35,20 @@ pub fn prove(path: impl AsRef<Path>, options: &Options) -> Result<Report, Error>
             .map(|file| read(&file))
             .transpose()
     };
-    let compile = |source, options: &Options| {
+    let compile = |source: &Source, options: &Options| {
         let compiler_options = options.for_compiler(configuration.clone());
-        SpecCompilation::new(source, &read_module, compiler_options)
+        SpecCompilation::new(source.clone(), &read_module, compiler_options)
     };
 
-    let configuration = Some(&configuration);
-    let mut options = options.clone();
-    let mut compilation = compile(source.clone(), &options);
-    let suggestion = Suggestion::find(&compilation, configuration, &options)?;
-    if let Some(suggestion) = &suggestion {
-        source = suggestion.apply(&source, &mut options);
-        compilation = compile(source.clone(), &options);
-    }
-
-    let recompile = |options: &Options| compile(source.clone(), options);
-    let mut report = prove_compilation(
-        &compilation,
-        &recompile,
-        configuration,
-        &options,
+    let compilation = &mut compile(&source, options);
+    prove_module(
+        &source,
+        compilation,
+        &compile,
+        Some(&configuration),
+        options,
         &mut |_, _| {},
-    )?;
-    if let Some(suggestion) = suggestion {
-        suggestion.annotate(&mut report);
-    }
-    Ok(report)
+    )
 }
 
 fn read(path: &Path) -> Result<Source, String> {

@@ -39,4 +39,4 @@ pub use self::prover::prove_compilation;
 pub use self::report::Counterexample;
 pub use self::report::{Error, Report, Verdict};
 #[doc(hidden)]
-pub use self::suggest::Suggestion;
+pub use self::suggest::prove_module;

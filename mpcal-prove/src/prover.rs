@@ -182,6 +182,7 @@ impl<'p> Prover<'p> {
             solvers: solvers.names(),
             elapsed: Duration::ZERO,
             sources: compilation.sources().clone(),
+            dropped_invariants: options.dropped_invariants.clone(),
         };
         Self {
             problem,

@@ -92,6 +92,8 @@ pub struct Report {
     #[doc(hidden)]
     pub elapsed: Duration,
     pub(crate) sources: Sources,
+    /// The invariants of mapping macros without which the proof was attempted.
+    pub(crate) dropped_invariants: Vec<String>,
 }
 
 impl Report {

@@ -1,20 +1,21 @@
 //! The search for lemmas that make the invariants inductive.
 //!
 //! In: a problem whose configuration describes a small instance. Out: TLA+ definitions. Nothing here is trusted: the
-//! caller compiles the module again with these definitions, and proves it as usual.
+//! module is compiled again with these definitions, and [proved](rounds) as usual.
 
 mod cube;
 mod expression;
 mod guards;
 mod induction;
 mod places;
+mod rounds;
 mod samples;
 mod separation;
 mod table;
 mod text;
 mod vocabulary;
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use mpcal_compiler::diagnostic::count_of;
 use mpcal_compiler::proof::body_end;
@@ -24,10 +25,11 @@ use tempfile::TempDir;
 
 use self::expression::Expression;
 use self::induction::Task;
+pub use self::rounds::prove_module;
 use self::table::Table;
 use self::text::Printer;
 use self::vocabulary::Vocabulary;
-use crate::engine::Settings;
+use crate::engine::{Settings, Witness};
 use crate::options::Options;
 use crate::problem::Problem;
 use crate::prover::supervise;
@@ -37,9 +39,6 @@ use crate::solver::Solvers;
 
 /// The number of reachable states on which candidates are tested.
 const SAMPLE_COUNT: usize = 5_000;
-
-/// A time limit that can be added to any instant.
-const MAX_TIME: Duration = Duration::from_secs(1 << 30);
 
 /// The reason why a search has no result.
 #[derive(Debug)]
@@ -80,7 +79,7 @@ impl Obstacle {
 
 /// The lemmas that a search has found, which are not proved yet.
 #[derive(Debug)]
-pub struct Suggestion {
+struct Suggestion {
     /// The names of the user's invariants.
     invariants: Vec<String>,
     /// The names of the user's properties.
@@ -90,24 +89,17 @@ pub struct Suggestion {
     obstacle: Option<Obstacle>,
     /// The cache of this run, if the user has none.
     directory: Option<TempDir>,
-    elapsed: Duration,
 }
 
 impl Suggestion {
-    /// Searches for lemmas, if `options` have a time for that.
-    ///
-    /// # Errors
-    /// Fails in the same cases as [`prove`](crate::prove).
-    pub fn find(
+    /// Searches for lemmas that hold in the configured instance, and with the constants of each of `witnesses`.
+    fn find(
         compilation: &SpecCompilation,
         configuration: Option<&Source>,
         options: &Options,
-    ) -> Result<Option<Self>, Error> {
-        let start = Instant::now();
-        let Some(time) = options.suggest_time else {
-            return Ok(None);
-        };
-
+        witnesses: &[Witness],
+        deadline: Instant,
+    ) -> Result<Self, Error> {
         supervise(options, |settings| {
             let problem = &Problem::new(compilation, configuration, options)?;
             let solvers = &Solvers::find().map_err(Error::new)?;
@@ -125,12 +117,13 @@ impl Suggestion {
                 cache,
                 ..settings.clone()
             };
-            let result = search(Task {
+            let task = Task {
                 problem,
                 settings,
                 solvers,
-                deadline: start + time.min(MAX_TIME),
-            });
+                deadline,
+            };
+            let result = search(task, witnesses);
 
             let mut printer = Printer::new(&problem.spec, compilation.sources());
             let invariants = compilation
@@ -141,7 +134,7 @@ impl Suggestion {
                 .spec()
                 .into_iter()
                 .flat_map(|spec| &spec.properties);
-            Ok(Some(Self {
+            Ok(Self {
                 invariants: invariants
                     .map(|invariant| invariant.name.to_string())
                     .collect(),
@@ -155,13 +148,12 @@ impl Suggestion {
                     .collect(),
                 obstacle: result.err(),
                 directory,
-                elapsed: start.elapsed(),
-            }))
+            })
         })
     }
 
     /// Returns `module` with the lemmas at its end, and adds them to the invariants of `options`.
-    pub fn apply(&self, module: &Source, options: &mut Options) -> Source {
+    fn apply(&self, module: &Source, options: &mut Options) -> Source {
         let (body, end) = module.text.split_at(body_end(module));
         let mut text = body.to_owned();
         for (_, definition) in &self.lemmas {
@@ -180,7 +172,7 @@ impl Suggestion {
     }
 
     /// Adds the result of the search to the report of the proof that followed it.
-    pub fn annotate(self, report: &mut Report) {
+    fn annotate(self, report: &mut Report) {
         if report.verdict == Verdict::Proved {
             let is_given = |name: &&str| self.lemmas.iter().all(|(suggested, _)| suggested != name);
             let given: Vec<_> = report.claims().into_iter().filter(is_given).collect();
@@ -200,12 +192,11 @@ impl Suggestion {
             );
             report.notes.push(format!("no lemmas were found: {reason}"));
         }
-        report.elapsed += self.elapsed;
         report.lemmas = self.lemmas;
     }
 }
 
-fn search(task: Task<'_>) -> Result<Vec<Expression>, Obstacle> {
+fn search(task: Task<'_>, witnesses: &[Witness]) -> Result<Vec<Expression>, Obstacle> {
     // A lemma must not name anything that only the configured value of a constant uses.
     let spec = &mut task.problem.spec.clone();
     for constant in &task.problem.constants {
@@ -214,19 +205,35 @@ fn search(task: Task<'_>) -> Result<Vec<Expression>, Obstacle> {
     }
 
     let instance = Instance::of_samples(task.problem).ok_or(Obstacle::NoSamples)?;
-    let constants = samples::constants(&instance.spec, &samples::constant_definitions(spec));
-    let samples = samples::walk(
-        &instance.spec,
-        &constants,
-        SAMPLE_COUNT,
-        task.settings.seed,
-        task.deadline,
-    );
+    let definitions = samples::constant_definitions(spec);
+    let sample = |instance: &Instance| {
+        let constants = samples::constants(&instance.spec, &definitions);
+        let seed = task.settings.seed;
+        let states = samples::walk(
+            &instance.spec,
+            &constants,
+            SAMPLE_COUNT,
+            seed,
+            task.deadline,
+        );
 
-    task.check_limits()?;
-    let samples = samples.ok_or_else(|| Obstacle::violation(&instance))?;
+        task.check_limits()?;
+        let states = states.ok_or_else(|| Obstacle::violation(instance))?;
+        Ok::<_, Obstacle>((constants, states))
+    };
+
+    let (constants, mut samples) = sample(&instance)?;
     if samples.is_empty() {
         return Err(Obstacle::NoSamples);
+    }
+    let mut further = Vec::new();
+
+    // A counterexample in the configured instance lists no operators.
+    let complete = witnesses
+        .iter()
+        .filter(|witness| witness.constants.len() == task.problem.constants.len());
+    for instance in complete.filter_map(|witness| Instance::of_witness(task.problem, witness)) {
+        further.extend(sample(&instance)?.1);
     }
 
     let mut vocabulary = Vocabulary::new(constants);
@@ -234,6 +241,8 @@ fn search(task: Task<'_>) -> Result<Vec<Expression>, Obstacle> {
     places::add_atoms(&samples, &mut vocabulary);
     guards::add_atoms(conditions, &mut vocabulary);
 
+    // The atoms must not name the values that a solver has made up.
+    samples.extend(further);
     let mut table = Table::new(&vocabulary);
     for state in &samples {
         task.check_limits()?;

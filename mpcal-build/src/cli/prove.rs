@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use bytesize::ByteSize;
 use mpcal_compiler::diagnostic::Severity;
 use mpcal_compiler::{Source, Sources, SpecCompilation};
-use mpcal_prove::{prove_compilation, Error, Options, Suggestion, Verdict};
+use mpcal_prove::{prove_module, Error, Options, Verdict};
 
 use super::verify::parse_duration;
 use super::{files, limits, origin, page, report, route, Exit, MessageFormat};
@@ -97,11 +97,11 @@ impl Prove {
         limits::handle_interrupts().map_err(|error| report::error(format, None, &error, None))?;
 
         let unreadable = |error| report::file_error(format, &error);
-        let mut source = config.source(&self.file).map_err(unreadable)?;
+        let source = config.source(&self.file).map_err(unreadable)?;
         let configuration = config.configuration_of(&self.file).map_err(unreadable)?;
         let configuration = configuration.or_else(|| route::bundled_configuration(&source));
 
-        let mut options = self.options();
+        let options = self.options();
         let mut compilation = compile(config, &source, configuration.as_ref(), &options);
         let shown = route::show_verdict_warnings(&self.file, &compilation, config, format)?;
         route::show_new(&compilation, &shown, format)?;
@@ -111,28 +111,20 @@ impl Prove {
             let text = format!("searching for lemmas, for up to {seconds} s");
             report::note(format, &text);
         }
-        let suggestion = Suggestion::find(&compilation, configuration.as_ref(), &options)
-            .map_err(|error| show_error(&error, compilation.sources(), format))?;
-        if let Some(suggestion) = &suggestion {
-            source = suggestion.apply(&source, &mut options);
-            compilation = compile(config, &source, configuration.as_ref(), &options);
-        }
-        let sources = compilation.sources();
 
         let mut progress = Progress::new(format);
-        let result = prove_compilation(
-            &compilation,
-            &|options| compile(config, &source, configuration.as_ref(), options),
+        let result = prove_module(
+            &source,
+            &mut compilation,
+            &|source, options| compile(config, source, configuration.as_ref(), options),
             configuration.as_ref(),
             &options,
             &mut |done, total| progress.show(done, total),
         );
         progress.clear();
 
+        let sources = compilation.sources();
         let mut proof = result.map_err(|error| show_error(&error, sources, format))?;
-        if let Some(suggestion) = suggestion {
-            suggestion.annotate(&mut proof);
-        }
         proof.diagnostics = report::apply_deny(config, proof.diagnostics);
         output::print(&proof, sources, format)?;
         if let Some(path) = &self.html {
@@ -185,6 +177,11 @@ impl Prove {
 }
 
 fn show_error(error: &Error, sources: &Sources, format: MessageFormat) -> Exit {
+    // An interrupt leaves constants without values, which is no fault of the model.
+    if limits::is_interrupted() {
+        report::note(format, "the proof was interrupted");
+        return Exit::Interrupted;
+    }
     if error.diagnostics().is_empty() {
         return report::error(format, None, &error.to_string(), None);
     }
