@@ -1,5 +1,6 @@
 //! `mpcal-build prove`: proves a model's invariants for all values of its constants.
 
+mod deployment;
 mod output;
 
 use std::io::{IsTerminal, Write};
@@ -12,6 +13,7 @@ use mpcal_compiler::diagnostic::Severity;
 use mpcal_compiler::{Source, Sources, SpecCompilation};
 use mpcal_prove::{prove_module, Error, Options, Verdict};
 
+use self::deployment::Deployment;
 use super::verify::parse_duration;
 use super::{files, limits, origin, page, report, route, Exit, MessageFormat};
 use crate::Config;
@@ -58,6 +60,8 @@ pub(super) struct Prove {
     #[arg(long, value_name = "NAME")]
     step: Vec<String>,
     /// The time limit for each obligation.
+    ///
+    /// Encoding a step or an invariant may take four times as long.
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = parse_duration)]
     timeout: Duration,
     /// The time for which the model checker looks for a real counterexample, or 0 to skip it.
@@ -103,8 +107,8 @@ impl Prove {
 
         let options = self.options();
         let mut compilation = compile(config, &source, configuration.as_ref(), &options);
-        let shown = route::show_verdict_warnings(&self.file, &compilation, config, format)?;
-        route::show_new(&compilation, &shown, format)?;
+        let deployment = Deployment::check(&self.file, &compilation, config, format)?;
+        route::show_new(&compilation, &deployment.warnings, format)?;
 
         if self.suggest && format == MessageFormat::Human {
             let seconds = self.suggest_time.as_secs_f64();
@@ -125,12 +129,13 @@ impl Prove {
 
         let sources = compilation.sources();
         let mut proof = result.map_err(|error| show_error(&error, sources, format))?;
+        proof.assumptions.extend(deployment.assumptions);
         proof.diagnostics = report::apply_deny(config, proof.diagnostics);
         output::print(&proof, sources, format)?;
         if let Some(path) = &self.html {
             page::write(
                 path,
-                &output::document(&self.file, &proof, &compilation),
+                &output::document(&self.file, &proof, &compilation, &deployment.warnings),
                 format,
             )?;
         }

@@ -266,7 +266,7 @@ pub(super) fn liveness_risk(
 
 /// Prints and returns the warnings about the model behind `spec` that its translation does not reveal. Fails if one of
 /// them is denied.
-pub(super) fn show_verdict_warnings(
+fn show_verdict_warnings(
     file: &Path,
     spec: &SpecCompilation,
     config: &Config,

@@ -26,6 +26,7 @@ use self::cluster::ClusterFlags;
 use self::single::ClusterFlags;
 #[cfg(feature = "prove")]
 pub(super) use self::{
+    assumptions::of_proof as proof_assumptions,
     diagnosis::{explanation_json, named as named_json},
     findings::states_json,
 };

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use mpcal_check::{Specification, SpecificationOptions};
+use mpcal_compiler::diagnostic::Diagnostic;
 use mpcal_compiler::{with_stack, Sources, SpecCompilation};
 use mpcal_prove::{Counterexample, Report, Verdict};
 use mpcal_view::{Document, Origin, Outcome, OutcomeKind};
@@ -61,7 +62,12 @@ fn as_json(proof: &Report, sources: &Sources) -> Json {
 }
 
 /// Returns the page for `--html`.
-pub(super) fn document(file: &Path, proof: &Report, compilation: &SpecCompilation) -> Document {
+pub(super) fn document(
+    file: &Path,
+    proof: &Report,
+    compilation: &SpecCompilation,
+    warnings: &[Diagnostic],
+) -> Document {
     if let Some(found) = &proof.counterexample {
         return with_stack(|| counterexample_page(file, proof, found, compilation));
     }
@@ -73,11 +79,12 @@ pub(super) fn document(file: &Path, proof: &Report, compilation: &SpecCompilatio
         OutcomeKind::Incomplete
     };
     let mut outcome = Outcome::new(kind, &format!("{proof:#}"));
-    outcome.details.extend(
-        proof
-            .diagnostics
-            .iter()
-            .map(|diagnostic| diagnostic.message.clone()),
+
+    // As in the text, the caveats come before the assumptions.
+    let caveats = proof.diagnostics.iter().chain(warnings);
+    outcome.details.splice(
+        ..0,
+        caveats.map(|caveat| format!("{}: {}", caveat.code, caveat.message)),
     );
 
     let page = Page::new(

@@ -15,6 +15,13 @@ use serde_json::{json, Value as Json};
 /// The number of characters after which a quoted expression is cut short.
 const MAX_QUOTE_LEN: usize = 60;
 
+/// The macros whose writes never block, although a real one waits while its link is full.
+const UNBOUNDED_LINKS: [Standard; 3] = [
+    Standard::ReliableLink,
+    Standard::DurableLink,
+    Standard::Broadcast,
+];
+
 /// One condition that a run in production must meet for the verdict to cover it.
 #[derive(PartialEq, Eq)]
 pub(super) struct Assumption {
@@ -38,50 +45,57 @@ pub(super) struct Scope<'s> {
 
 /// Returns the assumptions of a search. A model without generated nodes has only its constraints.
 pub(super) fn find(compilation: &Compilation, scope: &Scope<'_>) -> Vec<Assumption> {
-    let is_deployed = |model: &&Model| {
-        model.mapping_macros.iter().any(|mapping| {
-            mapping.standard.is_some() || !model.contract(mapping).assumptions().is_empty()
-        }) || model.variables.iter().any(|variable| variable.is_durable)
-            || model
-                .archetypes
-                .iter()
-                .any(|archetype| archetype.is_durable)
-            || model
-                .processes
-                .iter()
-                .any(|process| model.open_set_of(process).is_some())
-            || scope.has_cluster
-            || scope.crash_count > 0
-    };
-    let Some(model) = compilation.model().filter(is_deployed) else {
+    let Some(mut finder) = Finder::new(compilation, scope) else {
         return constraints(scope.spec);
     };
 
-    let mut mappings = Vec::new();
-    for process in &model.processes {
-        for (argument, mapping) in process.arguments.iter().zip(&process.mappings) {
-            mappings.extend(mapping.map(|id| (&model.mapping_macros[id.index()], argument)));
-        }
-    }
-
-    let mut finder = Finder {
-        compilation,
-        model,
-        scope,
-        mappings,
-        found: constraints(scope.spec),
-    };
     finder.crashes();
     finder.budgets();
     finder.requests();
     finder.capacities();
     finder.timing();
-    finder.members();
+    finder.members("were checked");
+    finder.services();
     finder.user_code();
     finder.contracts();
     finder.replies();
     finder.absent_processes();
     finder.found
+}
+
+/// Returns the assumptions that also apply to a proof, which has none of a search's bounds.
+#[cfg(feature = "prove")]
+pub(in crate::cli) fn of_proof(compilation: &Compilation, crash_count: u8) -> Vec<String> {
+    let scope = Scope {
+        spec: &Spec::default(),
+        crash_count,
+        has_cluster: false,
+        capacities: &BTreeMap::new(),
+        unplaced: &[],
+        blocked_writes: None,
+    };
+    let Some(mut finder) = Finder::new(compilation, &scope) else {
+        return Vec::new();
+    };
+
+    let unbounded = UNBOUNDED_LINKS.map(|link| finder.uses(link));
+    if unbounded.iter().any(|uses| !uses.is_empty()) {
+        finder.add(
+            "capacity",
+            "no queue reaches the capacity of its link".to_owned(),
+        );
+    }
+    finder.timing();
+    finder.members("the proof covers");
+    finder.user_code();
+    finder.contracts();
+    finder.replies();
+    finder.absent_processes();
+    finder
+        .found
+        .into_iter()
+        .map(|found| found.message)
+        .collect()
 }
 
 /// Returns an assumption for each `CONSTRAINT` and `ACTION_CONSTRAINT`, beyond which nothing was explored.
@@ -135,6 +149,41 @@ struct Finder<'m> {
 }
 
 impl<'m> Finder<'m> {
+    /// Returns `None` for a model without generated nodes.
+    fn new(compilation: &'m Compilation, scope: &'m Scope<'m>) -> Option<Self> {
+        let is_deployed = |model: &&Model| {
+            model.mapping_macros.iter().any(|mapping| {
+                mapping.standard.is_some() || !model.contract(mapping).assumptions().is_empty()
+            }) || model.variables.iter().any(|variable| variable.is_durable)
+                || model
+                    .archetypes
+                    .iter()
+                    .any(|archetype| archetype.is_durable)
+                || model
+                    .processes
+                    .iter()
+                    .any(|process| model.open_set_of(process).is_some())
+                || scope.has_cluster
+                || scope.crash_count > 0
+        };
+        let model = compilation.model().filter(is_deployed)?;
+
+        let mut mappings = Vec::new();
+        for process in &model.processes {
+            for (argument, mapping) in process.arguments.iter().zip(&process.mappings) {
+                mappings.extend(mapping.map(|id| (&model.mapping_macros[id.index()], argument)));
+            }
+        }
+
+        Some(Self {
+            compilation,
+            model,
+            scope,
+            mappings,
+            found: constraints(scope.spec),
+        })
+    }
+
     fn crashes(&mut self) {
         let layout = if self.scope.has_cluster {
             ""
@@ -211,11 +260,6 @@ impl<'m> Finder<'m> {
             );
         }
 
-        let unbounded = [
-            Standard::ReliableLink,
-            Standard::DurableLink,
-            Standard::Broadcast,
-        ];
         let is_checked = |argument: &Argument| {
             let Argument::Ref(link, ..) = argument else {
                 return false;
@@ -224,7 +268,7 @@ impl<'m> Finder<'m> {
                 .capacities
                 .contains_key(&*self.model.variable(*link).name)
         };
-        if unbounded
+        if UNBOUNDED_LINKS
             .into_iter()
             .flat_map(|link| self.uses(link))
             .all(|(_, argument)| is_checked(argument))
@@ -249,7 +293,7 @@ impl<'m> Finder<'m> {
         }
     }
 
-    fn members(&mut self) {
+    fn members(&mut self, limit: &str) {
         let model = self.model;
         for set in model
             .processes
@@ -259,12 +303,12 @@ impl<'m> Finder<'m> {
             let name = model.constants[set.index()].name;
             self.add(
                 "members",
-                format!("no more members join `{name}` than were checked, and one of them stays"),
+                format!("no more members join `{name}` than {limit}, and one of them stays"),
             );
         }
     }
 
-    fn user_code(&mut self) {
+    fn services(&mut self) {
         for (mapping, _) in self.uses(Standard::Call) {
             self.add(
                 "resource",
@@ -274,7 +318,9 @@ impl<'m> Finder<'m> {
                 ),
             );
         }
+    }
 
+    fn user_code(&mut self) {
         let custom_macros =
             self.names(|mapping| mapping.standard.is_none() && mapping.seam.is_none());
         if !custom_macros.is_empty() {

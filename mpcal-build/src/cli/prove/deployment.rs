@@ -1,0 +1,62 @@
+//! The differences between a model and its nodes, which limit a proof as they limit a search.
+//!
+//! In: a module that has or extends an MPCal model. Out: the warnings and assumptions that `verify` has for it.
+
+use std::path::Path;
+
+use mpcal_compiler::diagnostic::{Diagnostic, Severity};
+use mpcal_compiler::{with_stack, SpecCompilation};
+
+use crate::cli::verify::proof_assumptions;
+use crate::cli::{report, Exit, MessageFormat};
+use crate::Config;
+
+#[derive(Default)]
+pub(super) struct Deployment {
+    /// The warnings, whose positions are not those of the proof's compilation.
+    pub(super) warnings: Vec<Diagnostic>,
+    pub(super) assumptions: Vec<String>,
+}
+
+impl Deployment {
+    /// Prints the warnings about the model behind `spec`, and fails if one of them is denied.
+    pub(super) fn check(
+        file: &Path,
+        spec: &SpecCompilation,
+        config: &Config,
+        format: MessageFormat,
+    ) -> Result<Self, Exit> {
+        if !spec.has_mpcal_block() || spec.has_errors() {
+            return Ok(Self::default());
+        }
+
+        let mut config = config.clone();
+        config.scenario.crashes = Some(spec.crash_count()).filter(|count| *count > 0);
+        let model = config
+            .compilation(file)
+            .map_err(|error| report::file_error(format, &error))?;
+
+        // Any other error, such as a constant without a value, only keeps the archetypes from being run.
+        let essential = model.verdict_warnings();
+        let mut warnings = model.diagnostics();
+        warnings.retain(|found| {
+            found.severity != Severity::Error
+                || config.deny.iter().any(|code| code == found.code)
+                || essential.iter().any(|other| other.code == found.code)
+        });
+
+        report::show(model.sources(), &warnings, format);
+        if warnings
+            .iter()
+            .any(|found| found.severity == Severity::Error)
+        {
+            return Err(Exit::Failure);
+        }
+
+        let assumptions = with_stack(|| proof_assumptions(&model, spec.crash_count()));
+        Ok(Self {
+            warnings,
+            assumptions,
+        })
+    }
+}
