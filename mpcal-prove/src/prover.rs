@@ -280,7 +280,19 @@ impl<'p> Prover<'p> {
 
     fn report_false(&mut self, found: Counterexample, failing: Option<Span>) {
         self.report.verdict = Verdict::False;
-        self.report.summary = found.failure.to_string();
+        self.report.summary = match &found.failure {
+            Failure::Invariant(name)
+                if self
+                    .problem
+                    .spec
+                    .invariants
+                    .iter()
+                    .all(|invariant| invariant.name != *name) =>
+            {
+                format!("property {name} is violated in an initial state")
+            }
+            failure => failure.to_string(),
+        };
         self.report.notes.extend(mapped_step(&found));
 
         let error = Diagnostic::error(

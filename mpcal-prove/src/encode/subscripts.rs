@@ -48,6 +48,8 @@ impl<'p> Encoder<'p> {
 
         // `vars` may list a variable that cannot be encoded. The claim must then hold whether or not it changes.
         if matches!(resolved.kind, TermKind::Variable(_)) && before.find_opaque().is_some() {
+            // `ENABLED` must know of the guess, or it would choose the value that suits it.
+            self.guess_count += 1;
             return Formula::fresh(Sort::Bool);
         }
 

@@ -107,12 +107,12 @@ impl Scope<'_> {
             TermKind::Builtin(Builtin::And, operands) => {
                 Some(operands.iter().flat_map(|part| self.split(part)).collect())
             }
-            TermKind::Builtin(Builtin::Always, operands) => {
-                Some(vec![match self.predicate(&operands[0]) {
-                    Some(predicate) => (Role::Invariant, predicate),
-                    None => (Role::Step, self.action(&operands[0])?),
-                }])
-            }
+            TermKind::Builtin(Builtin::Always, operands) => Some(vec![match operands[0].kind {
+                TermKind::Builtin(Builtin::ActionOrStutter, _) => {
+                    (Role::Step, self.close(&operands[0]))
+                }
+                _ => (Role::Invariant, self.predicate(&operands[0])?),
+            }]),
             TermKind::Builtin(Builtin::Not, operands) => {
                 let TermKind::Builtin(Builtin::Eventually, goal) = &operands[0].kind else {
                     return None;
@@ -142,15 +142,6 @@ impl Scope<'_> {
     fn predicate(&self, formula: &Term) -> Option<Term> {
         let closed = self.close(formula);
         (!is_temporal(self.definitions, &closed)).then_some(closed)
-    }
-
-    /// Returns the closed form of `formula` if it stands for `[A]_v`.
-    fn action(&self, formula: &Term) -> Option<Term> {
-        if matches!(formula.kind, TermKind::Builtin(Builtin::ActionOrStutter, _)) {
-            return Some(self.close(formula));
-        }
-        let (body, inner) = self.unfold(formula)?;
-        inner.action(&body)
     }
 
     fn is_liveness(&self, formula: &Term) -> bool {
