@@ -158,7 +158,7 @@ fn the_bounds_of_a_configuration_are_ignored() {
 
 #[test]
 #[ignore = "needs z3: cargo xtask test --all"]
-fn only_invariance_properties_are_proved() {
+fn only_safety_properties_are_proved() {
     let body = module(
         "",
         "TRUE\nZero == [](x = 0)\nOne == [](x = 1)\nLater == <>(x = 1)",

@@ -133,3 +133,22 @@ fn proves_the_invariants_of_the_tla_examples() {
     ];
     prove_all(&cases.map(|(module, configuration)| (directory.join(module), configuration)));
 }
+
+#[test]
+#[ignore = "needs EXAMPLES_CHECKOUT and z3: cargo xtask corpus"]
+fn proves_that_voting_refines_consensus() {
+    let checkout = PathBuf::from(env::var_os("EXAMPLES_CHECKOUT").unwrap());
+    let module = checkout.join("specifications/Paxos/MCVoting.tla");
+    let configuration = fs::read_to_string(module.with_extension("cfg")).unwrap();
+
+    assert!(configuration.contains("PROPERTY ConsensusSpecBar"));
+    prove_all(&[(module, configuration.as_str())]);
+}
+
+#[test]
+#[ignore = "needs TLAPM_CHECKOUT and z3: cargo xtask corpus"]
+fn proves_the_invariant_of_paxos() {
+    let checkout = PathBuf::from(env::var_os("TLAPM_CHECKOUT").unwrap());
+    let module = checkout.join("examples/paxos/Paxos.tla");
+    prove_all(&[(module, "SPECIFICATION Spec INVARIANT Inv")]);
+}

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mpcal_prove::Verdict::{False, Proved, Unknown};
+use mpcal_prove::Verdict::{False, NotInductive, Proved, Unknown};
 
 use crate::harness::{assert_contains, check, options, try_prove};
 
@@ -98,8 +98,8 @@ fn the_configured_values_must_satisfy_the_assumptions() {
 #[ignore = "needs z3: cargo xtask test --all"]
 fn only_liveness_may_be_skipped() {
     for (property, expected) in [
-        ("[][x' < x]_x", Unknown),
-        ("x = 0", Unknown),
+        ("[][x' < x]_x", NotInductive),
+        ("x = 0", False),
         ("~<>(x = 1)", False),
         ("x = 2 ~> FALSE", Unknown),
         (r"\A n \in {0, -1} : [](x > n)", Proved),
@@ -110,10 +110,10 @@ fn only_liveness_may_be_skipped() {
         ),
         (
             r"LET Both(F, G) == F /\ G IN Both(<>(x = 2), [](x = 1))",
-            Unknown,
+            NotInductive,
         ),
         ("[](x = 1 => [](x = 1))", Unknown),
-        (r"\A n \in 1..2 : <>(x = n) /\ [](x # n)", Unknown),
+        (r"\A n \in 1..2 : <>(x = n) /\ [](x # n)", False),
         (r"[](x > 1) /\ <>(x = 2)", False),
         (r"[](x > 0) /\ <>(x = 2)", Proved),
         (r"\A n \in 1..2 : [](x = n => <>(x > n))", Proved),

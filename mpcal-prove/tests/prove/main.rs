@@ -15,6 +15,7 @@ mod idioms;
 mod mutants;
 mod operators;
 mod oracle;
+mod properties;
 mod random;
 mod replay;
 mod slow;

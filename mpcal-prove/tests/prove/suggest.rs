@@ -93,5 +93,6 @@ fn properties_stay_beside_the_lemmas() {
 
     assert!(!report.lemmas.is_empty(), "{report}");
     assert!(report.invariants.contains(&"Always".to_owned()), "{report}");
-    assert_contains(&report.to_string(), "the proof omits Grows");
+    assert_eq!(report.properties, ["Grows"]);
+    report.expect_proved();
 }

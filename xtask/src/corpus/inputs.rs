@@ -29,7 +29,7 @@ pub(super) const TLA_MC: &str = "TLA_MC";
 pub(super) const LIBRARY: &str = "TLA_LIBRARY";
 
 /// The file inputs, as (environment variable, default path within the checkouts directory, how to obtain it).
-const PATHS: [(&str, &str, &str); 20] = [
+const PATHS: [(&str, &str, &str); 21] = [
     (
         "ENDIVE_CHECKOUT",
         "endive",
@@ -86,6 +86,11 @@ const PATHS: [(&str, &str, &str); 20] = [
         "PUBLIC_PLUSCAL",
         "Examples/specifications",
         "clone https://github.com/tlaplus/Examples",
+    ),
+    (
+        "TLAPM_CHECKOUT",
+        "tlapm",
+        "clone https://github.com/tlaplus/tlapm",
     ),
     (
         LIBRARY,
