@@ -18,6 +18,9 @@ use crate::ir::terms::Lower;
 
 const ADD_BEHAVIOUR: &str = "add `SPECIFICATION Spec`, or `INIT Init` and `NEXT Next`";
 
+/// The endings of the names that state the contract of a recursive operator.
+const CONTRACT_SUFFIXES: [&str; 3] = ["Requires", "Ensures", "Decreases"];
+
 /// Returns the specification with the root module's assumptions and the formulas that the configuration names.
 pub(super) fn build(
     program: &Program<'_>,
@@ -112,6 +115,22 @@ pub(super) fn build(
             if let TermKind::Call(definition, _) = call.kind {
                 proof.constants.push((definition, span));
             }
+        }
+
+        // No formula uses the contract of a recursion, which the prover finds by its name.
+        let mut clauses: Vec<_> = module.names.values().map(|member| member.entity).collect();
+        clauses.retain(|id| {
+            let entity = program.entity(*id);
+            CONTRACT_SUFFIXES
+                .iter()
+                .any(|suffix| entity.name.ends_with(*suffix))
+                && !entity.parameters.is_empty()
+                && program.instantiated(*id).is_none()
+        });
+        clauses.sort_by_key(|id| program.entity(*id).span.start);
+        for clause in clauses {
+            let span = program.entity(clause).span;
+            instantiator.lower(&term(ExprKind::Call(clause, Vec::new()), span));
         }
 
         let declared: BTreeMap<_, _> = module
