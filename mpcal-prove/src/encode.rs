@@ -6,12 +6,14 @@
 //! Integer overflows and some comparisons of mixed kinds have no check. `docs/proofs.md` lists these limits.
 
 mod actions;
+mod bags;
 mod binders;
 mod constants;
 mod deadline;
 mod eager;
 mod enabled;
 mod expressions;
+mod folds;
 mod library;
 mod membership;
 mod operators;
@@ -19,6 +21,7 @@ mod recursion;
 mod scope;
 mod strictness;
 mod subscripts;
+mod summaries;
 mod system;
 
 use std::cell::RefCell;
@@ -101,15 +104,18 @@ struct Encoder<'p> {
     definitions: HashMap<DefinitionId, Evaluation>,
     /// For each operator that has been asked about, `true` if it can call itself.
     recursive: RefCell<HashMap<DefinitionId, bool>>,
-    summaries: Vec<recursion::Summary>,
+    recursions: recursion::Recursions<'p>,
+    summaries: Vec<summaries::Summary>,
     /// The result's shape for each outermost recursive call so far.
-    result_shapes: Vec<(recursion::Summary, Option<Shape>)>,
+    result_shapes: Vec<(summaries::Summary, Option<Shape>)>,
     checks: Vec<Check>,
     /// The checks of the entries of the latest value, if its term is a function constructor or a name for one.
     entry_checks: Option<Rc<[EntryChecks]>>,
     gaps: Vec<Rc<Unsupported>>,
     /// The number of enclosing conditions and binders that are not decided.
     guard_depth: usize,
+    /// The enclosing conditions within an expression.
+    guards: Vec<Formula>,
     /// The variables of the enclosing binders.
     enclosing: Vec<Formula>,
     /// The number of conditions that were replaced by unknown ones. An evaluation that increases it cannot be cached.
@@ -137,12 +143,14 @@ impl<'p> Encoder<'p> {
             next_reads: Vec::new(),
             definitions: HashMap::default(),
             recursive: RefCell::default(),
+            recursions: recursion::Recursions::default(),
             summaries: Vec::new(),
             result_shapes: Vec::new(),
             checks: Vec::new(),
             entry_checks: None,
             gaps: Vec::new(),
             guard_depth: 0,
+            guards: Vec::new(),
             enclosing: Vec::new(),
             guess_count: 0,
             depth: 0,
@@ -266,7 +274,9 @@ impl<'p> Encoder<'p> {
         let step = usize::from(!condition.is_true() || !variables.is_empty());
         self.guard_depth += step;
         self.enclosing.extend(variables);
+        self.guards.push(condition);
         let result = work(self);
+        self.guards.pop();
         self.enclosing
             .truncate(self.enclosing.len() - variables.len());
         self.guard_depth -= step;

@@ -7,10 +7,13 @@ mod arithmetic;
 pub(crate) mod cardinality;
 pub(crate) mod clauses;
 mod counting;
+pub(crate) mod extremes;
 pub(crate) mod grounding;
 mod logic;
 pub(crate) mod print;
+pub(crate) mod recursion;
 mod substitution;
+mod sums;
 mod term;
 pub(crate) mod theory;
 

@@ -7,7 +7,7 @@ use mpcal_eval::spec::{Binder, Builtin, Term, TermKind};
 use super::scope::{Binding, Scope};
 use super::Encoder;
 use crate::smt::Formula;
-use crate::symbolic::{Set, Symbolic};
+use crate::symbolic::{Generator, Set, Symbolic};
 
 /// Returns `e` if the binder has the form `x \in {e}`, as the translation of `with (x = e)` has.
 pub(super) fn only_element(binder: &Binder) -> Option<&Term> {
@@ -128,22 +128,25 @@ impl<'p> Encoder<'p> {
         }
     }
 
-    /// Returns the binder's set, and its elements that satisfy `body`.
+    /// Returns the binder's set, its elements that satisfy `body`, and the value of `body` for each open generator.
     pub(super) fn filter(
         &mut self,
         binder: &'p Binder,
         body: &'p Term,
         scope: &Scope<'p>,
-    ) -> (Set, Set) {
+    ) -> (Set, Set, Vec<(Generator, Formula)>) {
         let cx = Rc::clone(&self.cx);
         let set = cx.compact(self.set(&binder.set, scope));
+        let mut tests = Vec::new();
         let subset = cx.filter(&set, |generator| {
-            self.for_element(generator, |this| {
+            let test = self.for_element(generator, |this| {
                 let inner = this.bind(binder, &generator.element, scope);
                 this.truth(body, &inner)
-            })
+            });
+            tests.push((generator.clone(), test));
+            test
         });
-        (set, subset)
+        (set, subset, tests)
     }
 
     pub(super) fn choose(
@@ -152,12 +155,17 @@ impl<'p> Encoder<'p> {
         body: &'p Term,
         scope: &Scope<'p>,
     ) -> Symbolic {
-        let (set, candidates) = self.filter(binder, body, scope);
+        let (set, candidates, tests) = self.filter(binder, body, scope);
+        let has_candidate = self.cx.has_candidate(&set, &candidates);
+        let has_extreme = set
+            .is_finite
+            .then(|| self.cx.has_extreme(&tests, has_candidate))
+            .flatten();
         self.check(
-            self.cx.has_candidate(&set, &candidates),
+            has_extreme.unwrap_or(has_candidate),
             "an element satisfies the `CHOOSE`",
         );
-        self.cx.choose(&candidates)
+        self.cx.choose(&candidates, has_extreme)
     }
 
     pub(super) fn image(

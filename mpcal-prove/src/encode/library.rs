@@ -9,6 +9,9 @@ use super::Encoder;
 use crate::smt::{Formula, Sort};
 use crate::symbolic::{Sequence, Symbolic};
 
+const HELP: &str =
+    "restate the property with sets, quantifiers or `Cardinality`, or check it with `verify`";
+
 impl<'p> Encoder<'p> {
     pub(super) fn native(
         &mut self,
@@ -115,15 +118,26 @@ impl<'p> Encoder<'p> {
             ("FiniteSetsExt", "Quantify") => {
                 let set = self.set(&operands[0], scope);
                 let subset = cx.filter(&set, |generator| {
-                    self.for_element(generator, |this| this.test(&operands[1], &generator.element, scope))
+                    self.for_element(generator, |this| {
+                        this.test(&operands[1], &generator.element, scope)
+                    })
                 });
                 cx.cardinality(&subset).into()
             }
 
-            (module, name) => cx.reject(
-                format!("cannot reason about `{name}` of the module `{module}`"),
-                "restate the property with sets, quantifiers or `Cardinality`, or check it with `verify`",
-            ),
+            (module, name) => {
+                let first_check = self.checks.len();
+                let value = self
+                    .bag_operator(name, operands, scope)
+                    .or_else(|| self.fold(name, operands, scope));
+                self.never_assume(first_check);
+                value.unwrap_or_else(|| {
+                    cx.reject(
+                        format!("cannot reason about `{name}` of the module `{module}`"),
+                        HELP,
+                    )
+                })
+            }
         }
     }
 
@@ -138,9 +152,21 @@ impl<'p> Encoder<'p> {
 
     /// Applies the operator argument `predicate` to `value`.
     fn test(&mut self, predicate: &'p Term, value: &Symbolic, scope: &Scope<'p>) -> Formula {
-        match self.apply_operator(predicate, scope, vec![Binding::Value(value.clone())]) {
-            Some((body, inner)) => self.truth(body, &inner),
-            None => self.truth(predicate, scope),
+        let result = self.call_operator(predicate, &[value], scope);
+        self.expect_truth(&result)
+    }
+
+    /// Applies an operator argument to `values`.
+    pub(super) fn call_operator(
+        &mut self,
+        operator: &'p Term,
+        values: &[&Symbolic],
+        scope: &Scope<'p>,
+    ) -> Symbolic {
+        let arguments = values.iter().map(|value| Binding::Value((*value).clone()));
+        match self.apply_operator(operator, scope, arguments.collect()) {
+            Some((body, inner)) => self.value(body, &inner),
+            None => self.value(operator, scope),
         }
     }
 }

@@ -99,6 +99,10 @@ impl<'p> Encoder<'p> {
 
             Builtin::Tuple => Symbolic::tuple(self.values(operands, scope)),
             Builtin::Apply => {
+                if let Some(value) = self.recursive_lookup(operands, scope) {
+                    return value;
+                }
+
                 let function = self.function(&operands[0], scope);
                 // Evaluating the key would overwrite these.
                 let entries = self.entry_checks.take().unwrap_or_default();

@@ -90,6 +90,57 @@ impl<'p> Scope<'p> {
         }
     }
 
+    /// Returns the `LET` definition `id` with the names around it, or `None` if the name has another value.
+    pub(super) fn definition(&self, id: LocalId) -> Option<(&'p Definition, Self)> {
+        let (frame, &Binding::Definition(definition), _) = self.find(id) else {
+            return None;
+        };
+        let home = Self {
+            frames: Some(Rc::clone(frame)),
+            callers: None,
+        };
+        Some((definition, home))
+    }
+
+    /// Returns the definitions in the innermost frame.
+    pub(super) fn definitions(&self) -> Vec<(LocalId, &'p Definition)> {
+        let mut definitions = Vec::new();
+        for (id, binding, _) in self.frames.iter().flat_map(|frame| &frame.bindings) {
+            if let Binding::Definition(definition) = binding {
+                definitions.push((*id, *definition));
+            }
+        }
+        definitions
+    }
+
+    pub(super) fn has_same_names(&self, other: &Self) -> bool {
+        self.frames.as_ref().map(Rc::as_ptr) == other.frames.as_ref().map(Rc::as_ptr)
+    }
+
+    /// Returns the argument for `Op` if `operator` is `LAMBDA x : Op(x)`, and otherwise `operator` itself.
+    pub(super) fn original_operator(&self, operator: &'p Term) -> (&'p Term, Self) {
+        self.forwarded_operator(operator)
+            .unwrap_or_else(|| (operator, self.clone()))
+    }
+
+    fn forwarded_operator(&self, operator: &Term) -> Option<(&'p Term, Self)> {
+        let TermKind::Lambda(names, body) = &operator.kind else {
+            return None;
+        };
+        let TermKind::Local(id, arguments) = &body.kind else {
+            return None;
+        };
+
+        let mut pairs = names.iter().zip(arguments);
+        let is_forwarded = names.len() == arguments.len()
+            && pairs.all(|(name, argument)| matches!(argument.kind, TermKind::Local(used, _) if used == *name));
+        let (_, Binding::Argument(argument, outer), _) = is_forwarded.then(|| self.find(*id))?
+        else {
+            return None;
+        };
+        Some(outer.original_operator(argument))
+    }
+
     fn pass(&self, arguments: &'p [Term]) -> Vec<Binding<'p>> {
         arguments
             .iter()
@@ -195,6 +246,10 @@ impl<'p> Encoder<'p> {
             frames,
             callers: Some(Rc::new(caller)),
         };
+        if !arguments.is_empty() && self.is_inductive(definition, &scope) {
+            return None;
+        }
+
         let names = definition.parameters.iter().map(|parameter| parameter.id);
         Some((
             &definition.body,
@@ -269,6 +324,11 @@ impl<'p> Encoder<'p> {
                 self.check_operands(term, scope);
             }
             return self.value(body, &inner);
+        }
+
+        if let Some(value) = self.recursive_call(term, scope) {
+            self.entry_checks = None;
+            return value;
         }
 
         let TermKind::Call(id, arguments) = &term.kind else {

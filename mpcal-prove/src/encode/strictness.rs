@@ -143,7 +143,13 @@ impl Encoder<'_> {
         Part::Unset.into()
     }
 
-    fn may_assume_checks(&self) -> bool {
+    /// Records that a step may succeed without the checks from the position `start` on.
+    pub(super) fn never_assume(&mut self, start: usize) {
+        self.reclassify(start, Strictness::Strict, Strictness::Skippable);
+        self.reclassify(start, Strictness::Elementwise, Strictness::Skippable);
+    }
+
+    pub(super) fn may_assume_checks(&self) -> bool {
         self.problem.assumes_no_failures && self.is_in_action
     }
 

@@ -112,6 +112,7 @@ impl<'p> System<'p> {
     fn infer_shapes(&mut self) -> Result<(), Unsupported> {
         let names = &self.encoder.problem.spec.variables;
         let gap_count = self.encoder.gaps.len();
+        let contract_count = self.encoder.recursions.obligations.len();
         let mut shapes = self.widen(vec![Shape::default(); names.len()], &self.initial);
 
         self.encoder.has_provisional_shapes = true;
@@ -130,6 +131,7 @@ impl<'p> System<'p> {
 
             // Only the last round is part of the proof, so the gaps of earlier rounds do not count.
             self.encoder.gaps.truncate(gap_count);
+            self.encoder.recursions.obligations.truncate(contract_count);
             self.next = self.encoder.relation(Some(&self.state))?;
 
             let wider = self.widen(shapes.clone(), &self.next);
@@ -178,6 +180,15 @@ impl<'p> System<'p> {
             .iter()
             .map(|constant| self.encoder.constant_value(constant))
             .collect()
+    }
+
+    /// Returns the checks on which the postconditions in the formulas so far rest. They must hold without the invariants.
+    pub(crate) fn contracts(&self) -> impl Iterator<Item = &Failure> {
+        let mut seen = foldhash::HashSet::default();
+        let failures = self.encoder.recursions.obligations.iter();
+        failures.filter(move |failure| {
+            seen.insert(failure.guard.implies(failure.check.condition).canonical())
+        })
     }
 
     /// Returns the terms whose evaluation may fail for all that the checks say.

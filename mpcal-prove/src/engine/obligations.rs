@@ -240,6 +240,11 @@ impl<'p> Encoding<'p> {
         }
         obligations.extend(self.for_properties(settings)?);
 
+        // Each claim may add to the contracts, so this must come after the last one.
+        if settings.only_lemmas.is_empty() && settings.only_steps.is_empty() {
+            obligations.splice(..0, for_failures(self.system.contracts(), true));
+        }
+
         if !settings.assumes_no_failures {
             obligations
                 .iter_mut()

@@ -174,7 +174,7 @@ fn add_shifted_copies(copies: &mut Vec<Formula>, variables: &[Formula]) {
 }
 
 /// Returns each `c` for which `variable + c` is an argument of a function in `body`.
-fn offsets(body: Formula, variable: Formula) -> Vec<Formula> {
+pub(super) fn offsets(body: Formula, variable: Formula) -> Vec<Formula> {
     let mut offsets = Vec::new();
     body.walk(&mut HashSet::default(), &mut |term| {
         if term.symbol().is_none() || !term.mentions(variable) {

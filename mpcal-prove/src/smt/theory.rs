@@ -9,6 +9,8 @@ use std::rc::Rc;
 use foldhash::{HashMap, HashSet};
 
 use super::cardinality::{self, CountedSet, Strength};
+use super::recursion::{Rules, Unfolder};
+use super::sums::{self, Sum};
 use super::{counting, digest, grounding, Formula, Op, Range, Sort, Symbol};
 
 /// The relation of a defined function to the tuples that satisfy its formula.
@@ -19,6 +21,10 @@ pub(crate) enum Meaning {
     /// One of the tuples if there is any. It depends only on the set of them and on the number, which identifies the
     /// type of the values that they encode.
     Choice(u64),
+    /// The same tuple as that of a `Choice`, where the caller knows that there is one.
+    Witness(u64),
+    /// The sum of the formula, an integer, over all tuples. The caller knows that finitely many summands are not 0.
+    Sum,
     /// The only tuple, which the caller knows to exist.
     Unique,
     /// The only tuple if it exists. The caller knows that there is no second one.
@@ -28,6 +34,16 @@ pub(crate) enum Meaning {
     Enumeration,
     /// The least and the greatest of a finite set of integers, if it is not empty.
     Extremes,
+}
+
+impl Meaning {
+    /// Returns the number of the choice function, if the meaning is a choice.
+    fn choice(self) -> Option<u64> {
+        let (Self::Choice(id) | Self::Witness(id)) = self else {
+            return None;
+        };
+        Some(id)
+    }
 }
 
 struct Definition {
@@ -99,6 +115,16 @@ impl Description {
         }
     }
 
+    fn sum(&self, indices: Vec<Formula>) -> Sum {
+        let element = Formula::fresh_like(self.described());
+        Sum {
+            summand: self.holds(&element),
+            element,
+            total: self.size(),
+            indices,
+        }
+    }
+
     fn axioms(&self) -> Vec<Formula> {
         let tuple = Formula::fresh_like(self.described());
         let member = self.holds(&tuple);
@@ -106,7 +132,8 @@ impl Description {
         let uniqueness = || for_members(Formula::all_equal(&tuple, &self.result()));
 
         match self.definition.meaning {
-            Meaning::Count => Vec::new(),
+            Meaning::Count | Meaning::Sum => Vec::new(),
+            Meaning::Witness(_) => vec![self.holds(&self.result())],
             Meaning::Choice(_) => vec![member.exists(&tuple).implies(self.holds(&self.result()))],
             Meaning::Unique => vec![self.holds(&self.result()), uniqueness()],
             Meaning::AtMostOne => vec![uniqueness()],
@@ -152,6 +179,7 @@ pub(crate) struct Theory {
     definitions: RefCell<HashMap<u128, Rc<Definition>>>,
     /// The constant sets of known size, with which other sets are compared.
     universes: RefCell<Vec<CountedSet>>,
+    pub(crate) rules: Rules,
 }
 
 /// The conversion of a formula to a template.
@@ -276,18 +304,43 @@ impl Theory {
         is_found
     }
 
-    /// Returns the state's symbols on which `formula` depends, also through definitions.
-    pub(crate) fn support(&self, formula: Formula) -> HashSet<Rc<Symbol>> {
-        let mut symbols = HashSet::default();
+    /// Calls `visit` on the symbols in `formula` and in their definitions, with `true` for one that has a definition.
+    fn each_symbol(&self, formula: Formula, mut visit: impl FnMut(Rc<Symbol>, bool)) {
         let mut seen = HashSet::default();
         let mut pending = vec![formula];
         while let Some(next) = pending.pop() {
-            next.walk(&mut seen, &mut |term| match self.description(term) {
-                Some(description) => pending.push(description.definition.template),
-                None => symbols.extend(term.symbol().filter(|symbol| !symbol.is_rigid)),
+            next.walk(&mut seen, &mut |term| {
+                let Some(symbol) = term.symbol() else {
+                    return;
+                };
+                let source = match self.description(term) {
+                    Some(description) => Some(description.definition.template),
+                    None => self.rules.get(term).map(|rule| rule.source),
+                };
+                pending.extend(source);
+                visit(symbol, source.is_some());
             });
         }
+    }
+
+    /// Returns the state's symbols on which `formula` depends, also through definitions.
+    pub(crate) fn support(&self, formula: Formula) -> HashSet<Rc<Symbol>> {
+        let mut symbols = HashSet::default();
+        self.each_symbol(formula, |symbol, is_defined| {
+            if !is_defined && !symbol.is_rigid {
+                symbols.insert(symbol);
+            }
+        });
         symbols
+    }
+
+    /// Returns `true` if `formula` depends on a symbol whose name starts with `prefix`, also through definitions.
+    pub(crate) fn depends_on(&self, formula: Formula, prefix: &str) -> bool {
+        let mut is_found = false;
+        self.each_symbol(formula, |symbol, _| {
+            is_found |= symbol.name.starts_with(prefix)
+        });
+        is_found
     }
 
     /// Returns the axioms for the defined functions in `formulas`. The first formula is the most relevant.
@@ -295,6 +348,8 @@ impl Theory {
         let mut axioms = Vec::new();
         let mut sets = Vec::new();
         let mut choices = Vec::new();
+        let mut totals = Vec::new();
+        let mut unfolder = Unfolder::default();
 
         let mut seen = HashSet::default();
         let mut known = HashSet::default();
@@ -302,7 +357,10 @@ impl Theory {
         let mut quantified = HashSet::default();
         while let Some(next) = pending.pop() {
             let mut found = Vec::new();
-            next.walk(&mut seen, &mut |term| found.extend(self.description(term)));
+            next.walk(&mut seen, &mut |term| {
+                found.extend(self.description(term));
+                unfolder.visit(&self.rules, term, &quantified);
+            });
 
             for mut description in found {
                 let Definition {
@@ -342,11 +400,22 @@ impl Theory {
                     pending.push(set.member);
                     axioms.extend(self.decomposition(&set));
                     sets.push(set);
-                } else if matches!(meaning, Meaning::Choice(_)) && indices.is_empty() {
+                } else if meaning == Meaning::Sum {
+                    let sum = description.sum(indices);
+                    quantified.extend(sum.indices.iter().chain(&sum.element).copied());
+                    pending.push(sum.summand);
+                    totals.push(sum);
+                } else if meaning.choice().is_some() && indices.is_empty() {
                     choices.push(description);
                 }
             }
+
+            if pending.is_empty() {
+                pending = unfolder.next_round();
+                axioms.extend_from_slice(&pending);
+            }
         }
+        axioms.extend(sums::facts(&totals));
 
         if !matches!(
             strength,
@@ -419,7 +488,7 @@ fn equal_choices(choices: &[Description]) -> Vec<Formula> {
     for (index, one) in choices.iter().enumerate().take(MAX_CHOICES) {
         for other in choices[..index]
             .iter()
-            .filter(|other| other.definition.meaning == one.definition.meaning)
+            .filter(|other| other.definition.meaning.choice() == one.definition.meaning.choice())
         {
             let tuple = Formula::fresh_like(one.described());
             let are_same = one

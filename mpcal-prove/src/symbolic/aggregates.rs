@@ -1,9 +1,10 @@
-//! The operators that summarize a set: `Cardinality`, `CHOOSE`, and the least and greatest element.
+//! The operators that summarize a set: `Cardinality`, sums, `CHOOSE`, and the least and greatest element.
 
-use super::{Context, Part, Set, Symbolic};
+use super::{Context, Generator, Part, Set, Symbolic};
 use crate::smt::cardinality::CountedSet;
+use crate::smt::extremes::Maximization;
 use crate::smt::theory::Meaning;
-use crate::smt::{Formula, Sort};
+use crate::smt::{digest, Formula, Sort};
 
 /// The largest constant set whose subsets are counted element by element.
 const MAX_COUNTED: i128 = 16;
@@ -18,22 +19,75 @@ impl Context {
         }
     }
 
+    /// Returns the generators of an explicit set, restricted so that only the first of them produces a repeated element.
+    pub(crate) fn distinct(&self, set: &Set) -> Vec<Generator> {
+        let mut generators = set.generators.clone();
+        for (index, generator) in generators.iter_mut().enumerate() {
+            let earlier = set.generators[..index].iter();
+            let is_repeated = Formula::any(
+                earlier
+                    .map(|other| other.condition & self.equal(&other.element, &generator.element)),
+            );
+            generator.condition = generator.condition & !is_repeated;
+        }
+        generators
+    }
+
+    /// Returns the sum over `set` of the results of `summand`, which receives open generators.
+    pub(crate) fn sum(&self, set: &Set, mut summand: impl FnMut(&Generator) -> Formula) -> Formula {
+        let zero = Formula::int(0);
+        if set.is_explicit() {
+            return self.distinct(set).iter().fold(zero, |total, generator| {
+                total + generator.condition.select(summand(generator), zero)
+            });
+        }
+
+        self.require_finite(set);
+        let all = self.characterize(set);
+        let summand = summand(&all);
+        if summand.as_int().is_some() {
+            return summand * self.cardinality(set);
+        }
+        self.theory
+            .describe(
+                Meaning::Sum,
+                &all.variables,
+                all.condition.select(summand, zero),
+            )
+            .size()
+    }
+
+    /// Returns the last element of a finite set in the evaluator's order, which is known only for integers.
+    pub(crate) fn last(&self, set: &Set) -> Symbolic {
+        let shape = self.element_shape(set);
+        if shape == Sort::Int.into() {
+            return self.extreme(set, true).into();
+        }
+
+        // This is another choice function than that of `CHOOSE`.
+        let all = self.characterize(set);
+        let choice =
+            self.theory
+                .describe(Meaning::Choice(!shape.id()), &all.variables, all.condition);
+        all.element.replace(&all.variables, &choice.result())
+    }
+
+    /// Returns `set \ {element}`.
+    pub(crate) fn without(&self, set: &Set, element: &Symbolic) -> Set {
+        self.filter(set, |generator| !self.equal(&generator.element, element))
+    }
+
     pub(crate) fn cardinality(&self, set: &Set) -> Formula {
         if let Some((low, high)) = set.bounds {
             return (high - low).plus(1).natural();
         }
 
         if set.is_explicit() {
-            // Two generators may produce the same element, which counts only at the first.
-            return Formula::count_true(set.generators.iter().enumerate().map(
-                |(index, generator)| {
-                    let earlier = set.generators[..index].iter();
-                    generator.condition
-                        & !Formula::any(earlier.map(|other| {
-                            other.condition & self.equal(&other.element, &generator.element)
-                        }))
-                },
-            ));
+            return Formula::count_true(
+                self.distinct(set)
+                    .iter()
+                    .map(|generator| generator.condition),
+            );
         }
 
         // The axioms for sizes are false of an infinite set, and a false axiom could prove anything.
@@ -91,8 +145,9 @@ impl Context {
         });
     }
 
-    /// Returns `CHOOSE element \in set : TRUE`, about which only membership is known.
-    pub(crate) fn choose(&self, set: &Set) -> Symbolic {
+    /// Returns `CHOOSE element \in set : TRUE`, about which only membership is known. `is_inhabited` may give a
+    /// condition that is equivalent to the set having an element, and easier to prove.
+    pub(crate) fn choose(&self, set: &Set, is_inhabited: Option<Formula>) -> Symbolic {
         let shape = self.element_shape(set);
         if self.bound.is_some() && set.is_explicit() && shape == Sort::Int.into() {
             // The evaluator, which must confirm a counterexample, chooses the least.
@@ -107,9 +162,11 @@ impl Context {
         }
 
         let all = self.characterize(set);
-        let choice =
-            self.theory
-                .describe(Meaning::Choice(shape.id()), &all.variables, all.condition);
+        let (meaning, formula) = match is_inhabited {
+            Some(premise) => (Meaning::Witness(shape.id()), premise.implies(all.condition)),
+            None => (Meaning::Choice(shape.id()), all.condition),
+        };
+        let choice = self.theory.describe(meaning, &all.variables, formula);
         all.element.replace(&all.variables, &choice.result())
     }
 
@@ -144,6 +201,61 @@ impl Context {
             self.contains(set, &variable.into()),
         );
         extremes.function(usize::from(is_greatest), &[], Sort::Int)
+    }
+
+    /// Returns a simpler form of `has_candidate`, the condition that an element of a finite set passes a test, or `None`
+    /// unless the test asks for an extreme key. `tests` has the set's open generators, each with the test of its element.
+    pub(crate) fn has_extreme(
+        &self,
+        tests: &[(Generator, Formula)],
+        has_candidate: Formula,
+    ) -> Option<Formula> {
+        let mut lemmas = Vec::new();
+        for (generator, test) in tests {
+            let variables = &generator.variables;
+            if let Some(search) = Maximization::find(variables, generator.condition, *test) {
+                let has_eligible = self.has_eligible(generator, search.is_eligible);
+                if search.is_exact && tests.len() == 1 {
+                    return Some(has_eligible);
+                }
+
+                // This is true because the generator has finitely many tuples, which a solver does not know.
+                lemmas.push(has_eligible.implies(search.has_maximum(variables)));
+            }
+        }
+        (!lemmas.is_empty()).then(|| Formula::all(lemmas).implies(has_candidate))
+    }
+
+    /// Returns the condition that a tuple of a finite generator `is_eligible`. It mentions the tuples of the least and
+    /// the greatest integer, one of which satisfies a monotone condition if any does.
+    fn has_eligible(&self, generator: &Generator, is_eligible: Formula) -> Formula {
+        let Generator {
+            variables,
+            condition,
+            element,
+            ..
+        } = generator;
+        let exists = is_eligible.exists(variables);
+        let integer = element.as_scalar().filter(|term| term.sort() == Sort::Int);
+        let Some(integer) = integer.filter(|_| is_eligible != *condition) else {
+            return exists;
+        };
+
+        let set = self.set([generator.open()], true);
+        let sorts: Vec<_> = variables.iter().map(|variable| variable.sort()).collect();
+        let meaning = Meaning::Choice(digest(format!("{sorts:?}")) as u64);
+        let candidates = [false, true].map(|is_greatest| {
+            let extreme = self.extreme(&set, is_greatest);
+            let tuple = if *variables == [integer] {
+                vec![extreme]
+            } else {
+                self.theory
+                    .describe(meaning, variables, *condition & integer.equals(extreme))
+                    .result()
+            };
+            is_eligible.replace(variables, &tuple)
+        });
+        Formula::any(candidates) | exists
     }
 
     /// Returns the condition that `subset` of `set` has an element. It mentions the extremes of a finite set of
