@@ -186,7 +186,7 @@ impl Problem {
 
     /// Records the `ASSUME` statements, the overrides, and the environment of a model.
     fn describe(&mut self, compilation: &SpecCompilation) {
-        for assumption in &self.spec.assumptions {
+        for assumption in written_assumptions(compilation) {
             let text = assumption_text(compilation.sources(), &self.spec, &assumption.term);
             self.assumptions.push(format!("ASSUME {text}"));
         }
@@ -230,6 +230,14 @@ impl Problem {
                 .push("nodes crash only where the model says so".to_owned());
         }
     }
+}
+
+/// Returns the `ASSUME` and `AXIOM` statements, without the assumptions that a problem adds.
+fn written_assumptions(compilation: &SpecCompilation) -> impl Iterator<Item = &NamedTerm> {
+    compilation
+        .spec()
+        .into_iter()
+        .flat_map(|spec| &spec.assumptions)
 }
 
 /// Returns the text of an assumption, with further lines indented to follow `ASSUME`.

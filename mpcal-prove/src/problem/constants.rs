@@ -14,7 +14,7 @@ use mpcal_values::Value;
 
 use super::inference::Inference;
 use super::types::{list, Type};
-use super::{Checked, Constant, Problem};
+use super::{written_assumptions, Checked, Constant, Problem};
 use crate::evaluation::initial_state;
 use crate::terms::{
     apply, behaviour, call, conjuncts, is_infinite, is_temporal, literal, named, reachable, span,
@@ -448,8 +448,7 @@ fn is_call(term: &Term, definition: DefinitionId) -> bool {
 /// is exempt if its sample has the value, or if an assumption relates the two.
 pub(super) fn separate_model_values(problem: &mut Problem, compilation: &SpecCompilation) {
     let spec = &problem.spec;
-    let assumptions = spec.assumptions.iter();
-    let parts: Vec<_> = assumptions
+    let parts: Vec<_> = written_assumptions(compilation)
         .flat_map(|assumption| conjuncts(&spec.definitions, &assumption.term, &|_| true))
         .collect();
     let mut added = Vec::new();

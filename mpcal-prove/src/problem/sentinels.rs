@@ -34,8 +34,8 @@ struct Extractor<'c> {
     sentinels: Vec<Sentinel>,
 }
 
-/// Replaces each chosen sentinel by a definition whose body is a sample. Type inference takes that model value to be
-/// comparable with anything.
+/// Replaces each chosen sentinel by a definition whose body is a sample, and assumes its condition. Type inference takes
+/// that model value to be comparable with anything.
 pub(super) fn extract(spec: &mut Spec, compilation: &SpecCompilation) -> Vec<Sentinel> {
     let original = spec.definitions.clone();
     let mut extractor = Extractor {
@@ -50,10 +50,18 @@ pub(super) fn extract(spec: &mut Spec, compilation: &SpecCompilation) -> Vec<Sen
         extractor.visit(&mut definition.body, owner);
     }
     spec.definitions.extend(extractor.added);
+
+    for sentinel in &extractor.sentinels {
+        for set in &sentinel.excluded {
+            let mut condition = apply(Builtin::NotIn, vec![call(sentinel.definition), set.clone()]);
+            condition.location = sentinel.location;
+            spec.assumptions.push(named("", condition));
+        }
+    }
     extractor.sentinels
 }
 
-/// Makes `sentinels` symbolic, and assumes their conditions.
+/// Makes `sentinels` symbolic.
 pub(super) fn declare(
     problem: &mut Problem,
     sentinels: Vec<Sentinel>,
@@ -77,12 +85,6 @@ pub(super) fn declare(
         let choice = text(compilation.sources(), sentinel.location);
         problem.assumptions.push(format!("`{choice}` is {kind}"));
         problem.constants.push(constant);
-
-        for set in sentinel.excluded {
-            let mut condition = apply(Builtin::NotIn, vec![call(sentinel.definition), set]);
-            condition.location = sentinel.location;
-            problem.spec.assumptions.push(named("", condition));
-        }
     }
 }
 
