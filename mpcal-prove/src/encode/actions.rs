@@ -430,6 +430,9 @@ impl<'p> Executor<'_, 'p> {
         if let (TermKind::Variable(index), Some(current)) = (&term.kind, &self.encoder.current) {
             if path.next[*index].is_none() {
                 path.next[*index] = Some(current[*index].clone());
+
+                // A lemma with `ENABLED` may read this copy, and must then be proved for each step that changes it.
+                self.encoder.reads.insert(*index);
                 return Some(path);
             }
         }

@@ -268,3 +268,17 @@ fn a_missing_assignment_is_never_assumed_away() {
     let report = try_prove(body, CONFIGURATION, &options).unwrap();
     assert_eq!(report.verdict, Unknown, "{report}");
 }
+
+#[test]
+#[ignore = "needs z3: cargo xtask test --all"]
+fn enabled_depends_on_an_unchanged_variable() {
+    check_twins(
+        r"VARIABLE x
+          Init == x = 0
+          Next == x' = x * 1
+          Inv == ENABLED (UNCHANGED x /\ x' = 0)",
+        "*",
+        "+",
+        NotInductive,
+    );
+}
