@@ -165,7 +165,10 @@ fn suggested_lemmas_settle_most_of_tlaps_bench() {
     options.search_time = Options::default().search_time;
 
     assert_share(&tasks, 6, |task| {
-        let verdict = task.prove(options.clone()).verdict;
-        matches!(verdict, Verdict::Proved | Verdict::False)
+        // A failed evaluation does not refute a theorem of TLA+.
+        let report = task.prove(options.clone());
+        let is_refuted =
+            report.verdict == Verdict::False && report.summary.contains("TaskGoal is violated");
+        is_refuted || report.verdict == Verdict::Proved
     });
 }
