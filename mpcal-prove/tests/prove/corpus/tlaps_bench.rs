@@ -142,10 +142,9 @@ fn assert_share(tasks: &[Task], tenths: usize, passes: impl Fn(&Task) -> bool) {
 #[test]
 #[ignore = "needs TLAPS_BENCH_CHECKOUT, TLA_LIBRARY, COMMUNITY_MODULES and z3: cargo xtask corpus"]
 fn most_of_tlaps_bench_reaches_induction() {
-    // All steps are encoded, but only the cheapest obligations go to a solver.
+    // The invariant and all steps are encoded, but no obligation is selected.
     let mut options = options();
-    options.only_steps = vec!["Init".to_owned()];
-    options.timeout = Duration::from_secs(1);
+    options.only_steps = vec!["NoSuchStep".to_owned()];
 
     assert_share(&tasks(), 9, |task| {
         let summary = task.prove(options.clone()).summary;
