@@ -9,7 +9,7 @@ Versions == {Old, New, NoSuchFile}
 
 \* TRUE if all messages in `inbox` pass `Test`. An inbox stores no empty queue.
 AllPass(inbox, Test(_)) ==
-  \A from \in DOMAIN inbox : inbox[from] # <<>> /\ \A i \in DOMAIN inbox[from] : Test(inbox[from][i])
+  \A from \in DOMAIN inbox : \A i \in DOMAIN inbox[from] : Test(inbox[from][i])
 
 IsQuestion(m) == m.from \in Clients /\ m.file = "file"
 

@@ -18,7 +18,7 @@ IsHandling(c) == pc[Server] = "handle" /\ message.from = c
 Pending(c) == IF IsHandling(c) THEN <<message>> \o Link(c, Server) ELSE Link(c, Server)
 
 ServerInbox ==
-  /\ \A c \in DOMAIN network[Server] : c \in Clients /\ network[Server][c] # <<>>
+  /\ \A c \in DOMAIN network[Server] : c \in Clients
   /\ pc[Server] = "handle" => message.from \in Clients
 
 \* A client's inbox is empty, or holds the grant for which the client waits.

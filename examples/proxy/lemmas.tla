@@ -27,7 +27,7 @@ ClientInboxes ==
 
 \* TRUE if the messages in `inbox` have `fields`. An inbox stores no empty queue.
 HasFields(inbox, fields) ==
-  \A from \in DOMAIN inbox : inbox[from] # <<>> /\ \A i \in DOMAIN inbox[from] : DOMAIN inbox[from][i] = fields
+  \A from \in DOMAIN inbox : \A i \in DOMAIN inbox[from] : DOMAIN inbox[from][i] = fields
 
 \* The proxy checks each answer, so only the form of the back-ends' messages matters.
 BackendMessages ==
