@@ -83,3 +83,35 @@ fn a_weak_invariant_has_a_step_a_line_and_a_page() {
     let page = fs::read_to_string(project.path("M.html")).unwrap();
     assert!(page.contains("not inductive: Add does not preserve Y"));
 }
+
+#[test]
+#[ignore = "needs z3: cargo xtask test --all"]
+fn a_proof_has_the_caveats_of_its_deployment() {
+    let model = r"---- MODULE M ----
+EXTENDS Naturals, Sequences, TLC
+(* --mpcal M {
+  import BoundedLink;
+  \* @contract
+  \*   assumes: the sensor is calibrated;
+  mapping macro Gauge { read { yield 1; } write { yield $value; } }
+  archetype A(ref net[_], ref sensor) { a: net[1] := sensor; }
+  variables net = [n \in {1} |-> <<>>]; sensor = 0;
+  process (p = 1) == instance A(ref net[_], ref sensor)
+    mapping net[_] via BoundedLink(1) mapping sensor via Gauge;
+} *)
+\* BEGIN PLUSCAL TRANSLATION
+\* END PLUSCAL TRANSLATION
+====";
+    let project = Project::new(&[("M.tla", model)]);
+    let command = "prove M.tla --no-cache --search-time 0 --crashes";
+    project.expect(
+        &format!("{command} --deny strict"),
+        1,
+        "error[link-across-crash]",
+    );
+    project.expect(&format!("{command} --html M.html"), 0, "behave like Gauge");
+
+    let page = fs::read_to_string(project.path("M.html")).unwrap();
+    assert!(page.contains("Gauge: the sensor is calibrated"));
+    assert!(page.contains("link-across-crash"));
+}

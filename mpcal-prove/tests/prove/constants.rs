@@ -181,3 +181,26 @@ fn contradictory_assumptions_prove_nothing() {
     );
     assert_contains(&text, "error[vacuous-proof]");
 }
+
+#[test]
+#[ignore = "needs z3: cargo xtask test --all"]
+fn a_contradiction_names_only_its_assumptions() {
+    for (last, summary) in [
+        (
+            r"ASSUME K < 9 /\ N < 2",
+            "are contradictory: Large, `N < 2`\n",
+        ),
+        ("", "allow no initial state: Large\n"),
+    ] {
+        let body = format!(
+            r"CONSTANTS K, N
+              ASSUME Harmless == K > 0
+              ASSUME Large == N > 5
+              {last}
+              VARIABLE x
+              Init == x \in N..3
+              Next == x' = x"
+        );
+        assert_contains(&check(&body, "INIT Init NEXT Next", Unknown), summary);
+    }
+}

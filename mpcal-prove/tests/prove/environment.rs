@@ -142,3 +142,52 @@ fn a_budget_keeps_its_value_outside_a_pinned_nat() {
         False,
     );
 }
+
+#[test]
+#[ignore = "needs z3: cargo xtask test --all"]
+fn each_link_supplies_its_invariant() {
+    let globals = r"v = [i \in {1} |-> <<>>]; b = 1";
+    let claim = r"n >= 0 /\ \A m \in InTransit(v[1]) : m >= 0";
+    for link in [
+        "ReliableLink",
+        "BoundedLink(1)",
+        "LossyLink(ref b)",
+        "ReorderingLink(ref b)",
+        "DurableLink",
+    ] {
+        let body = |message: &str| {
+            let step = format!("either {{ r[1] := {message}; }} or {{ n := r[self]; }};");
+            model(link, globals, &step, claim).replace("import ", "import InTransit, ")
+        };
+        assert_contains(&check(&body("n + 1"), "", Proved), "proved: Inv\n");
+        check(&body("n - 1"), "", False);
+    }
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test --all"]
+fn the_invariant_of_a_macro_is_proved_and_not_assumed() {
+    let body = |start: u8, claim: &str| {
+        let declaration = r"
+            \* @contract
+            \*   invariant: \A n \in {$variable} : n > floor;
+            mapping macro Rising(ref floor) {
+              read { $variable := $variable + 1; yield $variable - floor; }
+              write { yield $variable; }
+            }";
+        model(
+            "Rising(ref b)",
+            &format!("v = {start}; b = 3"),
+            "n := r;",
+            claim,
+        )
+        .replace("import Rising;", declaration)
+    };
+
+    check(&body(4, "n >= 0"), "", Proved);
+    assert_contains(&check(&body(0, "n >= 0"), "", False), "Inv is violated");
+    assert_contains(
+        &check(&body(0, "v >= 0"), "", Proved),
+        "`v via Rising` could not be proved",
+    );
+}

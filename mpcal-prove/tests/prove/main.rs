@@ -4,6 +4,7 @@
 //! of this crate whose path contains neither `corpus` nor `slow`.
 
 mod campaign;
+mod commands;
 mod constants;
 mod corpus;
 mod coverage;
@@ -12,6 +13,7 @@ mod examples;
 mod ghosts;
 mod harness;
 mod idioms;
+mod limits;
 mod mutants;
 mod operators;
 mod oracle;

@@ -96,3 +96,23 @@ fn properties_stay_beside_the_lemmas() {
     assert_eq!(report.properties, ["Grows"]);
     report.expect_proved();
 }
+
+#[test]
+#[ignore = "needs z3: cargo xtask test --all"]
+fn a_refuted_lemma_is_replaced() {
+    // `~full` holds in every instance that the first search sees.
+    let module = r"
+CONSTANT Guests
+VARIABLES present, full, warned, closed
+Init == present = {} /\ full = FALSE /\ warned = FALSE /\ closed = FALSE
+Arrive == \E g \in Guests : present' = present \cup {g} /\ UNCHANGED <<full, warned, closed>>
+Fill == Cardinality(present) >= 5 /\ full' = TRUE /\ warned' = TRUE /\ UNCHANGED <<present, closed>>
+Close == full /\ closed' = TRUE /\ UNCHANGED <<present, full, warned>>
+Next == Arrive \/ Fill \/ Close
+Safe == closed => warned";
+
+    let configuration = configuration("Guests = {g1, g2, g3}");
+    try_prove(module, &configuration, &suggesting())
+        .unwrap()
+        .expect_proved();
+}
