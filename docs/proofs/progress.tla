@@ -31,7 +31,9 @@ Workers == 1..NumWorkers
       };
   }
 
-  variables net = [n \in {Monitor} |-> <<>>], faults = 1;
+  variables
+    net = [n \in {Monitor} |-> <<>>];
+    faults = 1;
 
   process (worker \in Workers) == instance AWorker(ref net[_])
     mapping net[_] via ReorderingLink(ref faults);
