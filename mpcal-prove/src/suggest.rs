@@ -23,7 +23,7 @@ use mpcal_compiler::{Source, SpecCompilation};
 use mpcal_eval::spec::TermKind;
 use tempfile::TempDir;
 
-use self::expression::Expression;
+use self::expression::{Expression, State};
 use self::induction::Task;
 pub use self::rounds::prove_module;
 use self::table::Table;
@@ -92,7 +92,7 @@ struct Suggestion {
 }
 
 impl Suggestion {
-    /// Searches for lemmas that hold in the configured instance, and with the constants of each of `witnesses`.
+    /// Searches for lemmas that hold in the configured instance, and in the instance and the state of each of `witnesses`.
     fn find(
         compilation: &SpecCompilation,
         configuration: Option<&Source>,
@@ -232,8 +232,22 @@ fn search(task: Task<'_>, witnesses: &[Witness]) -> Result<Vec<Expression>, Obst
     let complete = witnesses
         .iter()
         .filter(|witness| witness.constants.len() == task.problem.constants.len());
-    for instance in complete.filter_map(|witness| Instance::of_witness(task.problem, witness)) {
-        further.extend(sample(&instance)?.1);
+    for witness in complete {
+        let Some(instance) = Instance::of_witness(task.problem, witness) else {
+            continue;
+        };
+        let (constants, states) = sample(&instance)?;
+        further.extend(states);
+
+        // Random walks may miss the refuting state, and the search would then find the same lemma again.
+        let refuting = witness
+            .state
+            .clone()
+            .filter(|values| values.len() == spec.variables.len());
+        further.extend(refuting.map(|variables| State {
+            constants,
+            variables,
+        }));
     }
 
     let mut vocabulary = Vocabulary::new(constants);

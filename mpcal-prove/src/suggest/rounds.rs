@@ -5,13 +5,14 @@
 
 use std::time::{Duration, Instant};
 
+use mpcal_check::{Component, ComponentValue};
 use mpcal_compiler::{Source, SpecCompilation};
 
 use super::Suggestion;
 use crate::engine::Witness;
 use crate::options::Options;
 use crate::prover::prove_compilation;
-use crate::report::{Error, Report};
+use crate::report::{Counterexample, Error, Report};
 
 const MAX_ROUNDS: usize = 3;
 
@@ -67,16 +68,13 @@ pub fn prove_module(
         let refuted = report.counterexample.as_ref().and_then(|found| {
             let mut lemmas = suggestion.lemmas.iter();
             let (_, definition) = lemmas.find(|(name, _)| found.concerns(name))?;
-            Some((definition, &found.constants))
+            Some((definition, last_state(found)))
         });
-        if let Some((definition, constants)) = refuted {
+        if let Some((definition, witness)) = refuted {
             note = Some(format!(
                 "the proof has rejected the candidate `{definition}`"
             ));
-            witnesses.push(Witness {
-                constants: constants.iter().map(|(_, value)| value.clone()).collect(),
-                state: None,
-            });
+            witnesses.push(witness);
         } else if suggestion.obstacle.is_none()
             || report.dropped_invariants == options.dropped_invariants
         {
@@ -96,4 +94,18 @@ pub fn prove_module(
         .extend(note.map(|reason| format!("no lemmas were found: {reason}")));
     report.elapsed = start.elapsed();
     Ok(report)
+}
+
+/// Returns the constants of `found`, and the state that has the violation.
+fn last_state(found: &Counterexample) -> Witness {
+    let value = |component: &Component| match &component.value {
+        ComponentValue::Value(value) => Some(value.clone()),
+        ComponentValue::Process(..) => None,
+    };
+    let constants = found.constants.iter();
+    let last = found.states.last();
+    Witness {
+        constants: constants.map(|(_, value)| value.clone()).collect(),
+        state: last.and_then(|state| state.components.iter().map(value).collect()),
+    }
 }
