@@ -1,19 +1,22 @@
 //! The report for assumptions that contradict each other or the initial predicate.
 
+use std::collections::BTreeSet;
+
 use mpcal_compiler::diagnostic::Diagnostic;
 use mpcal_eval::spec::{Builtin, Location, NamedTerm, TermKind};
 
 use super::Prover;
 use crate::engine::Contradiction;
-use crate::terms::span;
+use crate::terms::{reachable, span};
 
 impl Prover<'_> {
     pub(super) fn report_contradiction(&mut self, core: &Contradiction) {
-        let names: Vec<_> = core
+        let mut names: Vec<_> = core
             .assumptions
             .iter()
             .map(|it| self.describe_assumption(it))
             .collect();
+        names.extend(self.fixed_values(core));
         let list = names.join(", ");
         self.report.summary = match core.init {
             None => format!("these assumptions are contradictory: {list}"),
@@ -34,6 +37,28 @@ impl Prover<'_> {
             .help("correct one of these, or the type or pinned value of a constant in them");
         let error = labels.fold(error, |error, (at, label)| error.and(at, label));
         self.report.diagnostics.push(error);
+    }
+
+    /// Returns the entries of the configuration that fix a constant of the assumptions in `core`.
+    fn fixed_values(&self, core: &Contradiction) -> Vec<String> {
+        let definitions = &self.problem.spec.definitions;
+        let mut used = BTreeSet::new();
+        for assumption in &core.assumptions {
+            for part in reachable(definitions, &assumption.term) {
+                if let TermKind::Call(id, _) = part.kind {
+                    used.insert(&*definitions[id.0 as usize].name);
+                }
+            }
+        }
+        for symbolic in &self.problem.constants {
+            used.remove(self.problem.name_of(symbolic));
+        }
+
+        let entries = self.compilation.bindings().entries.iter();
+        entries
+            .filter(|entry| entry.is_constant && used.contains(entry.name.as_str()))
+            .map(|entry| format!("`{}`", entry.text))
+            .collect()
     }
 
     /// Returns the name of an assumption, or else its text.

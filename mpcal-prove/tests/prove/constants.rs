@@ -204,3 +204,15 @@ fn a_contradiction_names_only_its_assumptions() {
         assert_contains(&check(&body, "INIT Init NEXT Next", Unknown), summary);
     }
 }
+
+#[test]
+#[ignore = "needs z3: cargo xtask test --all"]
+fn a_contradiction_names_a_pinned_value() {
+    let body = "CONSTANT N\nASSUME N > 5\nVARIABLE x\nInit == x = 0\nNext == x' = x";
+    let text = check(
+        body,
+        r"INIT Init NEXT Next CONSTANT N = 3 \* @pin: N;",
+        Unknown,
+    );
+    assert_contains(&text, "are contradictory: `N > 5`, `N = 3`");
+}
