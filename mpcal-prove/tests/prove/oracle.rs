@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
-use mpcal_check::{Failure, Limits, SearchOptions, Specification, SpecificationOptions, Verdict};
+use mpcal_check::{Limits, SearchOptions, Specification, SpecificationOptions, Verdict};
 use mpcal_compiler::{Source, SpecCompilation, SpecOptions};
 use mpcal_prove::{prove_compilation, Error, Options, Report};
 
@@ -28,7 +28,7 @@ pub(crate) struct Model {
 pub(crate) enum Finding {
     /// The explored states, of which there is at least one, have no violation.
     Nothing,
-    /// An invariant is false or an evaluation fails.
+    /// An invariant or an action property is false, or an evaluation fails.
     Violation { state_count: usize, message: String },
     /// The model has an error or no initial state, or the checker cannot evaluate it.
     Unusable,
@@ -111,9 +111,7 @@ impl Model {
         };
         match &report.verdict {
             Verdict::Holds if report.distinct > 0 => Finding::Nothing,
-            Verdict::Holds
-            | Verdict::Unmet(..)
-            | Verdict::Violated(None | Some(Failure::Property(..)), _) => Finding::Unusable,
+            Verdict::Holds | Verdict::Unmet(..) | Verdict::Violated(None, _) => Finding::Unusable,
             Verdict::Violated(Some(failure), states) => {
                 Finding::of_failure(states.len(), failure.to_string())
             }
