@@ -236,7 +236,9 @@ impl<'p> Executor<'_, 'p> {
     }
 
     fn guard(&mut self, term: &'p Term, scope: &Scope<'p>, mut path: Path) -> Vec<Path> {
+        let first_read = self.encoder.next_reads.len();
         let guard = self.truth(term, scope, &mut path);
+        self.encoder.note_recursive_action(term, scope, first_read);
         path.with(guard).into_iter().collect()
     }
 

@@ -8,11 +8,18 @@ use super::scope::Scope;
 use super::Encoder;
 use crate::terms::reachable;
 
+/// The prefixes of the folds that a node runs as a recursion, as in the evaluator's `is_recursive_fold`.
+const RECURSIVE_FOLDS: [&str; 4] = ["FoldBag", "FoldLeft", "FoldRight", "MapThenFold"];
+
 impl<'p> Encoder<'p> {
+    fn checks_eagerly(&self) -> bool {
+        // A node may skip some of these checks, so they must never be assumed.
+        self.problem.is_mpcal && self.is_in_action && !self.problem.assumes_no_failures
+    }
+
     /// Returns `true` if `term` calls a recursive operator whose unused operands must not fail.
     pub(super) fn is_eager_call(&self, term: &'p Term, scope: &Scope<'p>) -> bool {
-        // A node may skip some of these checks, so they must never be assumed.
-        if !self.problem.is_mpcal || !self.is_in_action || self.problem.assumes_no_failures {
+        if !self.checks_eagerly() {
             return false;
         }
 
@@ -39,10 +46,36 @@ impl<'p> Encoder<'p> {
         });
 
         for (body, inner) in operators {
-            for name in outer_names(body, inner) {
-                if name.scope.operator(name.id).is_none() {
-                    self.value(name.term, &name.scope);
-                }
+            self.check_captures(body, inner);
+        }
+    }
+
+    /// Adds the checks of the values that the operator arguments of the native operator `name` capture, if a node runs
+    /// it as a recursion.
+    pub(super) fn check_fold_captures(
+        &mut self,
+        name: &str,
+        operands: &'p [Term],
+        scope: &Scope<'p>,
+    ) {
+        if !self.checks_eagerly()
+            || !RECURSIVE_FOLDS
+                .iter()
+                .any(|prefix| name.starts_with(prefix))
+        {
+            return;
+        }
+        for operand in operands {
+            if matches!(operand.kind, TermKind::Lambda(..)) {
+                self.check_captures(operand, scope.clone());
+            }
+        }
+    }
+
+    fn check_captures(&mut self, body: &'p Term, scope: Scope<'p>) {
+        for name in outer_names(body, scope) {
+            if name.scope.operator(name.id).is_none() {
+                self.value(name.term, &name.scope);
             }
         }
     }

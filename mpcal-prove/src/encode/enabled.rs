@@ -32,6 +32,12 @@ impl<'p> Encoder<'p> {
                 HELP,
             );
         }
+        if !self.evaluated_arguments().is_empty() {
+            return self.cx.reject(
+                "cannot reason about `ENABLED` in a recursive operator",
+                HELP,
+            );
+        }
 
         // The action has a next state of its own, so the enclosing step's is set aside.
         let outer_next = self.next.clone();

@@ -40,6 +40,7 @@ impl<'p> Encoder<'p> {
             this.call_operator(&operands[0], &[left, right], scope)
         };
 
+        self.check_fold_captures(name, operands, scope);
         Some(match name {
             "SumSet" => {
                 let set = self.set(&operands[0], scope);

@@ -264,6 +264,17 @@ impl<'p> Encoder<'p> {
         if let TermKind::Local(id, arguments) = &term.kind {
             let (_, binding, cache) = scope.find(*id);
             if let Binding::Value(value) = binding {
+                if self.is_primed
+                    && self
+                        .evaluated_arguments()
+                        .iter()
+                        .any(|argument| argument.is_same(value))
+                {
+                    return self.cx.reject(
+                        "cannot prime a parameter of a recursive operator",
+                        "prime only the variable, as in `f'[i]`",
+                    );
+                }
                 return value.clone();
             }
             local = arguments.is_empty().then_some(cache);

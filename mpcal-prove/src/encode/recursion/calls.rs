@@ -1,14 +1,15 @@
 //! The terms that start or continue a recursion: calls of operators, and lookups in recursive functions.
 
 use std::ptr;
+use std::rc::Rc;
 
-use mpcal_eval::spec::{Binder, Definition, Term, TermKind};
+use mpcal_eval::spec::{Binder, Builtin, Definition, Term, TermKind};
 
 use super::contract::Clauses;
 use crate::encode::scope::{Binding, Scope};
 use crate::encode::Encoder;
 use crate::smt::Formula;
-use crate::symbolic::Symbolic;
+use crate::symbolic::{Symbolic, Unsupported};
 use crate::terms::reachable;
 
 /// The properties of a definition that are the same in all calls.
@@ -203,6 +204,57 @@ impl<'p> Encoder<'p> {
         result.ok()
     }
 
+    /// Adds a gap if the guard `term`, whose reads of the next state start at `first_read`, is a recursive action. The
+    /// evaluator takes all disjuncts of an action, but the checks of a recursion stop at the first true one.
+    pub(in crate::encode) fn note_recursive_action(
+        &mut self,
+        term: &'p Term,
+        scope: &Scope<'p>,
+        first_read: usize,
+    ) {
+        let Some((definition, _)) = self.named_definition(term, scope) else {
+            return;
+        };
+
+        let may_assign = |part: &Term| match self.current {
+            Some(_) => matches!(
+                part.kind,
+                TermKind::Builtin(Builtin::Prime | Builtin::Unchanged, _)
+            ),
+            None => matches!(part.kind, TermKind::Variable(_)),
+        };
+        let is_action = self.next_reads.len() > first_read
+            || [term, &definition.body]
+                .into_iter()
+                .flat_map(|root| reachable(&self.problem.spec.definitions, root))
+                .any(may_assign);
+        if is_action && !self.is_exhausted() {
+            self.add_gap(&Rc::new(Unsupported {
+                location: term.location,
+                message: format!(
+                    "cannot reason about the recursive action `{}`",
+                    definition.name
+                ),
+                help: "if the call assigns nothing, write `… = TRUE` to make it an expression",
+            }));
+        }
+    }
+
+    /// Returns the arguments of the open recursive operators that were evaluated without a prime. TLA+ passes them by
+    /// name, so their values do not apply under a prime or an `ENABLED`.
+    pub(in crate::encode) fn evaluated_arguments(&self) -> Vec<&Symbolic> {
+        let mut arguments = Vec::new();
+        for pass in &self.recursions.open {
+            let callee = pass.recursion.callee.as_ref();
+            if callee
+                .is_some_and(|callee| !callee.is_primed && !callee.definition.parameters.is_empty())
+            {
+                arguments.extend(&pass.recursion.parameters.values);
+            }
+        }
+        arguments
+    }
+
     /// Evaluates `f[key]` without the other entries. Returns `None` unless `f` names a recursive function.
     pub(in crate::encode) fn recursive_lookup(
         &mut self,
@@ -214,6 +266,10 @@ impl<'p> Encoder<'p> {
         let callee = self.callee(definition, home);
         if !callee.traits.is_recursive || !self.summaries.is_empty() {
             return None;
+        }
+
+        if self.is_eager_call(&operands[0], scope) {
+            self.check_operands(&operands[0], scope);
         }
 
         let mut keys = vec![self.value(&operands[1], scope)];
