@@ -19,6 +19,7 @@ mod operators;
 mod oracle;
 mod properties;
 mod random;
+mod recursion;
 mod replay;
 mod slow;
 mod soundness;

@@ -316,6 +316,18 @@ fn community_modules_agree_with_the_evaluator() {
 
 #[test]
 #[ignore = "needs z3: cargo xtask test --all"]
+fn bags_agree_with_the_evaluator() {
+    compare(include_str!("operators/bags.txt"));
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test --all"]
+fn folds_agree_with_the_evaluator() {
+    compare(include_str!("operators/folds.txt"));
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn wrong_claims_are_refuted() {
     let case = Case::all(r"Len(s) \in S").pop().unwrap();
     let wrong = Value::Seq([Value::Bool(true)].into_iter().collect());
