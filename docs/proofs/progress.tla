@@ -42,9 +42,6 @@ Workers == 1..NumWorkers
     mapping net[_] via ReorderingLink(ref faults);
 } *)
 
-\* BEGIN PLUSCAL TRANSLATION
-\* END PLUSCAL TRANSLATION
-
 NeverAhead == \A w \in Workers : known[w] <= finished[w]
 
 ReportsAreTrue == \A m \in InTransit(net[Monitor]) : m.from \in Workers /\ m.count <= finished[m.from]
