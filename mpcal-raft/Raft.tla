@@ -713,7 +713,8 @@ RedirectFor(request, leader) ==
         } else if (/\ commit >= Max(first, configuration.index)
                    /\ (s \in DOMAIN configuration.members) = (order.operation \notin {AddVoter, AddLearner})
                    /\ order.operation = Promote =>
-                        s \notin configuration.voters \cup silent /\ match[s] >= Max(first, commit - Window)
+                        /\ s \notin configuration.voters \cup silent /\ DiskOf(configuration, s) # 0
+                        /\ match[s] >= Max(first, commit - Window)
                    /\ order.operation = Remove =>
                         IsQuorum({v \in rest \ silent : DiskOf(configuration, v) # 0}, rest)) {
           if (s \notin DOMAIN configuration.members) {
@@ -814,13 +815,22 @@ RedirectFor(request, leader) ==
   \* Binds a member to a disk that responds, and ignores any other disk. Binding waits like any change of the
   \* configuration, so that no two leaders can rely on different disks of one member. Adding a member begins a round,
   \* because an earlier response may come from a removed server that had the same id.
+  \*
+  \* A learner that returns with a retired disk catches up before it is bound. Until its log has the entry that adds it,
+  \* a lagging peer can still dismiss it, and the binding would then lock out the server that replaces it.
   macro HandleResponse(m, disk) {
     if (m.term = term /\ m.from \in DOMAIN next) {
-      if (DiskOf(configuration, m.from) = 0 /\ commit >= Max(first, configuration.index) /\ m.round >= resent[m.from]) {
-        AppendChange(<<Bound(configuration, m.from :> disk)>>);
-      };
-      if (DiskOf(configuration, m.from) = disk) {
-        HandleAppended(m);
+      with (unbound = DiskOf(configuration, m.from) = 0 /\ m.round >= resent[m.from];
+            returning = unbound /\ m.from \notin configuration.voters /\ disk \in configuration.retired) {
+        if (/\ unbound /\ commit >= Max(first, configuration.index)
+            /\ returning => m.fits /\ m.index >= configuration.index) {
+          \* Any earlier acknowledgement may be from another disk.
+          match[m.from] := 0;
+          AppendChange(<<Bound(configuration, m.from :> disk)>>);
+        };
+        if (DiskOf(configuration, m.from) = disk \/ returning) {
+          HandleAppended(m);
+        };
       };
     };
   }
@@ -1020,7 +1030,8 @@ RedirectFor(request, leader) ==
           election := TRUE;
           StepDown();
           if (\/ Counts(configuration, self, identity.disk)
-              \/ identity.disk \in configuration.retired /\ configuration.index > commit) {
+              \/ /\ identity.disk \in configuration.retired /\ self \notin DOMAIN configuration.members
+                 /\ configuration.index > commit) {
             if (configuration.voters = {self}) {
               StartElection(FALSE);
               BecomeLeader();
