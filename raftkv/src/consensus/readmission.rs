@@ -82,8 +82,9 @@ impl Readmission {
             return false;
         }
 
-        // A majority of the other members knows of a committed removal.
+        // Some peer knows of a committed removal, but it may be only one: the file also lists learners and removed
+        // members. `IsConfirmed` in `membership/Members.tla` models this rule.
         dispute.objectors.insert(from);
-        is_from_leader || 2 * dispute.objectors.len() >= self.peer_count
+        is_from_leader || dispute.objectors.len() >= self.peer_count
     }
 }

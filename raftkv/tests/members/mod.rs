@@ -454,6 +454,39 @@ fn a_readmitted_server_outwaits_a_lagging_peer_but_a_wiped_one_exits() {
 }
 
 #[test]
+fn a_readmitted_server_outwaits_a_peer_that_has_missed_its_own_removal() {
+    scenario(|operator| async move {
+        for node in 1..=3 {
+            operator.start(node, file_settings(node, 3)).await;
+        }
+        for node in 1..=3 {
+            operator.handle(node).ready().await;
+        }
+        operator.handle(2).run(put("key")).await?;
+        operator.stop(2).await;
+        operator.handle(1).remove_member(2).await?;
+        operator.handle(1).remove_member(3).await?;
+        operator.stop(3).await;
+        operator.handle(1).run(put("alone")).await?;
+        assert_eq!(operator.handle(1).add_member(&peer_url(3), false).await?, 3);
+
+        // Half of the peers in the file object, and the only one that knows better is down.
+        let mut empty = file_settings(3, 3);
+        empty.consensus.data = "readmitted".into();
+        operator.stop(1).await;
+        operator.start(2, file_settings(2, 3)).await;
+        operator.start(3, empty).await;
+        host::sleep(3 * SECOND).await;
+
+        operator.stop(2).await;
+        operator.start(1, file_settings(1, 3)).await;
+        operator.handle(3).ready().await;
+        assert!(has(&operator.handle(3), "key"));
+        Ok(())
+    });
+}
+
+#[test]
 fn a_server_with_an_unexpected_id_exits_with_the_cause() {
     scenario(|operator| async move {
         operator.start(1, settings(1, 1, "data")).await;
