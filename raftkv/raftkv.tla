@@ -2202,36 +2202,16 @@ CommittedIsOnDisk ==
             \/ /\ changes < Changes /\ c.voters # {}
                /\ 2 * Cardinality({other \in c.voters : Has(other)}) = Cardinality(c.voters)
 
-\* The removal of this disk cannot be undone. A crash can make the only server that has applied it forget it, but the removal
-\* is then still in the log of every server that could be elected.
-IsRetired(disk) ==
-  LET Has(s) == disk \in Newest(snapshot[s].configuration, log[s]).retired
-  IN \/ \E s \in Servers : disk \in settled[s].retired
-     \/ /\ crashes < Crashes
-        /\ \E s \in Servers : CouldLead(s)
-        /\ \A s \in Servers : CouldLead(s) => Has(s)
-     \* The loss of a disk has the same effect as a crash, but may leave no server that could be elected.
-     \/ /\ losses < Losses
-        /\ \E s \in Servers : Has(s)
-        /\ \A s \in Servers : CouldLead(s) => Has(s)
-
-\* The operator has made enough requests to remove server `s` and add it again, after which its disk may be bound and so no
-\* longer retired. Removing a sole founder, or a server that is no founder, needs an addition first.
-MayBeReadmitted(s) ==
-  /\ Operations \cap {AddVoter, AddLearner} # {}
-  /\ Changes - changes >= IF s <= Founders /\ Founders > 1 THEN 2 ELSE 3
-
-\* No leader binds a member to the disk of a dismissed server. This holds with two servers, one election and reliable links,
-\* where a server receives its dismissal before any later message.
-DismissedStayOut ==
-  \A s \in DOMAIN fates, other \in Servers : role[other] = Leader /\ term[other] = 1 => DiskOf(configuration[other], s) = 0
-
-\* A server halts only if it was removed or has lost its disk, and for that reason.
-HaltsAreJustified ==
+\* A server halts only if its disk is among those `removed` or was lost, and for that reason. membership/Members.tla
+\* records the removals.
+HaltsAreJustifiedBy(removed) ==
   \A s \in DOMAIN fates :
-    CASE fates[s] = Dismissed -> IsRetired(identity[s].disk) \/ MayBeReadmitted(s)
+    CASE fates[s] = Dismissed -> identity[s].disk \in removed
       [] fates[s] = OtherDisk -> origins[s] > 1
       [] OTHER -> losses < Losses
+
+\* With fixed members, no server is dismissed.
+OnlyLossesHalt == HaltsAreJustifiedBy({})
 
 \* A server that has lost entries which the leader knows it had does not get them again, as if nothing had happened.
 LossIsNotHidden ==

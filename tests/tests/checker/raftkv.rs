@@ -126,11 +126,51 @@ const FAULTS: &[Fault] = &[
     },
     Fault {
         description: "a late response binds a new member to the disk of a removed one",
-        config: "readmission",
+        config: "membership/late-response",
         constants: &[],
-        text: " /\\ m.round >= resent[m.from])",
-        replacement: ")",
-        violates: "DismissedStayOut",
+        text: " /\\ m.round >= resent[m.from];",
+        replacement: ";",
+        violates: "OnlyTheNewDiskIsBound",
+    },
+    Fault {
+        description: "a returning server is bound while it can still be dismissed",
+        config: "membership/old-server",
+        constants: &[],
+        text: "returning => m.fits /\\ m.index >= configuration.index",
+        replacement: "TRUE",
+        violates: "HaltsAreJustified",
+    },
+    Fault {
+        description: "a returning server is promoted before it is bound",
+        config: "membership/readmission",
+        constants: &[],
+        text: " \\cup silent /\\ DiskOf(configuration, s) # 0",
+        replacement: " \\cup silent",
+        violates: "VotersAreBound",
+    },
+    Fault {
+        description: "a returning learner campaigns",
+        config: "membership/readmission",
+        constants: &[],
+        text: "configuration.retired /\\ self \\notin DOMAIN configuration.members",
+        replacement: "configuration.retired",
+        violates: "LearnersDoNotLead",
+    },
+    Fault {
+        description: "half of the peers can halt a readmitted server",
+        config: "membership/new-server",
+        constants: &[],
+        text: "objectors = Servers \\ {s}",
+        replacement: "2 * Cardinality(objectors) >= NumServers - 1",
+        violates: "ReadmittedServersRun",
+    },
+    Fault {
+        description: "a forwarded change applies to any configuration",
+        config: "membership/forwarded",
+        constants: &[],
+        text: "order.base \\in {0, configuration.index}",
+        replacement: "TRUE",
+        violates: "ChangesKeepTheirBase",
     },
     Fault {
         description: "a member that no leader has reached is taken for a wiped one",
@@ -138,7 +178,7 @@ const FAULTS: &[Fault] = &[
         constants: &[],
         text: "envelope.yourDisk # 0 /\\ ",
         replacement: "",
-        violates: "HaltsAreJustified",
+        violates: "OnlyLossesHalt",
     },
     Fault {
         description: "an old copy of a disk catches up unnoticed",
@@ -178,7 +218,7 @@ const FAULTS: &[Fault] = &[
         constants: &[],
         text: "match @@ (self :> Last(snapshot, log))",
         replacement: "match @@ (self :> commit)",
-        violates: "HaltsAreJustified",
+        violates: "OnlyLossesHalt",
     },
     Fault {
         description: "group commit never releases its entries",
@@ -203,6 +243,9 @@ fn is_long(fault: &Fault) -> bool {
             | "lost-disk"
             | "heartbeats"
             | "batching"
+            | "membership/old-server"
+            | "membership/new-server"
+            | "membership/forwarded"
     )
 }
 
@@ -210,11 +253,31 @@ fn example() -> PathBuf {
     root().join("raftkv")
 }
 
+/// The module that adds a history variable to the model, relative to [`example`].
+const MEMBERS: &str = "membership/Members.tla";
+
+/// Returns the module that `run.cfg` configures in a directory from [`prepare`].
+fn main_module(directory: &Path) -> &'static str {
+    let config =
+        fs::read_to_string(directory.join("run.cfg")).expect("the configuration can be read");
+    if config.contains("MembersSpec") {
+        "Members.tla"
+    } else {
+        "raftkv.tla"
+    }
+}
+
 /// Creates a directory with the faulty model and `run.cfg`, the bug's configuration with its constants overridden.
 fn prepare(fault: &Fault) -> tempfile::TempDir {
     let directory = copy_of_models(&example());
+    fs::copy(
+        example().join(MEMBERS),
+        directory.path().join("Members.tla"),
+    )
+    .expect("the module can be copied");
+
     let mut changed_count = 0;
-    for module in ["Raft.tla", "store.tla"].map(|name| directory.path().join(name)) {
+    for module in ["Raft.tla", "store.tla", "Members.tla"].map(|name| directory.path().join(name)) {
         let text = fs::read_to_string(&module).expect("the model can be read");
         let broken = text.replacen(fault.text, fault.replacement, 1);
         changed_count += usize::from(text != broken);
@@ -260,7 +323,7 @@ fn verify(directory: &Path, flags: &[&str]) -> Value {
         "json",
         "--config",
         "run.cfg",
-        "raftkv.tla",
+        main_module(directory),
     ];
     let output = mpcal_build("")
         .args(arguments)
@@ -294,7 +357,7 @@ fn each_injected_raft_bug_is_found(tools: Option<&Tools>) {
             continue;
         }
         let start = Instant::now();
-        let output = tools.check(directory.path(), "raftkv.tla", "run.cfg");
+        let output = tools.check(directory.path(), main_module(directory.path()), "run.cfg");
         let tlc_time = start.elapsed();
         assert!(
             output.contains(&violation),
@@ -365,6 +428,16 @@ fn the_slow_configurations_hold() {
     assert_configurations_hold(true);
 }
 
+#[test]
+fn the_membership_configurations_hold() {
+    for config in files(&example().join("membership"), "cfg") {
+        let output = mpcal_build(&format!("verify --include . {MEMBERS} --config"))
+            .arg(&config)
+            .run_in(example());
+        output.assert_success();
+    }
+}
+
 /// Asserts that random walks find `fault`. They get several times the number of walks that they usually need.
 fn assert_walks_find(fault: &Fault) {
     let directory = prepare(fault);
@@ -423,7 +496,7 @@ fn assert_walks_pass(config: &str) {
     let walk_count = scale(100, 20_000);
     let flags = format!("--simulate --threads 2 --seed {seed} --walks {walk_count} --config simulation/{config}.cfg");
 
-    let output = mpcal_build("verify raftkv.tla")
+    let output = mpcal_build(&format!("verify --include . {MEMBERS}"))
         .args(flags.split(' '))
         .run_in(root().join("raftkv"));
     let report = mpcal_tests::text(&output);

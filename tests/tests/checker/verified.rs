@@ -136,10 +136,10 @@ fn compare(tools: &Tools, directory: &Path, model: &str, config: &str, seconds: 
 /// `VIEW` makes the result depend on which of several states is found first, which is nondeterministic with two
 /// workers.
 #[rustfmt::skip]
-const SKIPPED_CONFIGS: [&str; 22] = [
+const SKIPPED_CONFIGS: [&str; 21] = [
     "dqueue", "loadbalancer", "shopcart", "transfers", "consensus",
     "raftkv", "pre-vote", "sessions", "forgotten", "trailing", "transfer", "members", "reads", "old-terms", "trace",
-    "leases", "lease-transfer", "liveness", "learners", "lost-disk", "single", "forwarding",
+    "leases", "lease-transfer", "liveness", "lost-disk", "single", "forwarding",
 ];
 
 /// The models that are compared unless the suite runs at full size.
