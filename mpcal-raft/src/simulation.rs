@@ -2,6 +2,8 @@
 //!
 //! For other scenarios, start replicas in a `Simulation` of the crate `mpcal-sim`. They need no changes for that.
 
+mod common_log;
+
 use std::collections::BTreeSet;
 use std::fmt::{self, Debug};
 use std::marker::PhantomData;
@@ -15,6 +17,7 @@ use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use serde::Serialize;
 
+use self::common_log::CommonLog;
 use crate::codec;
 use crate::config::Config;
 use crate::error::{Error, Result};
@@ -224,6 +227,7 @@ fn run<P: StateMachine + Clone, S: StateMachine + Clone>(
         readers: BTreeSet::new(),
     }));
     let mut simulation = Simulation::new(seed);
+    simulation.observe(CommonLog::default());
     for id in NODES {
         let name = format!("node {id}");
         let program = first.clone();

@@ -3,6 +3,8 @@
 mod background;
 mod cluster;
 mod commands;
+#[path = "../../src/simulation/common_log.rs"]
+mod common_log;
 mod congestion;
 mod descriptors;
 mod disks;

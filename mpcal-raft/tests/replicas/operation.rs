@@ -9,6 +9,7 @@ use mpcal_runtime::host;
 use mpcal_sim::simulation::{self, Faults};
 
 use crate::cluster::{append, assert_fails, length, stop, Journal};
+use crate::common_log::CommonLog;
 use crate::machine::simulate;
 
 pub const ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
@@ -451,6 +452,7 @@ fn a_member_leaves_and_returns_under_faults() {
             ambushes: 10.0,
             ..Faults::default()
         };
+        simulation.observe(CommonLog::default());
         simulation.faults(faults).run(|_| async move {
             while step.load(Relaxed) < 14 {
                 host::sleep(Duration::from_millis(100)).await;

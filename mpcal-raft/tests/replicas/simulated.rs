@@ -11,6 +11,7 @@ use mpcal_sim::simulation::{self, Faults};
 use serde::{Deserialize, Serialize};
 
 use crate::cluster::Journal;
+use crate::common_log::CommonLog;
 use crate::size;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -156,6 +157,7 @@ fn a_member_is_replaced_under_faults() {
             ambushes: 10.0,
             ..Faults::default()
         };
+        simulation.observe(CommonLog::default());
         simulation.faults(faults).run(|_| async move {
             while finished.load(Ordering::Relaxed) != 1 | 2 | 4 {
                 host::sleep(Duration::from_millis(100)).await;

@@ -13,6 +13,7 @@ use mpcal_sim::simulation::{self, Faults};
 use serde_bytes::ByteBuf;
 
 use crate::cluster::{assert_fails, stop, Cluster, Journal, LIMIT};
+use crate::common_log::CommonLog;
 
 /// A list in one file. It is saved only when its length is even, so a crash can undo batches.
 struct List {
@@ -234,6 +235,7 @@ fn commands_take_effect_once_through_power_losses() {
                 ambushes: 15.0,
                 ..Faults::default()
             };
+            simulation.observe(CommonLog::default());
             simulation.faults(faults).run(|_| async move {
                 while finished.load(Ordering::Relaxed) != 0b1110 {
                     host::sleep(Duration::from_millis(100)).await;
