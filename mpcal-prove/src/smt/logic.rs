@@ -192,9 +192,11 @@ impl Formula {
         }
 
         // This finds the key at which an updated function differs from the original.
-        let node = self.node();
-        if node.op == Op::If && node.operands[2] == other {
-            return node.operands[0].implies(node.operands[1].equals(other));
+        for (updated, original) in [(self, other), (other, self)] {
+            let node = updated.node();
+            if node.op == Op::If && node.operands[2] == original {
+                return node.operands[0].implies(node.operands[1].equals(original));
+            }
         }
 
         self.test_branches(other, |branch| branch.equals(other))
@@ -226,15 +228,18 @@ impl Formula {
             .map(|(_, value)| value)
     }
 
+    /// Returns the value that one of the conjuncts forces on `variable`.
+    pub(crate) fn forced_value(self, variable: Self) -> Option<Self> {
+        self.conjuncts()
+            .iter()
+            .find_map(|conjunct| conjunct.solution(variable))
+    }
+
     /// Quantifies universally over `variables`, and eliminates those that an equation determines (the one-point rule).
     pub(crate) fn for_all(self, variables: &[Self]) -> Self {
         let mut body = self;
         for &variable in variables {
-            let premises = (!body).conjuncts();
-            if let Some(value) = premises
-                .iter()
-                .find_map(|premise| premise.solution(variable))
-            {
+            if let Some(value) = (!body).forced_value(variable) {
                 body = body.replace(&[variable], &[value]);
             }
         }

@@ -31,6 +31,20 @@ impl Generator {
         }
     }
 
+    /// Eliminates the only variable if the condition determines it, as in `{s \in S : f'[s] # f[s]}` after an update.
+    fn solved(self) -> Self {
+        let [variable] = self.variables[..] else {
+            return self;
+        };
+        let Some(value) = self.condition.forced_value(variable) else {
+            return self;
+        };
+        Self::single(
+            self.condition.replace(&[variable], &[value]),
+            self.element.replace(&[variable], &[value]),
+        )
+    }
+
     /// Returns the condition that fixes the variables of an open generator whose element is not used.
     pub(super) fn is_idle(&self) -> Formula {
         Formula::all(
@@ -205,9 +219,13 @@ impl Context {
     /// Returns the elements that satisfy `test`, which receives each generator open.
     pub(crate) fn filter(&self, set: &Set, mut test: impl FnMut(&Generator) -> Formula) -> Set {
         self.set(
-            set.open().map(|generator| Generator {
-                condition: generator.condition & test(&generator),
-                ..generator
+            set.open().map(|generator| {
+                let condition = generator.condition & test(&generator);
+                Generator {
+                    condition,
+                    ..generator
+                }
+                .solved()
             }),
             set.is_finite,
         )
