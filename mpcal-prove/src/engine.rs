@@ -4,9 +4,12 @@
 //! counterexamples count only after the evaluator has replayed them.
 
 mod cache;
+mod cores;
 pub(crate) mod explorer;
+mod guided;
 mod obligations;
 mod observation;
+mod phases;
 mod portfolio;
 mod pruning;
 mod query;
@@ -25,16 +28,18 @@ use mpcal_eval::spec::Location;
 use mpcal_values::Value;
 
 use self::cache::Cache;
+use self::guided::{Effort, Guide};
 use self::obligations::{Encoding, Obligation};
 use self::portfolio::Portfolio;
-use self::schedule::Attempt;
+use self::schedule::{Attempt, Method};
 pub(crate) use self::vacuity::{Contradiction, Vacuity};
 use crate::problem::Problem;
+use crate::smt::Formula;
 use crate::solver::Solvers;
 pub(crate) use crate::symbolic::Unsupported;
 
-/// The number of obligations after which those that resist are searched for counterexamples.
-const BATCH_SIZE: usize = 24;
+/// The number of paths from which a system is large, and pruning saves more queries than it takes.
+const MIN_LARGE_PATHS: usize = 64;
 
 /// The largest number of open clauses that are reported for one step and lemma.
 const MAX_REPORTS: usize = 2;
@@ -58,6 +63,16 @@ pub(crate) struct Settings {
     /// The directory for the queries of open obligations.
     pub(crate) dump: Option<PathBuf>,
     pub(crate) stop: Arc<AtomicBool>,
+}
+
+impl Settings {
+    fn selects_lemma(&self, name: &str) -> bool {
+        self.only_lemmas.is_empty() || self.only_lemmas.iter().any(|selected| selected == name)
+    }
+
+    fn selects_step(&self, name: &str) -> bool {
+        self.only_steps.is_empty() || self.only_steps.iter().any(|selected| selected == name)
+    }
 }
 
 /// The conclusion of an obligation.
@@ -103,15 +118,32 @@ pub(crate) struct Summary {
     pub(crate) assumptions: Vec<String>,
 }
 
+/// Returns `true` if `open` would add little to `reported`. A lemma has many clauses, which mostly fail together.
+fn is_reported_enough(reported: &[Open], open: &Open) -> bool {
+    let alike = || {
+        reported
+            .iter()
+            .filter(|known| known.step == open.step && known.goal == open.goal)
+    };
+    match open.goal {
+        Goal::NoFailure(_) => alike().any(|known| known.location == open.location),
+        Goal::Lemma(_) | Goal::Property(_) => {
+            alike().count() >= MAX_REPORTS || alike().any(|known| known.location == open.location)
+        }
+    }
+}
+
 /// The prover for one problem. It needs a thread of its own, with a large stack.
 pub(crate) struct Engine<'p> {
     problem: &'p Problem,
     settings: &'p Settings,
     portfolio: Portfolio<'p>,
     exact: Encoding<'p>,
+    is_large: bool,
     /// The bounded encodings that have been tried, by their bound.
     bounded: BTreeMap<usize, Option<Encoding<'p>>>,
     cache: Cache,
+    guide: Guide,
     /// The lemmas that were tested for following from others in the same state, each with the result.
     corollaries: BTreeMap<usize, bool>,
 }
@@ -122,13 +154,16 @@ impl<'p> Engine<'p> {
         settings: &'p Settings,
         solvers: &'p Solvers,
     ) -> Result<Self, Unsupported> {
+        let exact = Encoding::new(problem, None)?;
         Ok(Self {
             problem,
             settings,
             portfolio: Portfolio { settings, solvers },
-            exact: Encoding::new(problem, None)?,
+            is_large: exact.system.next.paths.len() >= MIN_LARGE_PATHS,
+            exact,
             bounded: BTreeMap::new(),
             cache: Cache::new(settings.cache.clone()),
+            guide: Guide::default(),
             corollaries: BTreeMap::new(),
         })
     }
@@ -145,16 +180,11 @@ impl<'p> Engine<'p> {
         refute: &mut dyn FnMut(&Open, &Witness) -> bool,
     ) -> Summary {
         let mut summary = Summary::default();
-        let is_large = self.is_large();
-        let first = if is_large {
+        if self.is_large {
             self.prune();
-            schedule::LARGE
-        } else {
-            schedule::FIRST
-        };
+        }
 
-        let is_corollary = |lemma| self.corollaries.get(&lemma) == Some(&true);
-        let mut pending = match self.exact.obligations(self.settings, &is_corollary) {
+        let mut pending = match self.obligations(&mut summary) {
             Ok(obligations) => obligations,
             Err(reason) => {
                 return Summary {
@@ -165,73 +195,28 @@ impl<'p> Engine<'p> {
         };
         self.list_caveats(&mut summary);
 
-        summary.total = pending.len();
+        let count = pending.len();
         pending.retain(|obligation| !self.is_cached(obligation));
-        summary.cached = summary.total - pending.len();
+        summary.total += count;
+        summary.cached += count - pending.len();
 
-        let mut done = summary.cached;
-        let mut hard = Vec::new();
-        let mut searches = witnesses::Searches::default();
-
-        // In small batches, each query profits from the hypotheses that the earlier ones have used.
-        let batch_size = if is_large {
-            2 * self.settings.threads.max(1)
-        } else {
-            BATCH_SIZE
-        };
-        for batch in pending.chunks(batch_size) {
-            progress(done, summary.total);
-            let resisting = self.discharge(batch.to_vec(), first);
-            let (doubtful, resisting): (Vec<_>, Vec<_>) = resisting
-                .into_iter()
-                .partition(|obligation| obligation.is_doubtful);
-
-            // A solver's model is a good sign of a counterexample, so these come before further attempts.
-            let mut refuted = self.refute(&doubtful, &mut searches, refute);
-            if refuted.is_none() {
-                let mut parts = self.split([doubtful, resisting].concat());
-                if is_large {
-                    parts = self.discharge(parts, first);
-                }
-                let parts = self.discharge(parts, schedule::SECOND);
-
-                // A bounded encoding of a large system takes longer than the remaining attempts.
-                if !is_large {
-                    refuted = self.refute(&parts, &mut searches, refute);
-                }
-                done += batch.len().saturating_sub(parts.len());
-                hard.extend(parts);
-            }
-
-            if refuted.is_some() || self.is_stopped() {
-                summary.open.extend(refuted);
-                for open in hard.iter().filter(|_| self.is_stopped()) {
-                    self.report(open, &mut summary);
-                }
-                return summary;
-            }
-        }
-
-        for batch in hard.chunks(self.settings.threads.max(1)) {
-            progress(done.min(summary.total), summary.total);
-            for open in self.discharge(batch.to_vec(), &schedule::last(self.settings.timeout)) {
-                if is_large {
-                    if let Some(refuted) =
-                        self.refute(std::slice::from_ref(&open), &mut searches, refute)
-                    {
-                        summary.open.push(refuted);
-                        return summary;
-                    }
-                }
-                self.report(&open, &mut summary);
-            }
-            done += batch.len();
+        if let Some(refuted) = self.run_phases(pending, &mut summary, progress, refute) {
+            summary.open.push(refuted);
+            return summary;
         }
 
         let is_filtered =
             !(self.settings.only_lemmas.is_empty() && self.settings.only_steps.is_empty());
         summary.is_complete = !is_filtered && !self.is_stopped();
         summary
+    }
+
+    /// Returns the selected obligations, except for the properties that are proved first, which `summary` counts.
+    fn obligations(&mut self, summary: &mut Summary) -> Result<Vec<Obligation>, Unsupported> {
+        let properties = self.establish_properties(summary)?;
+        let is_corollary = |lemma| self.corollaries.get(&lemma) == Some(&true);
+        let lemmas = self.exact.obligations(self.settings, &is_corollary)?;
+        Ok([lemmas, properties].concat())
     }
 
     fn list_caveats(&self, summary: &mut Summary) {
@@ -254,11 +239,7 @@ impl<'p> Engine<'p> {
             open.reason = "the proof was interrupted before all attempts were made".into();
         }
 
-        // A lemma has many clauses, which mostly fail together.
-        let is_alike = |known: &&Open| known.step == open.step && known.goal == open.goal;
-        let is_repeated = !matches!(open.goal, Goal::NoFailure(_))
-            && summary.open.iter().filter(is_alike).count() >= MAX_REPORTS;
-        if is_repeated || summary.open.contains(&open) {
+        if is_reported_enough(&summary.open, &open) {
             return;
         }
 
@@ -288,18 +269,26 @@ impl<'p> Engine<'p> {
     /// Makes `attempts` on each obligation, and returns those that remain open.
     fn discharge(&self, mut obligations: Vec<Obligation>, attempts: &[Attempt]) -> Vec<Obligation> {
         obligations.retain(|obligation| !self.is_settled(obligation));
-        self.portfolio.discharge(
-            &self.exact,
-            obligations,
-            attempts,
-            &mut |obligation, core| {
-                self.cache.insert(obligation.key(), core);
-                self.exact
-                    .used
-                    .borrow_mut()
-                    .extend(core.iter().map(|clause| (obligation.lemma, *clause)));
-            },
-        )
+        for &(method, seconds) in attempts.iter().take_while(|_| !self.is_stopped()) {
+            obligations = match method {
+                Method::Guided => {
+                    let results = self.instantiate(&obligations, Effort::Seconds(seconds));
+                    results.into_iter().flatten().collect()
+                }
+                Method::Query(form, tactic) => self.portfolio.attempt(
+                    &self.exact,
+                    obligations,
+                    (form, tactic, seconds),
+                    &|obligation, core| self.record(obligation, core),
+                ),
+            };
+        }
+        obligations
+    }
+
+    /// Records that `obligation` follows from the hypotheses in `core`.
+    fn record(&self, obligation: &Obligation, core: &[Formula]) {
+        self.cache.insert(obligation.key(), core);
     }
 
     /// Returns `true` if the obligation's lemma is a corollary, which needs no induction.
@@ -307,28 +296,5 @@ impl<'p> Engine<'p> {
         obligation
             .lemma
             .is_some_and(|lemma| self.corollaries.get(&lemma) == Some(&true))
-    }
-
-    /// Splits obligations into their conjuncts, after testing whether their lemmas are corollaries.
-    fn split(&mut self, obligations: Vec<Obligation>) -> Vec<Obligation> {
-        for lemma in obligations.iter().filter_map(|obligation| obligation.lemma) {
-            if self.corollaries.contains_key(&lemma) {
-                continue;
-            }
-
-            // A corollary must not rest on an earlier one, which may rest on it.
-            let earlier = self
-                .corollaries
-                .iter()
-                .filter(|(_, holds)| **holds)
-                .map(|(index, _)| *index);
-            let claim = self.exact.corollary(lemma, earlier.collect());
-            let holds = self.is_cached(&claim)
-                || self.discharge(vec![claim], schedule::COROLLARY).is_empty();
-            self.corollaries.insert(lemma, holds);
-        }
-
-        let parts = obligations.iter().flat_map(Obligation::split);
-        parts.filter(|part| !self.is_cached(part)).collect()
     }
 }

@@ -19,7 +19,7 @@ use crate::options::Options;
 use crate::problem::Problem;
 use crate::replay::{mapped_step, search, Instance, Refutation, SearchResult};
 use crate::report::{Counterexample, Error, Report, Verdict};
-use crate::solver::Solvers;
+use crate::solver::{Solvers, CRASH};
 use crate::terms::span;
 
 const STACK_BYTES: usize = 256 << 20;
@@ -442,7 +442,11 @@ impl<'p> Prover<'p> {
             )
             .because(&obligation.reason)
             .and(self.first_line(span(obligation.step_location)), "the step")
-            .help("add a lemma, pin a constant, or try a longer `--timeout` or another `--seed`");
+            .help(if obligation.reason.starts_with(CRASH) {
+                "try another version of the solver, or more `--memory`"
+            } else {
+                "add a lemma, pin a constant, or try a longer `--timeout` or another `--seed`"
+            });
             self.report.diagnostics.push(error);
         }
 

@@ -9,6 +9,7 @@ pub(crate) mod clauses;
 mod counting;
 pub(crate) mod extremes;
 pub(crate) mod grounding;
+pub(crate) mod instantiation;
 mod logic;
 pub(crate) mod print;
 pub(crate) mod recursion;

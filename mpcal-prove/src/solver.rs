@@ -1,22 +1,30 @@
-//! z3 and cvc5 as child processes, one for each query.
+//! z3 and cvc5 as child processes.
+
+mod incremental;
 
 use std::env;
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::io::{self, Read, Seek, Write};
-use std::process::{Command, Stdio};
+use std::process::{Command, ExitStatus, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::{Duration, Instant};
 
+pub(crate) use self::incremental::IncrementalSolver;
+
 /// The interval at which a running solver is checked for an interrupt.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The ratio of elapsed time to the time limit at which a solver is killed. Unix limits its CPU time instead, so that
 /// the machine's load does not change results.
-const ELAPSED_FACTOR: u32 = if cfg!(unix) { 30 } else { 1 };
+pub(crate) const ELAPSED_FACTOR: u32 = if cfg!(unix) { 30 } else { 1 };
 
 /// The number of instances after which E-matching is taken to loop, for each second of its time limit.
 const INSTANCES_PER_SECOND: u64 = 10_000;
+
+/// The start of the reason for an answer that a solver's crash has prevented.
+pub(crate) const CRASH: &str = "the solver crashed";
+pub(crate) const TIME_LIMIT: &str = "the solver reached its time limit";
 
 /// A solver with its way of instantiating quantifiers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -25,8 +33,6 @@ pub(crate) enum Tactic {
     Default,
     /// z3 with E-matching alone, which gives up early.
     Matching,
-    /// Like `Matching`, with more patterns for each quantifier.
-    Eager,
     /// z3 with model-based instantiation alone, which has no matching loops.
     ModelBased,
     /// Like `Default`, but instances of instances wait, which suits deeply nested quantifiers.
@@ -102,6 +108,44 @@ fn locate(name: &str, variable: &str) -> Result<Option<Program>, String> {
     }
 }
 
+/// Returns the command that runs `program` with limits on its CPU time and its memory.
+fn limited(program: &OsStr, seconds: Option<u64>, memory_mib: u64) -> Command {
+    let mut command = Command::new(program);
+    if cfg!(unix) {
+        // The limits also end a solver whose parent was killed. The address space includes the executable.
+        let kib = memory_mib.saturating_add(256).saturating_mul(1024);
+        let time = seconds.map_or(String::new(), |seconds| format!("ulimit -t {seconds}; "));
+        command = Command::new("/bin/sh");
+        command
+            .arg("-c")
+            .arg(format!(
+                "ulimit -c 0; {time}ulimit -v {kib}; exec \"$0\" \"$@\""
+            ))
+            .arg(program);
+    }
+
+    // Page faults are half the cost of a small query.
+    if env::var_os("GLIBC_TUNABLES").is_none() {
+        command.env("GLIBC_TUNABLES", "glibc.malloc.hugetlb=1");
+    }
+    command
+}
+
+/// Returns the reason why a solver has ended without an answer. `errors` is its standard error.
+fn silence(status: ExitStatus, errors: &str) -> String {
+    let status = status.to_string();
+    let message = errors.lines().next().unwrap_or_default();
+
+    // The kernel enforces the limit on CPU time with these signals.
+    if status.contains("SIGKILL") || status.contains("SIGXCPU") {
+        TIME_LIMIT.into()
+    } else if errors.contains("memory") || errors.contains("bad_alloc") {
+        "the solver reached its memory limit".into()
+    } else {
+        format!("{CRASH}: {status} {message}").trim_end().into()
+    }
+}
+
 impl Solvers {
     /// Finds the solvers. The error says how to install one.
     pub(crate) fn find() -> Result<Self, String> {
@@ -136,7 +180,6 @@ impl Solvers {
                     Tactic::Default => "",
                     Tactic::Shallow => "smt.qi.eager_threshold=2",
                     Tactic::Matching => "auto_config=false smt.mbqi=false",
-                    Tactic::Eager => "auto_config=false smt.mbqi=false pi.max_multi_patterns=8 smt.qi.max_multi_patterns=8 smt.case_split=3",
                     Tactic::ModelBased => "smt.ematching=false",
                     Tactic::Enumerative => {
                         "auto_config=false smt.relevancy=0 smt.qi.eager_threshold=4"
@@ -153,27 +196,12 @@ impl Solvers {
             (None, None, _) => unreachable!("`find` requires a solver"),
         };
 
-        let mut command = Command::new(&program.path);
-        if cfg!(unix) {
-            // The limits also end a solver whose parent was killed. The address space includes the executable.
-            let kib = run.memory_mib.saturating_add(256).saturating_mul(1024);
-            let script = format!(
-                "ulimit -c 0; ulimit -t {}; ulimit -v {kib}; exec \"$0\" \"$@\"",
-                run.seconds
-            );
-            command = Command::new("/bin/sh");
-            command.arg("-c").arg(script).arg(&program.path);
-        }
+        let mut command = limited(&program.path, Some(run.seconds), run.memory_mib);
         if run.tactic == Tactic::Matching && self.z3.is_some() {
             command.arg(format!(
                 "smt.qi.max_instances={}",
                 run.seconds.min(1_000) * INSTANCES_PER_SECOND
             ));
-        }
-
-        // Page faults are half the cost of a small query.
-        if env::var_os("GLIBC_TUNABLES").is_none() {
-            command.env("GLIBC_TUNABLES", "glibc.malloc.hugetlb=1");
         }
         command.args(options.split_whitespace());
         command
@@ -181,32 +209,21 @@ impl Solvers {
 
     /// Runs a solver on `script` until it answers, reaches a limit, or `stop` is set.
     pub(crate) fn solve(&self, script: &str, run: Run, stop: &AtomicBool) -> Answer {
-        let output = match self.output(script, run, stop) {
-            Ok(output) => output,
-            Err(error) => return Answer::Unknown(format!("cannot run the solver: {error}")),
-        };
-
-        // Only the first line counts: after an error message, a solver has skipped part of the query.
-        let (verdict, rest) = output.split_once('\n').unwrap_or((&output, ""));
-        match verdict.trim() {
-            "unsat" => Answer::Unsatisfiable(rest.to_owned()),
-            "sat" => Answer::Satisfiable(rest.to_owned()),
-            "unknown" => Answer::Unknown("the solver gave up".into()),
-            "" => Answer::Unknown("the solver reached its time or memory limit".into()),
-            other => Answer::Unknown(format!("the solver failed: {other}")),
-        }
+        self.answer(script, run, stop)
+            .unwrap_or_else(|error| Answer::Unknown(format!("cannot run the solver: {error}")))
     }
 
-    fn output(&self, script: &str, run: Run, stop: &AtomicBool) -> io::Result<String> {
+    fn answer(&self, script: &str, run: Run, stop: &AtomicBool) -> io::Result<Answer> {
         let mut input = tempfile::tempfile()?;
         input.write_all(script.as_bytes())?;
         input.rewind()?;
 
+        let mut errors = tempfile::tempfile()?;
         let mut child = self
             .command(run)
             .stdin(input)
             .stdout(Stdio::piped())
-            .stderr(Stdio::null())
+            .stderr(errors.try_clone()?)
             .spawn()?;
         let mut pipe = child.stdout.take().expect("standard output is piped");
         let (sender, receiver) = mpsc::channel();
@@ -221,15 +238,33 @@ impl Solvers {
         let limit = Duration::from_secs(run.seconds).saturating_mul(ELAPSED_FACTOR);
         let output = loop {
             match receiver.recv_timeout(POLL_INTERVAL) {
-                Ok(output) => break output,
+                Ok(output) => break Some(output),
                 Err(RecvTimeoutError::Timeout)
                     if start.elapsed() < limit && !stop.load(Ordering::Relaxed) => {}
-                Err(_) => break Ok(String::new()),
+                Err(_) => break None,
             }
         };
 
         child.kill().ok();
-        child.wait()?;
-        output
+        let status = child.wait()?;
+        let Some(output) = output.transpose()? else {
+            return Ok(Answer::Unknown(TIME_LIMIT.into()));
+        };
+
+        // Only the first line counts: after an error message, a solver has skipped part of the query.
+        let (verdict, rest) = output.split_once('\n').unwrap_or((&output, ""));
+        Ok(match verdict.trim() {
+            "unsat" => Answer::Unsatisfiable(rest.to_owned()),
+            "sat" => Answer::Satisfiable(rest.to_owned()),
+            "unknown" => Answer::Unknown("the solver gave up".into()),
+            "" => {
+                errors.rewind()?;
+                Answer::Unknown(silence(
+                    status,
+                    &io::read_to_string(errors).unwrap_or_default(),
+                ))
+            }
+            other => Answer::Unknown(format!("the solver failed: {other}")),
+        })
     }
 }

@@ -115,3 +115,22 @@ EXTENDS Naturals, Sequences, TLC
     assert!(page.contains("Gauge: the sensor is calibrated"));
     assert!(page.contains("link-across-crash"));
 }
+
+#[cfg(unix)]
+#[test]
+fn a_crash_of_the_solver_is_named() {
+    use std::os::unix::fs::PermissionsExt;
+
+    let project = project();
+    let solver = project.path("z3");
+    let script = "#!/bin/sh\n[ \"$1\" = --version ] && exec echo Z3 version 4.0\nkill -SEGV $$\n";
+    fs::write(&solver, script).unwrap();
+    fs::set_permissions(&solver, fs::Permissions::from_mode(0o755)).unwrap();
+
+    let output = mpcal_build("prove M.tla --no-cache --search-time 0")
+        .env("MPCAL_Z3", &solver)
+        .env("MPCAL_CVC5", "")
+        .run_in(project.path(""));
+    let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    assert!(text.contains("the solver crashed: signal: 11"), "{text}");
+}

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use mpcal_eval::spec::{Binder, Builtin, Location, Term, TermKind};
 
-use super::binders::only_element;
+use super::binders::{only_element, HAS_CANDIDATE};
 use super::scope::Scope;
 use super::{Check, Encoder, Strictness};
 use crate::smt::{Formula, Sort};
@@ -26,6 +26,8 @@ pub(crate) struct Path {
     pub(crate) guards: Vec<Formula>,
     /// The checks that the path has passed.
     pub(crate) passed: Vec<Formula>,
+    /// The facts that other obligations establish for the path: its action properties, and that its choices exist.
+    pub(crate) properties: Vec<Formula>,
     pub(super) next: Vec<Option<Symbolic>>,
     /// `true` while the path has passed only disjunctions, existential quantifiers and calls.
     is_naming: bool,
@@ -53,6 +55,7 @@ impl Path {
             location,
             guards: Vec::new(),
             passed: Vec::new(),
+            properties: Vec::new(),
             next: vec![None; variable_count],
             is_naming,
         }
@@ -123,10 +126,15 @@ impl<'p> Executor<'_, 'p> {
                 self.failures.push(Failure {
                     step: Arc::clone(&path.step),
                     location: path.location,
-                    guard,
+                    guard: guard & Formula::all(path.properties.iter().copied()),
                     passed: Rc::clone(&passed),
                     check,
                 });
+
+                // Every use of a chosen value needs this fact, whose proof may be long.
+                if check.claim == HAS_CANDIDATE && check.condition.node().height > 0 {
+                    path.properties.push(check.condition);
+                }
             }
         }
         result
@@ -510,6 +518,9 @@ impl<'p> Executor<'_, 'p> {
             known
                 .passed
                 .extend(added.into_iter().map(|check| selector.implies(check)));
+            known
+                .properties
+                .retain(|fact| path.properties.contains(fact));
             known.location = start.location;
 
             for (one, other) in path

@@ -9,6 +9,8 @@ use super::Encoder;
 use crate::smt::Formula;
 use crate::symbolic::{Generator, Set, Symbolic};
 
+pub(super) const HAS_CANDIDATE: &str = "an element satisfies the `CHOOSE`";
+
 /// Returns `e` if the binder has the form `x \in {e}`, as the translation of `with (x = e)` has.
 pub(super) fn only_element(binder: &Binder) -> Option<&Term> {
     let TermKind::Builtin(Builtin::Set, elements) = &binder.set.kind else {
@@ -109,7 +111,9 @@ impl<'p> Encoder<'p> {
             }
             Some(_) | None => {
                 let truth = self.truth(term, scope);
+                let outer = self.cx.location.replace(term.location);
                 self.check(truth, "the formula holds");
+                self.cx.location.set(outer);
             }
         }
     }
@@ -161,10 +165,7 @@ impl<'p> Encoder<'p> {
             .is_finite
             .then(|| self.cx.has_extreme(&tests, has_candidate))
             .flatten();
-        self.check(
-            has_extreme.unwrap_or(has_candidate),
-            "an element satisfies the `CHOOSE`",
-        );
+        self.check(has_extreme.unwrap_or(has_candidate), HAS_CANDIDATE);
         self.cx.choose(&candidates, has_extreme)
     }
 

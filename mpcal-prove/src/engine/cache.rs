@@ -4,6 +4,7 @@
 //! proof therefore survives any edit that keeps those hypotheses. The cache is only an optimization, so IO errors are
 //! ignored, and a damaged file is a miss.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::PathBuf;
 
@@ -70,7 +71,8 @@ impl Cache {
         };
 
         let key = name(key);
-        let core: String = core.iter().map(|clause| name(*clause) + "\n").collect();
+        let lines: BTreeSet<_> = core.iter().map(|clause| name(*clause) + "\n").collect();
+        let core = String::from_iter(lines);
         let checksum = fingerprint(&format!("{key}{core}"));
         fs::write(directory.join(key), format!("{checksum}\n{core}")).ok();
     }

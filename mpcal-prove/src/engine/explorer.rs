@@ -8,8 +8,8 @@ use mpcal_eval::spec::Term;
 use super::obligations::Obligation;
 use super::observation::{Assignment, Observer};
 use super::portfolio::Portfolio;
-use super::schedule;
-use super::{Engine, Settings, Witness};
+use super::schedule::Schedule;
+use super::{Engine, Settings, Summary, Witness};
 use crate::encode::System;
 use crate::problem::Problem;
 use crate::smt::cardinality::Strength;
@@ -278,10 +278,10 @@ fn variables_in(system: &System<'_>, formula: Formula) -> BTreeSet<usize> {
 impl Engine<'_> {
     /// Returns the targets with an obligation that resists short attempts, without trying those in `skipped`.
     pub(crate) fn resisting_targets(&mut self, skipped: &BTreeSet<Target>) -> BTreeSet<Target> {
+        let schedule = Schedule::new(self.settings.timeout, self.is_large);
         let mut targets = BTreeSet::new();
         for obligation in self
-            .exact
-            .obligations(self.settings, &|_| false)
+            .obligations(&mut Summary::default())
             .unwrap_or_default()
         {
             let target = obligation.lemma;
@@ -290,11 +290,10 @@ impl Engine<'_> {
                 continue;
             }
 
-            let resists = |part| !self.discharge(vec![part], schedule::SECOND).is_empty();
-            let is_open =
-                |obligation: &Obligation| obligation.is_doubtful || obligation.split().any(resists);
+            let resists = |part| !self.discharge(vec![part], schedule.second).is_empty();
+            let is_open = |obligation: &Obligation| obligation.split().any(resists);
             if self
-                .discharge(vec![obligation], schedule::FIRST)
+                .discharge(vec![obligation], schedule.first)
                 .iter()
                 .any(is_open)
             {

@@ -2,9 +2,9 @@
 
 mod properties;
 
-use std::cell::RefCell;
 use std::rc::Rc;
 use std::sync::Arc;
+use std::time::Duration;
 
 use foldhash::HashSet;
 use mpcal_eval::spec::{Location, NamedTerm};
@@ -18,10 +18,14 @@ use crate::symbolic::{Symbolic, Unsupported};
 /// The number of checks in one obligation.
 const CHECKS_PER_OBLIGATION: usize = 16;
 
+/// The least time for an obligation, which allows one attempt by each method.
+const MIN_SECONDS: u64 = 2;
+
 /// A clause of an assumption, or of a lemma before the step.
 pub(super) struct Hypothesis {
     pub(super) clause: Formula,
     pub(super) lemma: Option<usize>,
+    pub(super) location: Location,
     /// The parts of the state that the clause is about.
     pub(super) support: HashSet<Rc<Symbol>>,
 }
@@ -29,15 +33,17 @@ pub(super) struct Hypothesis {
 /// One conjunct of an obligation's conclusion.
 #[derive(Clone)]
 pub(super) struct Conjunct {
-    formula: Formula,
+    /// The condition under which `formula` must hold, besides the obligation's guard.
+    pub(super) guard: Formula,
+    pub(super) formula: Formula,
     /// Further facts that are assumed once the conjunct is an obligation of its own.
     passed: Rc<[Formula]>,
     goal: Goal,
-    location: Location,
+    pub(super) location: Location,
     step_location: Location,
 }
 
-/// The claim that the hypotheses, `guard` and `passed` imply each of `conjuncts`.
+/// The claim that the hypotheses, `guard`, `passed` and `properties` imply each of `conjuncts`.
 #[derive(Clone)]
 pub(super) struct Obligation {
     pub(super) step: Arc<str>,
@@ -48,11 +54,15 @@ pub(super) struct Obligation {
     pub(super) guard: Formula,
     /// The checks that are assumed.
     pub(super) passed: Vec<Formula>,
+    /// The facts about the step that other obligations establish.
+    pub(super) properties: Vec<Formula>,
     /// The lemma that the step must establish, if any.
     pub(super) lemma: Option<usize>,
-    conjuncts: Vec<Conjunct>,
+    pub(super) conjuncts: Vec<Conjunct>,
     /// `true` if a solver has found a model of the negation. The model may be spurious.
     pub(super) is_doubtful: bool,
+    /// The seconds that the attempts so far were given.
+    spent: u64,
     /// The reason why the last attempt failed.
     pub(super) reason: String,
 }
@@ -65,9 +75,11 @@ impl Obligation {
             excluded: Vec::new(),
             guard: true.into(),
             passed: Vec::new(),
+            properties: Vec::new(),
             lemma: None,
             conjuncts,
             is_doubtful: false,
+            spent: 0,
             reason: "it was not attempted".into(),
         }
     }
@@ -76,7 +88,8 @@ impl Obligation {
     pub(super) fn denial(formula: Formula, is_initial: bool) -> Self {
         let location = Location::default();
         let conjunct = Conjunct {
-            formula: !formula,
+            guard: formula,
+            formula: false.into(),
             passed: Rc::default(),
             goal: Goal::NoFailure(""),
             location,
@@ -86,27 +99,45 @@ impl Obligation {
     }
 
     pub(super) fn conclusion(&self) -> Formula {
-        Formula::all(self.conjuncts.iter().map(|conjunct| conjunct.formula))
+        Formula::all(
+            self.conjuncts
+                .iter()
+                .map(|conjunct| conjunct.guard.implies(conjunct.formula)),
+        )
     }
 
     /// Returns the conclusion with shared free variables for the leading quantifiers of its conjuncts.
     pub(super) fn open_conclusion(&self) -> Formula {
         let mut pool = Vec::new();
-        Formula::all(
-            self.conjuncts
-                .iter()
-                .map(|conjunct| clauses::open_with(conjunct.formula, &mut pool)),
-        )
+        Formula::all(self.conjuncts.iter().map(|conjunct| {
+            conjunct
+                .guard
+                .implies(clauses::open_with(conjunct.formula, &mut pool))
+        }))
     }
 
     /// Returns the formula that the hypotheses must imply.
     pub(super) fn key(&self) -> Formula {
-        (self.guard & Formula::all(self.passed.iter().copied())).implies(self.conclusion())
+        let facts = self.passed.iter().chain(&self.properties).copied();
+        (self.guard & Formula::all(facts)).implies(self.conclusion())
     }
 
-    /// Returns an obligation for each conjunct.
-    pub(super) fn split(&self) -> impl Iterator<Item = Self> + '_ {
-        self.conjuncts.iter().map(|conjunct| Self {
+    /// Records that a solver has found a model of the negation.
+    pub(super) fn doubt(&mut self) {
+        self.is_doubtful = true;
+        self.reason = "the solver found a model, but no small counterexample was confirmed".into();
+    }
+
+    /// Takes up to `seconds` from the obligation's share of `timeout`. Returns `None` if nothing is left.
+    pub(super) fn spend(&mut self, seconds: u64, timeout: Duration) -> Option<u64> {
+        let granted = seconds.min(timeout.as_secs().max(MIN_SECONDS) - self.spent);
+        self.spent += granted;
+        (granted > 0).then_some(granted)
+    }
+
+    /// Returns the obligation for one conjunct.
+    pub(super) fn part(&self, conjunct: &Conjunct) -> Self {
+        Self {
             conjuncts: vec![Conjunct {
                 passed: Rc::default(),
                 ..conjunct.clone()
@@ -114,17 +145,40 @@ impl Obligation {
             passed: [&self.passed[..], &conjunct.passed[..]].concat(),
             is_doubtful: false,
             ..self.clone()
-        })
+        }
+    }
+
+    /// Splits off the first conjunct, which has resisted the attempts so far. The others have not been tried.
+    pub(super) fn take_first(&mut self) -> Self {
+        let first = self.conjuncts.remove(0);
+        let part = self.part(&first);
+        self.renew();
+        part
+    }
+
+    /// Forgets the attempts so far.
+    fn renew(&mut self) {
+        self.spent = 0;
+        self.is_doubtful = false;
+    }
+
+    /// Returns an obligation for each conjunct.
+    pub(super) fn split(&self) -> impl Iterator<Item = Self> + '_ {
+        self.conjuncts.iter().map(|conjunct| self.part(conjunct))
     }
 
     /// Describes the first conjunct.
     pub(super) fn open(&self) -> Open {
+        self.describe(&self.conjuncts[0])
+    }
+
+    pub(super) fn describe(&self, conjunct: &Conjunct) -> Open {
         let Conjunct {
             goal,
             location,
             step_location,
             ..
-        } = self.conjuncts[0].clone();
+        } = conjunct.clone();
         Open {
             step: self.step.to_string(),
             step_location,
@@ -141,8 +195,6 @@ pub(super) struct Encoding<'p> {
     lemmas: Vec<(&'p NamedTerm, Claim)>,
     hypotheses: Vec<Hypothesis>,
     clauses: HashSet<Formula>,
-    /// Each hypothesis that a proof has used, with the lemma that the proof was for.
-    pub(super) used: RefCell<HashSet<(Option<usize>, Formula)>>,
 }
 
 impl<'p> Encoding<'p> {
@@ -158,7 +210,7 @@ impl<'p> Encoding<'p> {
         let mut sources: Vec<_> = system
             .assumptions
             .iter()
-            .map(|clause| (*clause, None))
+            .map(|clause| (*clause, None, Location::default()))
             .collect();
 
         // Without an initial state, the variables have no shapes.
@@ -170,7 +222,7 @@ impl<'p> Encoding<'p> {
                 claim
                     .clauses
                     .iter()
-                    .map(|(clause, _)| (*clause, Some(index))),
+                    .map(|(clause, location)| (*clause, Some(index), *location)),
             );
             lemmas.push((lemma, claim));
         }
@@ -178,9 +230,10 @@ impl<'p> Encoding<'p> {
         let mut clauses = HashSet::default();
         let distinct = sources
             .into_iter()
-            .filter(|(clause, _)| clauses.insert(*clause));
+            .filter(|(clause, ..)| clauses.insert(*clause));
         let hypotheses = distinct
-            .map(|(clause, lemma)| Hypothesis {
+            .map(|(clause, lemma, location)| Hypothesis {
+                location,
                 clause,
                 lemma,
                 support: system.cx.theory.support(clause),
@@ -191,7 +244,6 @@ impl<'p> Encoding<'p> {
             lemmas,
             hypotheses,
             clauses,
-            used: RefCell::default(),
         })
     }
 
@@ -217,12 +269,8 @@ impl<'p> Encoding<'p> {
         settings: &Settings,
         is_corollary: &dyn Fn(usize) -> bool,
     ) -> Result<Vec<Obligation>, Unsupported> {
-        let selects = |names: &[String], name: &str| {
-            names.is_empty() || names.iter().any(|selected| selected == name)
-        };
-
         let mut goals: Vec<_> = (0..self.lemmas.len())
-            .filter(|index| selects(&settings.only_lemmas, &self.lemmas[*index].0.name))
+            .filter(|index| settings.selects_lemma(&self.lemmas[*index].0.name))
             .filter(|index| !is_corollary(*index))
             .map(Some)
             .collect();
@@ -233,12 +281,11 @@ impl<'p> Encoding<'p> {
         let mut obligations = Vec::new();
         for is_initial in [true, false] {
             for goal in &goals {
-                obligations.extend(self.for_goal(is_initial, *goal, &|step, _| {
-                    selects(&settings.only_steps, step)
-                })?);
+                obligations.extend(
+                    self.for_goal(is_initial, *goal, &|step, _| settings.selects_step(step))?,
+                );
             }
         }
-        obligations.extend(self.for_properties(settings)?);
 
         // Each claim may add to the contracts, so this must come after the last one.
         if settings.only_lemmas.is_empty() && settings.only_steps.is_empty() {
@@ -316,6 +363,7 @@ impl<'p> Encoding<'p> {
         Ok(Some(Obligation {
             guard: path.guard(),
             passed: path.passed,
+            properties: path.properties,
             lemma: Some(index),
             ..plain
         }))
@@ -339,6 +387,7 @@ impl<'p> Encoding<'p> {
 
 fn conjuncts(lemma: &NamedTerm, claim: &Claim, step_location: Location) -> Vec<Conjunct> {
     let conjunct = |&(formula, location)| Conjunct {
+        guard: true.into(),
         formula,
         passed: Rc::default(),
         goal: Goal::Lemma(Arc::clone(&lemma.name)),
@@ -363,7 +412,8 @@ fn for_failures<'f>(
     {
         let formula = guard.implies(check.condition);
         let conjunct = Conjunct {
-            formula,
+            guard: *guard,
+            formula: check.condition,
             passed: Rc::clone(passed),
             goal: Goal::NoFailure(check.claim),
             location: check.location,

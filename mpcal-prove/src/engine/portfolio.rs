@@ -4,14 +4,11 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::OnceLock;
 use std::thread;
 
-use foldhash::HashSet;
-
 use super::obligations::{Encoding, Obligation};
-use super::query::query;
-use super::schedule::Attempt;
+use super::query::{query, Form};
 use super::Settings;
 use crate::smt::Formula;
-use crate::solver::{Answer, Run, Solvers, Tactic};
+use crate::solver::{Answer, Run, Solvers, Tactic, CRASH};
 
 /// Returns the hypotheses that the output of `get-unsat-core` lists, or `None` if that output is incomplete.
 fn core(output: &str, hypotheses: &[Formula]) -> Option<Vec<Formula>> {
@@ -48,17 +45,17 @@ impl Portfolio<'_> {
         self.solvers.solve(script, run, &self.settings.stop)
     }
 
-    /// Solves `scripts` in parallel. An interrupt leaves some without an answer.
-    fn solve_all(&self, scripts: &[String], tactic: Tactic, seconds: u64) -> Vec<Option<Answer>> {
+    /// Solves `scripts` in parallel, each within its seconds. An interrupt leaves some without an answer.
+    fn solve_all(&self, scripts: &[(String, u64)], tactic: Tactic) -> Vec<Option<Answer>> {
         let answers = vec![OnceLock::new(); scripts.len()];
         let cursor = AtomicUsize::new(0);
         let work = || {
             while !self.settings.stop.load(Ordering::Relaxed) {
                 let index = cursor.fetch_add(1, Ordering::Relaxed);
-                let Some(script) = scripts.get(index) else {
+                let Some((script, seconds)) = scripts.get(index) else {
                     break;
                 };
-                answers[index].get_or_init(|| self.solve(script, tactic, seconds));
+                answers[index].get_or_init(|| self.solve(script, tactic, *seconds));
             }
         };
 
@@ -71,70 +68,53 @@ impl Portfolio<'_> {
         answers.into_iter().map(OnceLock::into_inner).collect()
     }
 
-    /// Makes `attempts` on each obligation, and returns those that remain open. `proved` receives each of the others,
+    /// Makes one attempt on each obligation, and returns those that remain open. `proved` receives each of the others,
     /// with the hypotheses that its proof uses.
-    pub(super) fn discharge(
+    pub(super) fn attempt(
         &self,
         encoding: &Encoding<'_>,
         obligations: Vec<Obligation>,
-        attempts: &[Attempt],
-        proved: &mut dyn FnMut(&Obligation, &[Formula]),
+        (form, tactic, seconds): (Form, Tactic, u64),
+        proved: &dyn Fn(&Obligation, &[Formula]),
     ) -> Vec<Obligation> {
-        let mut open = obligations;
-        let mut satisfiable = HashSet::default();
-        let mut failed = HashSet::default();
-        for &(form, tactic, seconds) in attempts {
-            if self.settings.stop.load(Ordering::Relaxed) {
-                break;
-            }
+        let mut open = Vec::new();
+        let mut scripts = Vec::new();
+        let mut tried = Vec::new();
+        for mut obligation in obligations {
+            let is_suited = form.suits(encoding, &obligation);
+            let Some(seconds) = is_suited
+                .then(|| obligation.spend(seconds, self.settings.timeout))
+                .flatten()
+            else {
+                open.push(obligation);
+                continue;
+            };
 
-            let mut scripts = Vec::new();
-            let mut tried = Vec::new();
-            for obligation in std::mem::take(&mut open) {
-                if !form.suits(encoding, &obligation) {
-                    open.push(obligation);
+            let (script, hypotheses) = query(encoding, &obligation, form);
+            scripts.push((script, seconds));
+            tried.push((obligation, hypotheses));
+        }
+
+        for ((mut obligation, hypotheses), answer) in
+            tried.into_iter().zip(self.solve_all(&scripts, tactic))
+        {
+            match answer {
+                Some(Answer::Unsatisfiable(output)) => {
+                    proved(
+                        &obligation,
+                        &core(&output, &hypotheses).unwrap_or(hypotheses),
+                    );
                     continue;
                 }
-
-                let (script, hypotheses) = query(encoding, &obligation, form);
-                if satisfiable.contains(&script)
-                    || failed.contains(&(script.clone(), tactic, seconds))
+                Some(Answer::Satisfiable(_)) if form.is_complete() => obligation.doubt(),
+                Some(Answer::Unknown(reason))
+                    if !obligation.is_doubtful || reason.starts_with(CRASH) =>
                 {
-                    open.push(obligation);
-                } else {
-                    scripts.push(script);
-                    tried.push((obligation, hypotheses));
+                    obligation.reason = reason
                 }
+                Some(Answer::Satisfiable(_) | Answer::Unknown(_)) | None => {}
             }
-
-            let answers = self
-                .solve_all(&scripts, tactic, seconds)
-                .into_iter()
-                .zip(&scripts);
-            for ((mut obligation, hypotheses), (answer, script)) in tried.into_iter().zip(answers) {
-                match answer {
-                    Some(Answer::Unsatisfiable(output)) => {
-                        proved(
-                            &obligation,
-                            &core(&output, &hypotheses).unwrap_or(hypotheses),
-                        );
-                        continue;
-                    }
-                    Some(Answer::Satisfiable(_)) if form.is_complete() => {
-                        satisfiable.insert(script.clone());
-                        obligation.is_doubtful = true;
-                        obligation.reason =
-                            "the solver found a model, but no small counterexample was confirmed"
-                                .into();
-                    }
-                    Some(Answer::Unknown(reason)) if !obligation.is_doubtful => {
-                        obligation.reason = reason
-                    }
-                    Some(Answer::Satisfiable(_) | Answer::Unknown(_)) | None => {}
-                }
-                failed.insert((script.clone(), tactic, seconds));
-                open.push(obligation);
-            }
+            open.push(obligation);
         }
         open
     }

@@ -2,21 +2,17 @@
 
 use foldhash::{HashMap, HashSet};
 
+use super::guided::Effort;
 use super::obligations::Obligation;
-use super::{schedule, Engine};
+use super::Engine;
 use crate::smt::{clauses, Formula};
 
-/// The number of paths from which pruning saves more queries than it takes.
-const MIN_PATHS: usize = 64;
-
 impl Engine<'_> {
-    pub(super) fn is_large(&self) -> bool {
-        self.exact.system.next.paths.len() >= MIN_PATHS
-    }
-
     pub(super) fn prune(&mut self) {
         self.remove_dead_paths();
-        self.remove_evident_checks();
+        if self.settings.assumes_no_failures {
+            self.remove_evident_checks();
+        }
         self.find_corollaries();
     }
 
@@ -28,8 +24,12 @@ impl Engine<'_> {
             .collect();
         claims.retain(|claim| !self.is_cached(claim));
 
-        let open = self.discharge(claims, schedule::DEAD_PATH);
-        let live: HashSet<_> = open.iter().map(|claim| !claim.conclusion()).collect();
+        let open = self.instantiate(&claims, Effort::Glance);
+        let live: HashSet<_> = open
+            .iter()
+            .flatten()
+            .map(|claim| !claim.conclusion())
+            .collect();
         self.exact
             .system
             .next
@@ -62,14 +62,16 @@ impl Engine<'_> {
     fn find_corollaries(&mut self) {
         let count = self.problem.spec.invariants.len();
         for lemma in 0..count {
+            if !self
+                .settings
+                .selects_lemma(&self.problem.spec.invariants[lemma].name)
+            {
+                continue;
+            }
+
             let claim = self.exact.corollary(lemma, (lemma..count).collect());
-            let holds = |part| {
-                self.is_cached(&part)
-                    || self
-                        .discharge(vec![part], schedule::EARLY_COROLLARY)
-                        .is_empty()
-            };
-            if claim.split().all(holds) {
+            if self.is_cached(&claim) || self.instantiate(&[claim], Effort::Seconds(1))[0].is_none()
+            {
                 self.corollaries.insert(lemma, true);
             }
         }

@@ -10,13 +10,11 @@ use crate::smt::grounding::{Grounder, Grounding};
 use crate::smt::print::Script;
 use crate::smt::{clauses, Formula, Sort};
 
-/// The form of a query. Every form keeps the hypotheses that another proof for the same lemma has used.
-#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+/// The form of a query.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Form {
     /// `true` to keep only the hypotheses whose parts of the state all occur in the step or the goal.
     is_focused: bool,
-    /// `true` to leave out the lemmas after the goal's.
-    is_ordered: bool,
     has_shifts: bool,
     strength: Strength,
     grounding: Grounding,
@@ -24,7 +22,7 @@ pub(super) struct Form {
 }
 
 /// An argument about quorums, for which a query gets just the necessary facts.
-#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Argument {
     Growth,
     Overlap,
@@ -34,7 +32,6 @@ enum Argument {
 impl Form {
     pub(super) const PLAIN: Self = Self {
         is_focused: false,
-        is_ordered: false,
         has_shifts: false,
         strength: Strength::Basic,
         grounding: Grounding::Off,
@@ -62,7 +59,7 @@ impl Form {
         ..Self::MINIMAL
     };
 
-    pub(super) const MINIMAL: Self = Self {
+    const MINIMAL: Self = Self {
         strength: Strength::Minimal,
         ..Self::SHIFTED
     };
@@ -82,39 +79,9 @@ impl Form {
         ..Self::STRATIFIED
     };
 
-    pub(super) const SEEDED: Self = Self {
-        grounding: Grounding::Added,
-        ..Self::MINIMAL
-    };
-
     pub(super) const PAIRWISE: Self = Self {
         strength: Strength::Pairwise,
         ..Self::SHIFTED
-    };
-
-    pub(super) const UNCOUNTED: Self = Self {
-        strength: Strength::Nothing,
-        ..Self::PLAIN
-    };
-
-    pub(super) const LEAN: Self = Self {
-        is_ordered: true,
-        ..Self::UNCOUNTED
-    };
-
-    pub(super) const ORDERED: Self = Self {
-        is_ordered: true,
-        ..Self::PLAIN
-    };
-
-    pub(super) const COUNTING: Self = Self {
-        strength: Strength::Quantified,
-        ..Self::ORDERED
-    };
-
-    pub(super) const LEANEST: Self = Self {
-        is_focused: true,
-        ..Self::LEAN
     };
 
     pub(super) const RICH: Self = Self {
@@ -129,9 +96,7 @@ impl Form {
 
     /// Returns `true` if a model of a query in this form is a good sign of a counterexample.
     pub(super) fn is_complete(self) -> bool {
-        !self.is_focused
-            && !self.is_ordered
-            && !matches!(self.strength, Strength::Nothing | Strength::Minimal)
+        !self.is_focused && self.strength != Strength::Minimal
     }
 
     /// Returns `false` if an attempt in this form would be wasted on `obligation`.
@@ -168,16 +133,8 @@ pub(super) fn query(
     let denial = goal & guard;
     let support = theory.support(denial);
 
-    let is_relevant = |hypothesis: &&Hypothesis| {
-        let is_later = obligation.lemma.is_some() && hypothesis.lemma > obligation.lemma;
-        let is_omitted = (form.is_ordered && is_later)
-            || (form.is_focused && !hypothesis.support.is_subset(&support));
-        !is_omitted
-            || encoding
-                .used
-                .borrow()
-                .contains(&(obligation.lemma, hypothesis.clause))
-    };
+    let is_relevant =
+        |hypothesis: &&Hypothesis| !form.is_focused || hypothesis.support.is_subset(&support);
     let hypotheses: Vec<_> = encoding
         .hypotheses(obligation)
         .filter(is_relevant)
@@ -186,8 +143,8 @@ pub(super) fn query(
     let passed = obligation
         .passed
         .iter()
-        .filter(|check| !form.is_focused || theory.support(**check).is_subset(&support))
-        .filter(|check| form.strength != Strength::Nothing || !theory.has_count(**check));
+        .chain(&obligation.properties)
+        .filter(|check| !form.is_focused || theory.support(**check).is_subset(&support));
 
     let prepare = |formula: &Formula| {
         if form.has_shifts {

@@ -1,86 +1,101 @@
-//! The attempts on an obligation. No single solver, tactic or form of query proves everything, and a proof is usually
-//! found quickly or not at all, so many short attempts come before long ones.
+//! The attempts on an obligation. No single method proves everything, and a proof is usually found quickly or not at
+//! all, so many short attempts come before long ones.
 
 use std::time::Duration;
 
+use self::Method::{Guided, Query};
 use super::query::Form;
 use crate::solver::Tactic;
 
-/// A form of query, a tactic, and a time limit in seconds.
-pub(super) type Attempt = (Form, Tactic, u64);
+#[derive(Clone, Copy)]
+pub(super) enum Method {
+    /// Model-guided instantiation, which proves nearly everything.
+    Guided,
+    /// One query with quantifiers. It has the facts about sizes, sums and products that the other method lacks.
+    Query(Form, Tactic),
+}
 
-/// The attempts on a whole obligation.
-pub(super) const FIRST: &[Attempt] = &[
-    (Form::FOCUSED, Tactic::Matching, 1),
-    (Form::GROWTH, Tactic::Default, 1),
-    (Form::OVERLAP, Tactic::Default, 1),
-    (Form::STRATIFIED, Tactic::Default, 1),
+/// A method and its time limit in seconds.
+pub(super) type Attempt = (Method, u64);
+
+const SECOND: &[Attempt] = &[
+    (Query(Form::FOCUSED, Tactic::Matching), 1),
+    (Query(Form::GROWTH, Tactic::Default), 1),
+    (Query(Form::OVERLAP, Tactic::Default), 1),
+    (Query(Form::SHIFTED, Tactic::ModelBased), 1),
+    (Guided, 3),
+    (Query(Form::STRATIFIED, Tactic::Default), 1),
+    (Query(Form::SHIFTED, Tactic::Default), 1),
+    (Query(Form::PAIRWISE, Tactic::Default), 1),
+    (Query(Form::SUBSETS, Tactic::Shallow), 10),
 ];
 
-/// The attempts on each conjunct, before the search for a counterexample.
-pub(super) const SECOND: &[Attempt] = &[
-    (Form::FOCUSED, Tactic::Matching, 1),
-    (Form::GROWTH, Tactic::Default, 1),
-    (Form::SHIFTED, Tactic::ModelBased, 1),
-    (Form::OVERLAP, Tactic::Default, 1),
-    (Form::STRATIFIED, Tactic::Default, 1),
-    (Form::SUBSETS, Tactic::Shallow, 10),
-    (Form::MINIMAL, Tactic::Eager, 1),
-    (Form::SHIFTED, Tactic::Default, 1),
-    (Form::GROUND, Tactic::Default, 1),
-    (Form::PAIRWISE, Tactic::Default, 1),
-    (Form::MINIMAL, Tactic::ModelBased, 1),
+const ROUND: &[Attempt] = &[
+    (Query(Form::RICH, Tactic::Default), 1),
+    (Guided, 10),
+    (Query(Form::GROWTH, Tactic::Matching), 1),
+    (Query(Form::OVERLAP, Tactic::Matching), 1),
+    (Query(Form::SUBSETS, Tactic::Shallow), 1),
+    (Query(Form::STRATIFIED, Tactic::ModelBased), 1),
+    (Query(Form::GROUND, Tactic::Enumerative), 1),
+    (Query(Form::PAIRWISE, Tactic::Matching), 1),
+    (Query(Form::QUANTIFIED, Tactic::Default), 1),
+    (Query(Form::RICH, Tactic::Matching), 1),
+    (Query(Form::RICH, Tactic::Enumerative), 1),
 ];
 
-pub(super) const DEAD_PATH: &[Attempt] = &[(Form::LEANEST, Tactic::Eager, 1)];
-
-pub(super) const EARLY_COROLLARY: &[Attempt] = &[(Form::LEAN, Tactic::Eager, 5)];
-
-/// The attempts that replace [`FIRST`] in a large system, whose full queries are slow.
-pub(super) const LARGE: &[Attempt] = &[
-    (Form::LEANEST, Tactic::Eager, 10),
-    (Form::LEAN, Tactic::Eager, 10),
-    (Form::UNCOUNTED, Tactic::Eager, 2),
-    (Form::COUNTING, Tactic::Eager, 2),
-    (Form::ORDERED, Tactic::Default, 2),
-];
-
+/// The attempts on a claim about one state.
 pub(super) const COROLLARY: &[Attempt] = &[
-    (Form::OVERLAP, Tactic::Default, 1),
-    (Form::GROUND, Tactic::Matching, 1),
-    (Form::SHIFTED, Tactic::Default, 1),
-    (Form::RICH, Tactic::Default, 1),
+    (Guided, 1),
+    (Query(Form::OVERLAP, Tactic::Default), 1),
+    (Query(Form::SHIFTED, Tactic::Default), 1),
+    (Query(Form::RICH, Tactic::Default), 1),
 ];
 
-/// Returns attempts with growing limits that add up to at most `timeout`.
-pub(super) fn last(timeout: Duration) -> Vec<Attempt> {
-    let round = [
-        (Form::GROWTH, Tactic::Matching),
-        (Form::OVERLAP, Tactic::Matching),
-        (Form::SUBSETS, Tactic::Shallow),
-        (Form::RICH, Tactic::Default),
-        (Form::STRATIFIED, Tactic::ModelBased),
-        (Form::SEEDED, Tactic::Default),
-        (Form::GROUND, Tactic::Enumerative),
-        (Form::PAIRWISE, Tactic::Matching),
-        (Form::FOCUSED, Tactic::Default),
-        (Form::QUANTIFIED, Tactic::Default),
-        (Form::PLAIN, Tactic::ModelBased),
-        (Form::RICH, Tactic::Matching),
-        (Form::RICH, Tactic::Enumerative),
-        (Form::QUANTIFIED, Tactic::Matching),
-    ];
+/// The attempts to prove an action property from the state before its step.
+pub(super) const PROPERTY: &[Attempt] = &[(Guided, 1)];
+/// The same in a large system, where many lemmas may rely on the property.
+pub(super) const LARGE_PROPERTY: &[Attempt] = &[(Guided, 6), (Guided, 12)];
 
-    let mut attempts = Vec::new();
-    let mut remaining = timeout.as_secs();
-    for seconds in (0..12).map(|exponent| 3_u64.pow(exponent)) {
-        for (form, tactic) in round {
-            let Some(rest) = remaining.checked_sub(seconds) else {
-                return attempts;
-            };
-            attempts.push((form, tactic, seconds));
-            remaining = rest;
+/// The attempts in the three phases of a proof. An obligation gets them until it has used up its time.
+pub(super) struct Schedule {
+    /// The attempts on a whole obligation.
+    pub(super) first: &'static [Attempt],
+    /// The attempts on each conjunct, before the search for a counterexample.
+    pub(super) second: &'static [Attempt],
+    pub(super) last: Vec<Attempt>,
+}
+
+impl Schedule {
+    pub(super) fn new(timeout: Duration, is_large: bool) -> Self {
+        let factors = (0..12).map(|exponent| 3_u64.pow(exponent));
+        let rounds = factors
+            .take_while(|factor| *factor <= timeout.as_secs())
+            .flat_map(|factor| {
+                ROUND
+                    .iter()
+                    .map(move |(method, seconds)| (*method, seconds * factor))
+            });
+
+        if is_large {
+            // A query with all hypotheses of a large system rarely ends in time.
+            let last = [(Guided, 12)]
+                .iter()
+                .chain(SECOND)
+                .copied()
+                .chain(rounds)
+                .collect();
+            Self {
+                first: &[(Guided, 2)],
+                second: &[(Guided, 4)],
+                last,
+            }
+        } else {
+            Self {
+                first: &[(Guided, 1)],
+                second: SECOND,
+                last: rounds.collect(),
+            }
         }
     }
-    attempts
 }

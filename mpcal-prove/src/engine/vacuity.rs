@@ -7,7 +7,7 @@ use mpcal_values::Value;
 
 use super::obligations::Obligation;
 use super::query::Form;
-use super::schedule::Attempt;
+use super::schedule::{Attempt, Method};
 use super::witnesses::{Finding, BOUNDS};
 use super::{Engine, Witness};
 use crate::encode::System;
@@ -45,7 +45,7 @@ fn has_initial_state(system: &System<'_>) -> Formula {
 impl Engine<'_> {
     /// Tests a completed proof for vacuity.
     pub(crate) fn vacuity(&self) -> Vacuity {
-        const QUICK: &[Attempt] = &[(Form::PLAIN, Tactic::Matching, 1)];
+        const QUICK: &[Attempt] = &[(Method::Query(Form::PLAIN, Tactic::Matching), 1)];
 
         if self.is_contradictory() {
             return Vacuity {

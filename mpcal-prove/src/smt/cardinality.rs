@@ -13,8 +13,6 @@ const MAX_UNIVERSES: usize = 5;
 /// A selection of facts. More facts prove more, but slow the solver down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Strength {
-    /// No facts at all, and only the cheap axioms of other definitions.
-    Nothing,
     /// No comparisons of sets.
     Minimal,
     /// Subsets, proper subsets and single elements, for the sets that the goal's variables index.
@@ -41,7 +39,7 @@ pub(crate) struct CountedSet {
 }
 
 impl CountedSet {
-    fn sorts(&self) -> Vec<Sort> {
+    pub(super) fn sorts(&self) -> Vec<Sort> {
         self.element
             .iter()
             .map(|variable| variable.sort())
@@ -98,8 +96,20 @@ impl CountedSet {
         self.each(|tuple| other.contains(tuple))
     }
 
+    /// Returns the fact that the size is positive exactly if the set has an element.
+    pub(super) fn emptiness(&self) -> Formula {
+        Formula::int(1)
+            .at_most(self.size)
+            .equals(self.has_at_least(1))
+    }
+
+    /// Returns the fact that this set is no larger than `whole` if it is a subset.
+    pub(super) fn monotonicity(&self, whole: &Self) -> Formula {
+        self.is_subset(whole).implies(self.size.at_most(whole.size))
+    }
+
     /// Returns the fact that two disjoint subsets together are no larger than this set.
-    fn bounds_disjoint(&self, one: &Self, other: &Self) -> Formula {
+    pub(super) fn bounds_disjoint(&self, one: &Self, other: &Self) -> Formula {
         let are_inside = one.is_subset(self) & other.is_subset(self);
         let are_disjoint = one.each(|tuple| !other.contains(tuple));
         (are_inside & are_disjoint).implies((one.size + other.size).at_most(self.size))
@@ -147,11 +157,9 @@ pub(super) fn facts(
         for family in matching {
             let instances = match strength {
                 Strength::Quantified => vec![family.clone()],
-                Strength::Nothing
-                | Strength::Minimal
-                | Strength::Pairwise
-                | Strength::Basic
-                | Strength::Rich => family.instances(witnesses),
+                Strength::Minimal | Strength::Pairwise | Strength::Basic | Strength::Rich => {
+                    family.instances(witnesses)
+                }
             };
             for instance in instances {
                 if sets.len() < MAX_SETS && !sets.iter().any(|known| known.size == instance.size) {

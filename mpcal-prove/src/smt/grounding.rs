@@ -11,12 +11,10 @@ use super::{Formula, Op, Sort};
 const MAX_INSTANCES: usize = 130;
 
 /// The treatment of the quantifiers over constant sets.
-#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Grounding {
     Off,
-    /// Their instances for the goal's variables are added.
-    Added,
-    /// Those instances replace them.
+    /// Their instances for the goal's variables replace them.
     Alone,
     /// They replace only those with another quantifier inside, whose witnesses would cause ever more instances.
     Alternating,
@@ -118,10 +116,9 @@ impl Grounder {
         }
 
         let copy_count = copy_count * instances.len();
-        let original = (self.mode == Grounding::Added).then_some(formula);
         let instances = instances
             .into_iter()
             .map(|instance| self.rewrite(instance, true, copy_count).for_all(&variables));
-        Formula::all(instances.chain(original))
+        Formula::all(instances)
     }
 }

@@ -7,6 +7,9 @@ use foldhash::{HashMap, HashSet};
 
 use super::{Formula, Op, Range, Sort, Symbol};
 
+/// The definition of [`Op::Natural`].
+pub(crate) const NATURAL: &str = "(define-fun natural ((n Int)) Int (ite (<= 0 n) n 0))";
+
 /// The contents of one satisfiability query.
 #[derive(Default)]
 pub(crate) struct Script<'a> {
@@ -73,7 +76,7 @@ impl Script<'_> {
         }
 
         lines.push("(set-logic ALL)".to_owned());
-        lines.push("(define-fun natural ((n Int)) Int (ite (<= 0 n) n 0))".to_owned());
+        lines.push(NATURAL.to_owned());
         for sort in printer.sorts.range(Sort::Str..) {
             lines.push(format!("(declare-sort {} 0)", sort_name(*sort)));
         }
@@ -105,7 +108,7 @@ fn quantified_conditions(terms: &[Formula]) -> HashSet<Formula> {
         .collect()
 }
 
-fn sort_name(sort: Sort) -> String {
+pub(super) fn sort_name(sort: Sort) -> String {
     match sort {
         Sort::Bool | Sort::Int | Sort::Str | Sort::Model => format!("{sort:?}"),
         Sort::Handle(id) => format!("H{id:x}"),
@@ -120,7 +123,7 @@ fn number(value: i128) -> String {
     }
 }
 
-fn call(function: &str, arguments: &[String]) -> String {
+pub(super) fn call(function: &str, arguments: &[String]) -> String {
     if arguments.is_empty() {
         return function.to_owned();
     }
@@ -137,7 +140,7 @@ struct Printer {
 }
 
 /// Returns the sorts of the operands of `term`, followed by its own.
-fn signature(term: Formula) -> Vec<Sort> {
+pub(super) fn signature(term: Formula) -> Vec<Sort> {
     term.node()
         .operands
         .iter()
@@ -255,30 +258,19 @@ impl Printer {
         }
 
         let node = term.node();
-        let operands = || {
-            node.operands
-                .iter()
-                .map(|operand| self.term(*operand, locals))
-        };
-        let function = match &node.op {
-            Op::Bool(value) => return value.to_string(),
-            Op::ForAll => return self.quantifier(term),
-            Op::Sum(factors, constant) => return sum(factors, operands(), *constant),
-            Op::Text(_) | Op::Free(_) | Op::Parameter(_) | Op::Bound(_) => {
-                unreachable!("atoms are declared")
-            }
-            Op::Apply(symbol) => &self.functions[&(Rc::clone(symbol), signature(term))],
-            Op::Not => "not",
-            Op::And => "and",
-            Op::If => "ite",
-            Op::Equal => "=",
-            Op::AtMost => "<=",
-            Op::Multiply => "*",
-            Op::Divide => "div",
-            Op::Modulo => "mod",
-            Op::Natural => "natural",
-        };
-        call(function, &operands().collect::<Vec<_>>())
+        if node.op == Op::ForAll {
+            return self.quantifier(term);
+        }
+
+        let operands = node
+            .operands
+            .iter()
+            .map(|operand| self.term(*operand, locals));
+        let operands: Vec<_> = operands.collect();
+        match term.symbol() {
+            Some(symbol) => call(&self.functions[&(symbol, signature(term))], &operands),
+            None => interpreted(&node.op, &operands).expect("atoms are declared"),
+        }
     }
 
     fn quantifier(&self, mut body: Formula) -> String {
@@ -319,6 +311,28 @@ impl Printer {
         }
         scope.push(term);
     }
+}
+
+/// Returns the text of a term whose operator SMT-LIB defines, or `None` for an atom, a call or a quantifier.
+pub(super) fn interpreted(op: &Op, operands: &[String]) -> Option<String> {
+    let function = match op {
+        Op::Text(_) | Op::Free(_) | Op::Parameter(_) | Op::Bound(_) => return None,
+        Op::Apply(_) | Op::ForAll => return None,
+        Op::Bool(value) => return Some(value.to_string()),
+        Op::Sum(factors, constant) => {
+            return Some(sum(factors, operands.iter().cloned(), *constant))
+        }
+        Op::Not => "not",
+        Op::And => "and",
+        Op::If => "ite",
+        Op::Equal => "=",
+        Op::AtMost => "<=",
+        Op::Multiply => "*",
+        Op::Divide => "div",
+        Op::Modulo => "mod",
+        Op::Natural => "natural",
+    };
+    Some(call(function, operands))
 }
 
 fn sum(factors: &[i128], operands: impl Iterator<Item = String>, constant: i128) -> String {

@@ -283,6 +283,21 @@ impl Theory {
         (description.definition.meaning == Meaning::Count).then(|| description.counted(Vec::new()))
     }
 
+    /// Returns the axioms for the closed `term`, if it calls a defined or a recursive function.
+    pub(super) fn definition(&self, term: Formula) -> Option<Formula> {
+        if let Some(description) = self.description(term) {
+            return Some(Formula::all(description.axioms()));
+        }
+
+        let rule = self.rules.get(term)?;
+        let arguments = &term.node().operands[..rule.parameters.len()];
+        Some(rule.axiom.replace(&rule.parameters, arguments))
+    }
+
+    pub(super) fn universes(&self) -> Vec<CountedSet> {
+        self.universes.borrow().clone()
+    }
+
     pub(crate) fn add_universe(&self, set: CountedSet) {
         let mut universes = self.universes.borrow_mut();
         if !universes
@@ -363,14 +378,7 @@ impl Theory {
             });
 
             for mut description in found {
-                let Definition {
-                    meaning, template, ..
-                } = *description.definition;
-                if strength == Strength::Nothing
-                    && (meaning == Meaning::Count || self.has_count(template))
-                {
-                    continue;
-                }
+                let meaning = description.definition.meaning;
 
                 // Quantify only over the variables inside the arguments, for all of whose values the caller of
                 // `describe` guarantees the conditions of `meaning`.
@@ -385,12 +393,7 @@ impl Theory {
 
                 let indices = Formula::fresh_like(&bound);
                 description.arguments = call.replace(&bound, &indices).node().operands.clone();
-                let mut facts = description.axioms();
-                if strength == Strength::Nothing && meaning == Meaning::Enumeration {
-                    // The other axioms, on order and completeness, trigger each other.
-                    facts.truncate(2);
-                }
-                let axiom = Formula::all(facts).for_all(&indices);
+                let axiom = Formula::all(description.axioms()).for_all(&indices);
                 axioms.extend(super::clauses::split(axiom));
                 pending.push(axiom);
 
@@ -417,10 +420,7 @@ impl Theory {
         }
         axioms.extend(sums::facts(&totals));
 
-        if !matches!(
-            strength,
-            Strength::Nothing | Strength::Minimal | Strength::Basic
-        ) {
+        if !matches!(strength, Strength::Minimal | Strength::Basic) {
             axioms.extend(equal_choices(&choices));
         }
         if sets.is_empty() || strength == Strength::Minimal {

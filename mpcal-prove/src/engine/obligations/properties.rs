@@ -1,6 +1,7 @@
 //! The obligations of properties: each initial state satisfies their initial predicates, and each step their actions.
 //!
-//! A property is never a hypothesis. The lemmas are thus proved without it, and it may assume them in both states.
+//! A clause that follows from the state before a step becomes a fact for the later obligations of that path. Any other
+//! clause may assume the lemmas in both states, and therefore must not become a fact, or the proof would be circular.
 
 use std::rc::Rc;
 use std::sync::Arc;
@@ -8,69 +9,114 @@ use std::sync::Arc;
 use mpcal_eval::spec::Location;
 
 use super::{Conjunct, Encoding, Obligation};
-use crate::engine::{Goal, Settings};
+use crate::encode::Path;
+use crate::engine::{schedule, Engine, Goal, Summary};
 use crate::problem::Property;
 use crate::smt::Formula;
 use crate::symbolic::{Symbolic, Unsupported};
 
-impl<'p> Encoding<'p> {
-    /// Returns the obligations of the properties that `settings` select.
-    pub(super) fn for_properties(
+impl Engine<'_> {
+    /// Proves the properties that need only the state before a step. Returns the other selected obligations.
+    pub(in crate::engine) fn establish_properties(
         &mut self,
-        settings: &Settings,
+        summary: &mut Summary,
     ) -> Result<Vec<Obligation>, Unsupported> {
-        let selects = |names: &[String], name: &str| {
-            names.is_empty() || names.iter().any(|selected| selected == name)
+        let attempts = if self.is_large {
+            schedule::LARGE_PROPERTY
+        } else {
+            schedule::PROPERTY
         };
 
-        let mut obligations = Vec::new();
-        for property in self.system.properties() {
-            if selects(&settings.only_lemmas, property.name) {
-                obligations.extend(
-                    self.for_property(property, &|step, _| selects(&settings.only_steps, step))?,
-                );
+        let mut pending = Vec::new();
+        for property in self.exact.system.properties() {
+            let is_selected = self.settings.selects_lemma(property.name);
+            for (index, (mut path, after)) in self
+                .exact
+                .system
+                .paths_for(property)
+                .into_iter()
+                .enumerate()
+            {
+                path.passed.retain(|_| self.settings.assumes_no_failures);
+                let obligation = self.exact.for_property_on(property, path, &after)?;
+                let Some(obligation) =
+                    obligation.filter(|obligation| self.settings.selects_step(&obligation.step))
+                else {
+                    continue;
+                };
+                if property.is_initial {
+                    pending.extend(is_selected.then_some(obligation));
+                    continue;
+                }
+
+                let is_cached = self.is_cached(&obligation);
+                let untried = Vec::from_iter((!is_cached).then(|| obligation.clone()));
+                match self.discharge(untried, attempts).pop() {
+                    None => {
+                        summary.total += usize::from(is_selected);
+                        summary.cached += usize::from(is_selected && is_cached);
+                        let clauses = obligation.conjuncts.iter().map(|conjunct| conjunct.formula);
+                        self.exact.system.next.paths[index]
+                            .0
+                            .properties
+                            .extend(clauses);
+                    }
+                    Some(mut rest) if is_selected => {
+                        // With further premises, this is a new obligation.
+                        rest.renew();
+                        rest.passed.extend(self.exact.lemmas_after(&after)?);
+                        pending.push(rest);
+                    }
+                    Some(_) => {}
+                }
             }
         }
-        Ok(obligations)
+        Ok(pending)
     }
+}
 
+impl<'p> Encoding<'p> {
     /// Returns the obligations of the selected paths for `property`.
     pub(in crate::engine) fn for_property(
         &mut self,
         property: Property<'p>,
         selects: &dyn Fn(&str, Location) -> bool,
     ) -> Result<Vec<Obligation>, Unsupported> {
-        let mut paths = self.system.paths_for(property);
-        paths.retain(|(path, _)| selects(&path.step, path.location));
-
         let mut obligations = Vec::new();
-        for (path, after) in paths {
-            let claim = self.system.property_claim(property, &after)?;
-            if claim.clauses.is_empty() {
-                continue;
+        for (path, after) in self.system.paths_for(property) {
+            if selects(&path.step, path.location) {
+                obligations.extend(self.for_property_on(property, path, &after)?);
             }
-
-            let passed: Rc<[Formula]> = if property.is_initial || self.system.cx.bound.is_some() {
-                Rc::default()
-            } else {
-                self.lemmas_after(&after)?.into()
-            };
-            let conjuncts = claim.clauses.iter().map(|&(formula, location)| Conjunct {
-                formula,
-                passed: Rc::clone(&passed),
-                goal: Goal::Property(Arc::clone(property.name)),
-                location,
-                step_location: path.location,
-            });
-
-            let plain = Obligation::new(&path.step, property.is_initial, conjuncts.collect());
-            obligations.push(Obligation {
-                guard: path.guard(),
-                passed: path.passed,
-                ..plain
-            });
         }
         Ok(obligations)
+    }
+
+    fn for_property_on(
+        &mut self,
+        property: Property<'p>,
+        path: Path,
+        after: &[Symbolic],
+    ) -> Result<Option<Obligation>, Unsupported> {
+        let claim = self.system.property_claim(property, after)?;
+        if claim.clauses.is_empty() {
+            return Ok(None);
+        }
+
+        let conjuncts = claim.clauses.iter().map(|&(formula, location)| Conjunct {
+            guard: true.into(),
+            formula,
+            passed: Rc::default(),
+            goal: Goal::Property(Arc::clone(property.name)),
+            location,
+            step_location: path.location,
+        });
+        let plain = Obligation::new(&path.step, property.is_initial, conjuncts.collect());
+        Ok(Some(Obligation {
+            guard: path.guard(),
+            passed: path.passed,
+            properties: path.properties,
+            ..plain
+        }))
     }
 
     /// Returns the clauses of the lemmas in the state `after`, except for those that are hypotheses anyway.

@@ -36,7 +36,7 @@ fn monotonicity(parts: &[CountedSet], wholes: &[CountedSet]) -> Vec<Formula> {
     let mut facts = Vec::new();
     for part in parts {
         for whole in wholes.iter().filter(|whole| whole.sorts() == part.sorts()) {
-            facts.push(part.is_subset(whole).implies(part.size.at_most(whole.size)));
+            facts.push(part.monotonicity(whole));
         }
     }
     facts

@@ -1,0 +1,125 @@
+//! The order of the attempts and of the searches for counterexamples. A wrong lemma should fail soon, so no obligation
+//! gets a long attempt before all have had a short one.
+
+use super::obligations::Obligation;
+use super::schedule::{self, Schedule};
+use super::witnesses::Searches;
+use super::{is_reported_enough, Engine, Open, Summary, Witness};
+
+impl Engine<'_> {
+    /// Tries `pending`, and reports those that stay open. Returns the first for which `confirm` accepts a witness.
+    pub(super) fn run_phases(
+        &mut self,
+        pending: Vec<Obligation>,
+        summary: &mut Summary,
+        progress: &mut dyn FnMut(usize, usize),
+        confirm: &mut dyn FnMut(&Open, &Witness) -> bool,
+    ) -> Option<Open> {
+        let is_large = self.is_large;
+        let schedule = Schedule::new(self.settings.timeout, is_large);
+        let mut searches = Searches::default();
+        let mut done = summary.total - pending.len();
+
+        let mut hard: Vec<Obligation> = Vec::new();
+        let mut postponed = Vec::new();
+        for batch in pending.chunks(2 * self.settings.threads) {
+            progress(done, summary.total);
+            let mut resisting = batch.to_vec();
+            postpone(&mut resisting, &hard, &mut postponed);
+
+            while !resisting.is_empty() && !self.is_stopped() {
+                resisting = self.discharge(resisting, schedule.first);
+
+                // A solver's model is a good sign of a counterexample, so these come before further attempts. A
+                // bounded encoding of a large system takes longer than those.
+                let doubtful = resisting
+                    .iter()
+                    .filter(|obligation| obligation.is_doubtful && !is_large);
+                if let Some(open) =
+                    self.refute(&Vec::from_iter(doubtful.cloned()), &mut searches, confirm)
+                {
+                    return Some(open);
+                }
+
+                self.test_corollaries(&resisting);
+                let mut parts: Vec<_> = resisting.iter_mut().map(Obligation::take_first).collect();
+                parts.retain(|part| !self.is_cached(part));
+                parts = self.discharge(parts, schedule.second);
+                if !is_large {
+                    if let Some(open) = self.refute(&parts, &mut searches, confirm) {
+                        return Some(open);
+                    }
+                }
+
+                hard.extend(parts);
+                postpone(&mut resisting, &hard, &mut postponed);
+            }
+
+            if self.is_stopped() {
+                hard.iter().for_each(|part| self.report(part, summary));
+                return None;
+            }
+            done += batch.len();
+        }
+
+        let whole = [schedule.first, schedule.second, &schedule.last].concat();
+        let hard = hard.into_iter().map(|part| (part, &schedule.last));
+        let postponed = postponed
+            .iter()
+            .flat_map(Obligation::split)
+            .map(|part| (part, &whole));
+        for (part, attempts) in hard.chain(postponed) {
+            // The proof has already failed if a similar obligation is reported, so this one may stay untried.
+            if is_reported_enough(&summary.open, &part.open()) || self.is_cached(&part) {
+                continue;
+            }
+
+            progress(summary.total - 1, summary.total);
+            let open = self.discharge(vec![part], attempts);
+            if let Some(refuted) = self.refute(&open, &mut searches, confirm) {
+                return Some(refuted);
+            }
+            open.iter().for_each(|part| self.report(part, summary));
+        }
+        None
+    }
+
+    /// Tests whether the lemmas of `obligations` follow from the others in the same state.
+    fn test_corollaries(&mut self, obligations: &[Obligation]) {
+        for lemma in obligations.iter().filter_map(|obligation| obligation.lemma) {
+            if self.corollaries.contains_key(&lemma) {
+                continue;
+            }
+
+            // A corollary must not rest on an earlier one, which may rest on it.
+            let earlier = self
+                .corollaries
+                .iter()
+                .filter(|(_, holds)| **holds)
+                .map(|(index, _)| *index);
+            let claim = self.exact.corollary(lemma, earlier.collect());
+            let holds = self.is_cached(&claim)
+                || self.discharge(vec![claim], schedule::COROLLARY).is_empty();
+            self.corollaries.insert(lemma, holds);
+        }
+    }
+}
+
+/// Moves the conjuncts that resemble `hard` ones to `postponed`, because they would probably resist too.
+fn postpone(
+    obligations: &mut Vec<Obligation>,
+    hard: &[Obligation],
+    postponed: &mut Vec<Obligation>,
+) {
+    let known: Vec<_> = hard.iter().map(Obligation::open).collect();
+    for obligation in obligations.iter_mut().filter(|_| !hard.is_empty()) {
+        let mut later = obligation.clone();
+        (later.conjuncts, obligation.conjuncts) = obligation
+            .conjuncts
+            .iter()
+            .cloned()
+            .partition(|conjunct| is_reported_enough(&known, &obligation.describe(conjunct)));
+        postponed.push(later);
+    }
+    obligations.retain(|obligation| !obligation.conjuncts.is_empty());
+}
