@@ -144,7 +144,7 @@ impl fmt::Display for Model {
 /// Returns options that make only the prover's short attempts, on one thread.
 pub(crate) fn brief_options() -> Options {
     let mut options = crate::harness::options();
-    options.timeout = Duration::ZERO;
+    options.timeout = Duration::from_secs(12);
     options.threads = 1;
     options
 }

@@ -1,25 +1,8 @@
 //! The proofs that take too long for CI.
 
 use crate::examples::{check, with_crashes};
-use crate::harness::{assert_contains, options, root};
+use crate::harness::{options, root};
 use crate::suggest::suggesting;
-
-#[test]
-#[ignore = "slow: cargo xtask nightly proofs"]
-fn raftkv_has_election_safety_and_log_matching() {
-    let directory = root().join("raftkv");
-    let mut options = options();
-    options.include = vec![directory.clone()];
-    options.assumes_no_failures = true;
-
-    let report = mpcal_prove::prove(directory.join("proofs/Logs.tla"), &options).unwrap();
-    report.expect_proved();
-
-    for property in ["ElectionSafety", "LogMatching"] {
-        assert!(report.invariants.iter().any(|name| name == property));
-    }
-    assert_contains(&report.to_string(), "NumServers is an integer");
-}
 
 #[test]
 #[ignore = "slow: cargo xtask nightly proofs"]

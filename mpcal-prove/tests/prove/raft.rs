@@ -1,0 +1,111 @@
+//! The proof in `mpcal-raft/proofs`, and bugs in `Raft.tla` that must break it.
+
+use std::fs;
+use std::time::Duration;
+
+use mpcal_prove::{Options, Report};
+
+use crate::harness::{assert_contains, options, root};
+
+/// A text of the model, its replacement, and the lemma that the edit breaks.
+const BUGS: &[(&str, &str, &str)] = &[
+    (
+        "await crash;",
+        "await crash; vote := Nobody;",
+        "OneVotePerTerm",
+    ),
+    (
+        "> Cardinality(members)",
+        ">= Cardinality(members)",
+        "TermsAreWonOnce",
+    ),
+    (r"m.granted /\ m.term = term", "m.granted", "VotesWereCast"),
+    (
+        r" /\ TermAt(snapshot, all, index) = term",
+        "",
+        "CommitsAreInTheTerm",
+    ),
+    (
+        "Last(snapshot, log)) @@ match",
+        "Last(snapshot, all)) @@ match",
+        "CommitsAreChosen",
+    ),
+    (
+        "m.lastTerm > LastTerm(snapshot, log)",
+        "TRUE",
+        "CandidatesCoverVoters",
+    ),
+    ("Min(m.commit, until)", "m.commit", "IndicesAreOrdered"),
+    ("machine := m.snapshot.machine;", "", "BatchesAreNextSlices"),
+    (
+        r" /\ TermAt(snapshot, log, known) = term",
+        "",
+        "DisksHoldCommitted",
+    ),
+    (
+        "~Holds(snapshot, log, m.previous, m.entries)",
+        "TRUE",
+        "DisksKeepStored",
+    ),
+];
+
+fn model() -> String {
+    fs::read_to_string(root().join("mpcal-raft/Raft.tla")).unwrap()
+}
+
+/// Runs the proof with `model` as the module `Raft`.
+fn prove(model: &str, mut options: Options) -> Report {
+    let directory = tempfile::tempdir().unwrap();
+    fs::write(directory.path().join("Raft.tla"), model).unwrap();
+    options.include = vec![directory.path().into()];
+    mpcal_prove::prove(root().join("mpcal-raft/proofs/CommonLog.tla"), &options).unwrap()
+}
+
+fn only(lemma: &str) -> Options {
+    let mut options = options();
+    options.only_lemmas = vec![lemma.into()];
+    options.timeout = Duration::from_secs(6);
+    options
+}
+
+#[test]
+fn each_bug_fits_the_model() {
+    let model = model();
+    for (text, ..) in BUGS {
+        assert_eq!(model.matches(text).count(), 1, "{text}");
+    }
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test --all"]
+fn disks_keep_acknowledged_entries() {
+    let report = prove(&model(), only("DisksKeepStored"));
+    assert_contains(&report.to_string(), "the selected obligations hold");
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    #[ignore = "slow: cargo xtask nightly proofs"]
+    fn committed_entries_survive() {
+        let report = prove(&model(), options());
+        report.expect_proved();
+
+        for theorem in ["BatchesAreNextSlices", "LaterLeadersHaveCommitted"] {
+            assert!(report.invariants.iter().any(|name| name == theorem));
+        }
+        assert_contains(&report.to_string(), "NumServers is an integer");
+    }
+
+    #[test]
+    #[ignore = "slow: cargo xtask nightly proofs"]
+    fn each_bug_breaks_its_lemma() {
+        for (text, replacement, lemma) in BUGS {
+            let report = prove(&model().replace(text, replacement), only(lemma));
+            let mut messages = report.diagnostics.iter().map(|error| &error.message);
+            assert!(messages.any(|message| message.contains(lemma)), "{report}");
+            println!("{lemma}: {:?}", report.verdict);
+        }
+    }
+}

@@ -1,0 +1,82 @@
+------------------------------- MODULE History -------------------------------
+(***************************************************************************)
+(* The ghost variables of the proof.  The "log of a term" is the log of    *)
+(* that term's leader, with its unstable entries and without compaction.   *)
+(* An entry is identified by its term and its index.                       *)
+(***************************************************************************)
+EXTENDS AnyMachine
+
+VARIABLES
+  \* The common log: the entries that leaders have committed. It only grows.
+  common,
+  \* For each entry of `common`, the least `term` in which it was committed, and that leader's commit `index`.
+  decision,
+  cast,      \* <<term, voter, candidate>> for each vote
+  winner,    \* the leader of each term that has had one
+  electors,  \* <<term, voter>> for each vote that the winner counted
+  termLogs,  \* <<t, i, u>> if entry `i` in the log of term `t` has the term `u`; entry 0 has the term 0
+  ends,      \* the last index in the log of each term
+  authored,  \* the contents of each entry <<t, i>>
+  stored,    \* <<s, t, i>> if `s` has acknowledged the entry <<t, i>> in the term `t`
+  lost       \* the entries <<t, i>> that the log of a later term lacks
+
+DiskEnd(s) == Last(snapshot[s], log[s])
+DiskTerm(s) == LastTerm(snapshot[s], log[s])
+LogEnd(s) == DiskEnd(s) + Len(fresh[s])
+
+Has(t, i, u) == <<t, i, u>> \in termLogs
+IsOnDisk(s, t, i) == i <= DiskEnd(s) /\ Has(DiskTerm(s), i, t)
+
+\* Each of these sets holds the server that takes the step, or is empty.
+Voting == {s \in Servers : vote'[s] # vote[s] /\ vote'[s] # Nobody}
+            \cup {s \in Servers : term'[s] # term[s] /\ vote'[s] # Nobody}
+Winning == {s \in Servers : role'[s] # role[s] /\ role'[s] = Leader}
+Appending == {s \in Servers : Len(fresh'[s]) # Len(fresh[s]) /\ Len(fresh'[s]) # 0}
+Committing == {s \in Servers : commit'[s] # commit[s] /\ role'[s] = Leader}
+
+\* Returns `New(s)` for the only server in `acting`, or else `old`.
+Updated(old, acting, New(_)) == IF acting = {} THEN old ELSE New(CHOOSE s \in acting : TRUE)
+
+NewEnd(s) == DiskEnd(s) + Len(fresh'[s])
+NewIndices(s) == (LogEnd(s) + 1)..NewEnd(s)
+Inherited(s) == {<<term'[s], x[2], x[3]>> : x \in {y \in termLogs : IsOnDisk(s, y[3], y[2]) /\ y[1] = DiskTerm(s)}}
+Omitted(s) ==
+  {<<x[1], x[2]>> : x \in {y \in termLogs : y[1] = y[3] /\ y[1] < term'[s] /\ ~IsOnDisk(s, y[1], y[2])}}
+IsSuperseded(t) == \E u \in DOMAIN winner : u > t
+
+Acknowledged(s, t, n) == {<<s, t, i>> : i \in {j \in 1..n : Has(t, j, t)}}
+
+\* A step that sends an acknowledgement sends nothing after it.
+NewlyAcknowledged ==
+  IF Len(sent') = Len(sent) THEN {}
+  ELSE LET envelopes == sent'[Len(sent')]
+           Message(to) == envelopes[to].message
+       IN UNION {Acknowledged(Message(to).from, Message(to).term, Message(to).index) :
+                   to \in {peer \in DOMAIN envelopes : Message(peer).kind = Appended /\ Message(peer).fits}}
+
+HistoryInit ==
+  /\ Init
+  /\ common = <<>> /\ decision = <<>> /\ cast = {} /\ winner = NoneReached /\ electors = {}
+  /\ termLogs = {<<0, 0, 0>>} /\ ends = NoneReached /\ authored = <<>> /\ stored = {} /\ lost = {}
+
+HistoryNext ==
+  /\ Next
+  /\ common' = Updated(common, Committing, LAMBDA s :
+                 common \o Entries(snapshot[s], log[s] \o fresh[s], Len(common) + 1, commit'[s]))
+  /\ decision' = Updated(decision, Committing, LAMBDA s :
+                   [i \in 1..Max(Len(decision), commit'[s]) |->
+                      IF i <= Len(decision) /\ (i > commit'[s] \/ decision[i].term <= term[s]) THEN decision[i]
+                      ELSE [term |-> term[s], index |-> commit'[s]]])
+  /\ cast' = cast \cup {<<term'[s], s, vote'[s]>> : s \in Voting}
+  /\ winner' = Updated(winner, Winning, LAMBDA s : winner @@ (term'[s] :> s))
+  /\ electors' = electors \cup UNION {{<<term'[s], v>> : v \in DOMAIN votes'[s]} : s \in Winning}
+  /\ termLogs' = termLogs \cup UNION {Inherited(s) : s \in Winning}
+                          \cup UNION {{<<term'[s], i, term'[s]>> : i \in NewIndices(s)} : s \in Appending}
+  /\ ends' = Updated(ends, Appending, LAMBDA s : (term'[s] :> NewEnd(s)) @@ ends)
+  /\ authored' = Updated(authored, Appending, LAMBDA s :
+                   authored @@ [key \in {term'[s]} \X NewIndices(s) |-> fresh'[s][key[2] - DiskEnd(s)]])
+  /\ stored' = stored \cup NewlyAcknowledged
+                      \cup UNION {Acknowledged(s, term[s], Last(snapshot[s], log'[s])) : s \in Committing}
+  /\ lost' = lost \cup UNION {Omitted(s) : s \in Winning}
+                  \cup UNION {{term'[s]} \X NewIndices(s) : s \in {v \in Appending : IsSuperseded(term'[v])}}
+=============================================================================
