@@ -129,6 +129,7 @@ LeadersFollowTermLogs ==
   \A s \in Servers :
     /\ Has(DiskTerm(s), DiskEnd(s), DiskTerm(s))
     /\ role[s] = Leader => Follows(term[s], snapshot[s].from, snapshot[s].term, log[s])
+    /\ role[s] = Leader => \A <<t, i, u>> \in termLogs : t = term[s] /\ i <= DiskEnd(s) => Has(DiskTerm(s), i, u)
 
 MessagesFollowTermLogs ==
   EachMessage(LAMBDA to, m :
@@ -161,6 +162,10 @@ ResponsesAreTrue ==
 
 LaterLogsKeepEntries ==
   \A <<t, i, w>> \in termLogs : w = t /\ <<t, i>> \notin lost => \A u \in DOMAIN winner : t < u => Has(u, i, t)
+
+\* A corollary.
+NewerDisksKeepEntries ==
+  \A s \in Servers : \A <<t, i, w>> \in termLogs : w = t /\ <<t, i>> \notin lost /\ t < DiskTerm(s) => IsOnDisk(s, t, i)
 
 DisksKeepStored == \A <<s, t, i>> \in stored : <<t, i>> \notin lost => IsOnDisk(s, t, i)
 
@@ -203,13 +208,20 @@ DecisionsCoverCommon ==
 
 DecisionsAreChosen == \A i \in 1..Len(decision) : IsChosen(stored, decision[i].term, decision[i].index)
 
-\* Three corollaries.
+\* Four corollaries.
 DecisionsAreNotLost == \A i \in 1..Len(decision) : <<decision[i].term, decision[i].index>> \notin lost
 
 LaterLogsExtendCommon ==
   \A u \in DOMAIN winner : \A i \in 1..Len(common) : decision[i].term <= u => Has(u, i, common[i].term)
 
 CommonIsOneLog == \A i \in 1..Len(common) : \A j \in 1..i : Has(common[i].term, j, common[j].term)
+
+KeptEntriesFollowCommon ==
+  \A <<t, n, w>> \in termLogs :
+    w = t /\ <<t, n>> \notin lost => \A i \in 1..Len(common) : i <= n => Has(t, i, common[i].term)
+
+CommitsExtendCommon ==
+  [][\A s \in Committing : \A i \in 1..commit'[s] : Has(term[s], i, common'[i].term)]_commit
 
 \* TRUE if the first `n` entries of the common log were committed in the term `t` or before.
 IsCommitted(n, t) == n <= Len(common) /\ \A i \in 1..n : decision[i].term <= t

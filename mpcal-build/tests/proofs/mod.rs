@@ -127,7 +127,7 @@ fn a_crash_of_the_solver_is_named() {
     fs::write(&solver, script).unwrap();
     fs::set_permissions(&solver, fs::Permissions::from_mode(0o755)).unwrap();
 
-    let output = mpcal_build("prove M.tla --no-cache --search-time 0")
+    let output = mpcal_build("prove M.tla --invariant Y --no-cache --search-time 0")
         .env("MPCAL_Z3", &solver)
         .env("MPCAL_CVC5", "")
         .run_in(project.path(""));
