@@ -813,6 +813,7 @@ ReadFor(machine, index, request) ==
                                         = (order.operation \notin {AddVoter, AddLearner})
                                      /\ order.operation = Promote
                                         => /\ s2 \notin state.configuration.voters \cup state.silent
+                                           /\ DiskOf(state.configuration, s2) # 0
                                            /\ state.match[s2] >= Max(state.first, state.commit - Window)
                                      /\ order.operation = Remove
                                         => IsQuorum({v \in rest \ state.silent : DiskOf(state.configuration, v) # 0},
@@ -865,16 +866,27 @@ ReadFor(machine, index, request) ==
                       \* Binding waits like any change of the configuration, so that no two leaders can rely on
                       \* different disks of one member. Adding a member begins a round, because an earlier response may
                       \* come from a removed server that had the same id.
+                      \*
+                      \* A learner that returns with a retired disk catches up before it is bound. Until its log has the
+                      \* entry that adds it, a lagging peer can still dismiss it, and the binding would then lock out
+                      \* the server that replaces it.
                       HandleResponse(state, m, disk2) ==
                         IF m.term = state.term /\ m.from \in DOMAIN state.next THEN
-                          LET afterAppendChange2 ==
-                                IF /\ DiskOf(state.configuration, m.from) = 0
+                          LET unbound == DiskOf(state.configuration, m.from) = 0 /\ m.round >= state.resent[m.from]
+                              returning == /\ unbound
+                                           /\ m.from \notin state.configuration.voters
+                                           /\ disk2 \in state.configuration.retired
+                              afterAppendChange2 ==
+                                IF /\ unbound
                                    /\ state.commit >= Max(state.first, state.configuration.index)
-                                   /\ m.round >= state.resent[m.from]
+                                   /\ returning => m.fits /\ m.index >= state.configuration.index
                                 THEN
-                                  AppendChange2(state, m, disk2)
+                                  LET \* Any earlier acknowledgement may be from another disk.
+                                      states == {[state EXCEPT !.match[m.from] = 0]}
+                                  IN UNION {AppendChange2(state2, m, disk2) : state2 \in states}
                                 ELSE {state}
-                          IN UNION {IF DiskOf(state2.configuration, m.from) = disk2 THEN HandleAppended(state2, m)
+                          IN UNION {IF DiskOf(state2.configuration, m.from) = disk2 \/ returning THEN
+                                      HandleAppended(state2, m)
                                     ELSE {state2}
                                     : state2 \in afterAppendChange2}
                         ELSE {state}
@@ -1282,7 +1294,9 @@ ReadFor(machine, index, request) ==
                                     !.promises[self] = {}]}
                    IN UNION {LET state2 == StepDown(state)
                              IN IF \/ Counts(configuration, self, identity.disk)
-                                   \/ identity.disk \in configuration.retired /\ configuration.index > commit
+                                   \/ /\ identity.disk \in configuration.retired
+                                      /\ self \notin DOMAIN configuration.members
+                                      /\ configuration.index > commit
                                 THEN
                                   IF configuration.voters = {self} THEN
                                     UNION {BecomeLeader(state3) : state3 \in StartElection(state2, FALSE)}
@@ -1962,6 +1976,7 @@ ReadFor(machine, index, request) ==
                                       = (order.operation \notin {AddVoter, AddLearner})
                                    /\ order.operation = Promote
                                       => /\ s2 \notin state.configuration.voters \cup silent
+                                         /\ DiskOf(state.configuration, s2) # 0
                                          /\ state.match[s2] >= Max(first, commit - Window)
                                    /\ order.operation = Remove
                                       => IsQuorum({v \in rest \ silent : DiskOf(state.configuration, v) # 0}, rest)
