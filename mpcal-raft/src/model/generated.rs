@@ -29,7 +29,7 @@ mod model {
     const _: () = rt::assert_version("0.1.4");
 
     /// The hash that identifies this model. A node rejects peers whose hash differs.
-    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0xd2de_b8a9_0c48_37ae);
+    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0x1b27_45f1_131e_8043);
     pub use self::opaque_types::*;
     mod opaque_types {
         use ::mpcal_runtime::generated as rt;
@@ -1475,11 +1475,11 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `start`, Raft.tla:986
+            /// `start`, Raft.tla:996
             Start,
-            /// `serve`, Raft.tla:1007
+            /// `serve`, Raft.tla:1017
             Serve,
-            /// `leave`, Raft.tla:1176
+            /// `leave`, Raft.tla:1187
             Leave,
             Done,
         }
@@ -1489,68 +1489,68 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `role = Follower`, Raft.tla:952
+            /// `role = Follower`, Raft.tla:962
             pub role: Role,
             /// The term for which this server is collecting votes: `term` + 1 during a pre-vote, and otherwise `term`.
             ///
-            /// `ballot = 0`, Raft.tla:954
+            /// `ballot = 0`, Raft.tla:964
             pub ballot: i64,
             /// The disk of each server that has granted its vote.
             ///
-            /// `votes = NoneReached`, Raft.tla:956
+            /// `votes = NoneReached`, Raft.tla:966
             pub votes: rt::Function<i64, i64>,
             /// Leader only: the unstable entries, which follow `log` and may have been sent but are not yet on the leader's
             /// disk.
             ///
-            /// `fresh = <<>>`, Raft.tla:959
+            /// `fresh = <<>>`, Raft.tla:969
             pub fresh: rt::Seq<Entry>,
             /// Leader only: nextIndex and matchIndex of each other member.
             ///
-            /// `next = NoneReached`, Raft.tla:961
+            /// `next = NoneReached`, Raft.tla:971
             pub next: rt::Function<i64, i64>,
-            /// `match = NoneReached`, Raft.tla:962
+            /// `match = NoneReached`, Raft.tla:972
             pub r#match: rt::Function<i64, i64>,
             /// Leader only: the index of the entry that began this term.
             ///
-            /// `first = 0`, Raft.tla:964
+            /// `first = 0`, Raft.tla:974
             pub first: i64,
             /// Leader only: the current heartbeat round, and the latest round that each follower has acknowledged.
             ///
-            /// `round = 0`, Raft.tla:966
+            /// `round = 0`, Raft.tla:976
             pub round: i64,
-            /// `heard = NoneReached`, Raft.tla:967
+            /// `heard = NoneReached`, Raft.tla:977
             pub heard: rt::Function<i64, i64>,
             /// Leader only: the round of the latest retransmission to each follower, or else of the first transmission.
             ///
-            /// `resent = NoneReached`, Raft.tla:969
+            /// `resent = NoneReached`, Raft.tla:979
             pub resent: rt::Function<i64, i64>,
             /// Leader only: the members that have responded since the last quorum check, and those that have not responded since
             /// the check before it.
             ///
-            /// `active = {}`, Raft.tla:972
+            /// `active = {}`, Raft.tla:982
             pub active: rt::Set<i64>,
-            /// `silent = {}`, Raft.tla:973
+            /// `silent = {}`, Raft.tla:983
             pub silent: rt::Set<i64>,
             /// Leader only: the target of the current leadership transfer. `handing` is TRUE once a target has been told
             /// to start an election, after which the lease must not be used.
             ///
-            /// `heir = Nobody`, Raft.tla:976
+            /// `heir = Nobody`, Raft.tla:986
             pub heir: i64,
-            /// `handing = FALSE`, Raft.tla:977
+            /// `handing = FALSE`, Raft.tla:987
             pub handing: bool,
             /// Pending batches of reads, each with the round that confirms it, its read index (`from`) and its `origin`.
             ///
-            /// `reads = <<>>`, Raft.tla:979
+            /// `reads = <<>>`, Raft.tla:989
             pub reads: rt::Seq<Read>,
             /// The servers whose last message came from another cluster.
             ///
-            /// `strangers = {}`, Raft.tla:981
+            /// `strangers = {}`, Raft.tla:991
             pub strangers: rt::Set<i64>,
             /// commitIndex and lastApplied.
             ///
-            /// `commit = 0`, Raft.tla:983
+            /// `commit = 0`, Raft.tla:993
             pub commit: i64,
-            /// `applied = 0`, Raft.tla:984
+            /// `applied = 0`, Raft.tla:994
             pub applied: i64,
         }
 
@@ -1559,7 +1559,7 @@ mod model {
         /// surrounding program can read them. `configuration` is the last one in the log, which is in effect even if it is not
         /// committed, and `settled` is the last one that is applied.
         ///
-        /// Archetype `Server`, Raft.tla:923
+        /// Archetype `Server`, Raft.tla:933
         pub struct Server {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
@@ -1741,7 +1741,7 @@ mod model {
                 })
             }
 
-            /// `start`, Raft.tla:986
+            /// `start`, Raft.tla:996
             //   role := Follower || leader := Nobody || ballot := 0 || votes := NoneReached || strangers := {};
             //   fresh := <<>> || reads := <<>> || handing := FALSE || heir := Nobody
             //   || active := {} || silent := {};
@@ -1830,7 +1830,7 @@ mod model {
                 Ok(Label::Serve)
             }
 
-            /// `serve`, Raft.tla:1007
+            /// `serve`, Raft.tla:1017
             fn serve(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 if self.state.role != Role::Halted {
                     match section
@@ -1875,17 +1875,17 @@ mod model {
 
             /// Leave time for the last messages and replies to get out.
             ///
-            /// `leave`, Raft.tla:1176
+            /// `leave`, Raft.tla:1187
             //   await election;
             fn leave(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 let election = self.election.read(section, &())?;
-                section.guard(election, "election", "Raft.tla:1177:13")?;
+                section.guard(election, "election", "Raft.tla:1188:13")?;
                 Ok(Label::Done)
             }
 
             /// Handle one message from another server.
             ///
-            /// A branch of `serve`, Raft.tla:1009
+            /// A branch of `serve`, Raft.tla:1019
             fn handle_one_message(
                 &mut self,
                 section: &mut rt::Section,
@@ -1898,7 +1898,7 @@ mod model {
             /// Election timeout: forget the leader, once any lease promise has expired. A voter then starts a pre-vote or an
             /// election. So does a voter whose removal is not yet committed, because no other log may be good enough.
             ///
-            /// A branch of `serve`, Raft.tla:1014
+            /// A branch of `serve`, Raft.tla:1024
             fn election_timeout(
                 &mut self,
                 section: &mut rt::Section,
@@ -1907,18 +1907,19 @@ mod model {
                     .guard(
                         self.state.role != Role::Leader,
                         "role # Leader",
-                        "Raft.tla:1017:17",
+                        "Raft.tla:1027:17",
                     )?;
                 let election = self.election.read(section, &())?;
-                section.guard(election, "election", "Raft.tla:1018:17")?;
+                section.guard(election, "election", "Raft.tla:1028:17")?;
                 let promise = self.promise.read(section, &())?;
-                section.guard(promise, "promise", "Raft.tla:1019:17")?;
+                section.guard(promise, "promise", "Raft.tla:1029:17")?;
                 self.election.write(section, &(), true)?;
                 self.step_down(section)?;
                 let configuration = self.configuration.read(section, &())?;
                 let identity = self.identity.read(section, &())?;
                 if self.constants.counts(&configuration, self.id, identity.disk)?
                     || (configuration.retired.contains(&identity.disk)
+                        && configuration.members.get(&self.id).is_none()
                         && configuration.index > self.state.commit)
                 {
                     if configuration.voters == rt::Set::<i64>::from([self.id]) {
@@ -1938,16 +1939,16 @@ mod model {
 
             /// Check the quorum: step down unless one has responded since the last check. Abandon any transfer.
             ///
-            /// A branch of `serve`, Raft.tla:1035
+            /// A branch of `serve`, Raft.tla:1046
             fn check_quorum(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 section
                     .guard(
                         self.state.role == Role::Leader,
                         "role = Leader",
-                        "Raft.tla:1037:17",
+                        "Raft.tla:1048:17",
                     )?;
                 let quorum = self.quorum.read(section, &())?;
-                section.guard(quorum, "quorum", "Raft.tla:1038:17")?;
+                section.guard(quorum, "quorum", "Raft.tla:1049:17")?;
                 let configuration = self.configuration.read(section, &())?;
                 if rt::multiply(
                     2,
@@ -1978,13 +1979,13 @@ mod model {
 
             /// Send a heartbeat. A regular one also records how far each member's disk has come.
             ///
-            /// A branch of `serve`, Raft.tla:1045
+            /// A branch of `serve`, Raft.tla:1056
             fn send_heartbeat(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 section
                     .guard(
                         self.state.role == Role::Leader,
                         "role = Leader",
-                        "Raft.tla:1047:17",
+                        "Raft.tla:1058:17",
                     )?;
                 let regular = self.heartbeat.read(section, &())?;
                 if regular {
@@ -2046,13 +2047,13 @@ mod model {
 
             /// Greet the other members while there is no leader.
             ///
-            /// A branch of `serve`, Raft.tla:1057
+            /// A branch of `serve`, Raft.tla:1068
             fn greet_other_members_while_there(
                 &mut self,
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
                 let leader = self.leader.read(section, &())?;
-                section.guard(leader == NOBODY, "leader = Nobody", "Raft.tla:1059:17")?;
+                section.guard(leader == NOBODY, "leader = Nobody", "Raft.tla:1070:17")?;
                 let regular = self.heartbeat.read(section, &())?;
                 if regular {
                     let configuration = self.configuration.read(section, &())?;
@@ -2073,7 +2074,7 @@ mod model {
 
             /// Handle all queued client requests.
             ///
-            /// A branch of `serve`, Raft.tla:1065
+            /// A branch of `serve`, Raft.tla:1076
             fn handle_all_queued_client_requests(
                 &mut self,
                 section: &mut rt::Section,
@@ -2082,7 +2083,7 @@ mod model {
                     .guard(
                         self.state.heir == NOBODY,
                         "heir = Nobody",
-                        "Raft.tla:1067:17",
+                        "Raft.tla:1078:17",
                     )?;
                 let batch = rt::read_for_later(|| {
                     self.requests.read(section, &self.id)
@@ -2098,7 +2099,7 @@ mod model {
             /// Persist the leader's unstable entries, in parallel with their replication. With group commit, first send
             /// them to each follower whose window has room.
             ///
-            /// A branch of `serve`, Raft.tla:1075
+            /// A branch of `serve`, Raft.tla:1086
             fn persist_leader_unstable_entries(
                 &mut self,
                 section: &mut rt::Section,
@@ -2107,7 +2108,7 @@ mod model {
                     .guard(
                         !self.state.fresh.is_empty(),
                         "fresh # <<>>",
-                        "Raft.tla:1078:17",
+                        "Raft.tla:1089:17",
                     )?;
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
@@ -2125,7 +2126,7 @@ mod model {
                     .guard(
                         condition,
                         "~IsHeldBack(snapshot, log, fresh, applied, Max(first, configuration.index))",
-                        "Raft.tla:1079:17",
+                        "Raft.tla:1090:17",
                     )?;
                 self.heartbeat.write(section, &(), false)?;
                 let log = self.log.read(section, &())?;
@@ -2178,7 +2179,7 @@ mod model {
 
             /// Apply a batch of committed entries, and answer this server's clients. The leader tells the other origins.
             ///
-            /// A branch of `serve`, Raft.tla:1092
+            /// A branch of `serve`, Raft.tla:1103
             fn apply_batch_of_committed_entries(
                 &mut self,
                 section: &mut rt::Section,
@@ -2187,7 +2188,7 @@ mod model {
                     .guard(
                         self.state.applied < self.state.commit,
                         "applied < commit",
-                        "Raft.tla:1094:17",
+                        "Raft.tla:1105:17",
                     )?;
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
@@ -2300,7 +2301,7 @@ mod model {
             /// Answer the oldest batch of reads, or return it to its origin, once its round is confirmed and its read index
             /// is applied. A read with round 0 needs no confirmation.
             ///
-            /// A branch of `serve`, Raft.tla:1114
+            /// A branch of `serve`, Raft.tla:1125
             fn answer_oldest_batch_of_reads(
                 &mut self,
                 section: &mut rt::Section,
@@ -2309,7 +2310,7 @@ mod model {
                     .guard(
                         !self.state.reads.is_empty(),
                         "reads # <<>>",
-                        "Raft.tla:1117:17",
+                        "Raft.tla:1128:17",
                     )?;
                 let read = rt::head(&self.state.reads)?;
                 let configuration = self.configuration.read(section, &())?;
@@ -2331,13 +2332,13 @@ mod model {
                     .guard(
                         condition,
                         "IF read.round = 0 THEN TRUE ELSE ByQuorum((self :> round) @@ heard, configuration.voters) >= read.round",
-                        "Raft.tla:1119:19",
+                        "Raft.tla:1130:19",
                     )?;
                 section
                     .guard(
                         self.state.applied >= read.from,
                         "applied >= read.from",
-                        "Raft.tla:1121:19",
+                        "Raft.tla:1132:19",
                     )?;
                 self.state.reads = rt::tail(&self.state.reads)?;
                 if read.origin == self.id {
@@ -2368,7 +2369,7 @@ mod model {
             /// Take a snapshot and compact the log. This is frequent, because an old snapshot keeps replaced values in
             /// memory.
             ///
-            /// A branch of `serve`, Raft.tla:1130
+            /// A branch of `serve`, Raft.tla:1141
             fn take_snapshot_and_compact_log(
                 &mut self,
                 section: &mut rt::Section,
@@ -2381,7 +2382,7 @@ mod model {
                     .guard(
                         condition,
                         "applied <= Last(snapshot, log)",
-                        "Raft.tla:1133:17",
+                        "Raft.tla:1144:17",
                     )?;
                 let end: rt::Eval<i64> = rt::deferred(|| {
                     self.constants.end_at(&snapshot, &log, self.state.applied)
@@ -2396,7 +2397,7 @@ mod model {
                     .guard(
                         condition,
                         "applied - snapshot.from > 2 * Keep \\/ end - EndAt(snapshot, log, snapshot.index) > KeepBytes \\div 64",
-                        "Raft.tla:1135:19",
+                        "Raft.tla:1146:19",
                     )?;
                 let from = self
                     .constants
@@ -2440,7 +2441,7 @@ mod model {
 
             /// Handle an operator's request. A follower forwards one that cannot take effect twice.
             ///
-            /// A branch of `serve`, Raft.tla:1144
+            /// A branch of `serve`, Raft.tla:1155
             fn handle_operator_request(
                 &mut self,
                 section: &mut rt::Section,
@@ -2453,7 +2454,7 @@ mod model {
                     .guard(
                         condition,
                         "role = Leader => commit >= Max(first, configuration.index)",
-                        "Raft.tla:1146:17",
+                        "Raft.tla:1157:17",
                     )?;
                 let order = self.change.read(section, &())?;
                 if self.state.role == Role::Leader {
@@ -2478,7 +2479,7 @@ mod model {
 
             /// Transfer leadership to the voter with the longest log.
             ///
-            /// A branch of `serve`, Raft.tla:1154
+            /// A branch of `serve`, Raft.tla:1165
             fn transfer_leadership_to_voter(
                 &mut self,
                 section: &mut rt::Section,
@@ -2491,10 +2492,10 @@ mod model {
                     .guard(
                         condition,
                         "role = Leader /\\ heir = Nobody /\\ configuration.voters # {self}",
-                        "Raft.tla:1156:17",
+                        "Raft.tla:1167:17",
                     )?;
                 let transfer = self.transfer.read(section, &())?;
-                section.guard(transfer, "transfer", "Raft.tla:1157:17")?;
+                section.guard(transfer, "transfer", "Raft.tla:1168:17")?;
                 let to = rt::scan(&configuration.voters)
                     .least(|s| Ok(
                         if !(*s == self.id) {
@@ -2509,22 +2510,22 @@ mod model {
 
             /// Crash and restart, which resets all volatile state.
             ///
-            /// A branch of `serve`, Raft.tla:1159
+            /// A branch of `serve`, Raft.tla:1170
             fn crash_and_restart(
                 &mut self,
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
                 let crash = self.crash.read(section, &())?;
-                section.guard(crash, "crash", "Raft.tla:1161:17")?;
+                section.guard(crash, "crash", "Raft.tla:1172:17")?;
                 Ok(Label::Start)
             }
 
             /// Lose the disk, and restart with an empty one or with a copy that lacks the log.
             ///
-            /// A branch of `serve`, Raft.tla:1163
+            /// A branch of `serve`, Raft.tla:1174
             fn lose_disk(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 let loss = self.loss.read(section, &())?;
-                section.guard(loss, "loss", "Raft.tla:1165:17")?;
+                section.guard(loss, "loss", "Raft.tla:1176:17")?;
                 if self.constants.wipes {
                     self.identity.write(section, &(), self.constants.no_identity())?;
                     self.term.write(section, &(), 0)?;
@@ -3802,7 +3803,7 @@ mod model {
                                 let element = s;
                                 configuration.voters.contains(&element)
                                     || self.state.silent.contains(&element)
-                            })
+                            }) && self.constants.disk_of(&configuration, s)? != 0
                                 && *self.state.r#match.at(&s)?
                                     >= self
                                         .constants
@@ -3888,7 +3889,7 @@ mod model {
                                 let element = s;
                                 configuration.voters.contains(&element)
                                     || self.state.silent.contains(&element)
-                            })
+                            }) && self.constants.disk_of(&configuration, s)? != 0
                                 && *self.state.r#match.at(&s)?
                                     >= self
                                         .constants
@@ -3958,6 +3959,7 @@ mod model {
                         && (!(order.operation == PROMOTE)
                             || (!(configuration.voters.contains(&s)
                                 || self.state.silent.contains(&s))
+                                && self.constants.disk_of(&configuration, s)? != 0
                                 && *self.state.r#match.at(&s)?
                                     >= self
                                         .constants
@@ -4000,7 +4002,7 @@ mod model {
             /// earlier rounds. Links are FIFO, so only a rejection from that round or a later one means that the retransmission
             /// failed.
             ///
-            /// Macro `HandleAppended(m)`, Raft.tla:732
+            /// Macro `HandleAppended(m)`, Raft.tla:733
             fn handle_appended(
                 &mut self,
                 section: &mut rt::Section,
@@ -4091,7 +4093,7 @@ mod model {
             /// ReadIndex protocol: they wait until a quorum confirms a new heartbeat round. `leads` means that the leader holds a
             /// lease, so no other leader can have committed anything and no round is needed.
             ///
-            /// Macro `HandleRequests(batch, origin)`, Raft.tla:764
+            /// Macro `HandleRequests(batch, origin)`, Raft.tla:765
             fn handle_requests(
                 &mut self,
                 section: &mut rt::Section,
@@ -4195,7 +4197,7 @@ mod model {
             /// ReadIndex protocol: they wait until a quorum confirms a new heartbeat round. `leads` means that the leader holds a
             /// lease, so no other leader can have committed anything and no round is needed.
             ///
-            /// Macro `HandleRequests(batch, origin)`, Raft.tla:764
+            /// Macro `HandleRequests(batch, origin)`, Raft.tla:765
             fn handle_requests_2(
                 &mut self,
                 section: &mut rt::Section,
@@ -4298,7 +4300,7 @@ mod model {
             /// Passes a follower's batch of client requests on to the leader, or redirects their clients. Without a leader the
             /// requests are dropped, and their clients retry.
             ///
-            /// Macro `ForwardRequests(batch)`, Raft.tla:792
+            /// Macro `ForwardRequests(batch)`, Raft.tla:793
             fn forward_requests(
                 &mut self,
                 section: &mut rt::Section,
@@ -4339,7 +4341,7 @@ mod model {
             /// Handles the leader's commit index, which is also the read index of the forwarded reads that come with it. The reads
             /// make the round trip so that a restarted follower cannot take the index for that of later reads.
             ///
-            /// Macro `HandleCommitted(m)`, Raft.tla:805
+            /// Macro `HandleCommitted(m)`, Raft.tla:806
             fn handle_committed(
                 &mut self,
                 section: &mut rt::Section,
@@ -4372,7 +4374,10 @@ mod model {
             /// configuration, so that no two leaders can rely on different disks of one member. Adding a member begins a round,
             /// because an earlier response may come from a removed server that had the same id.
             ///
-            /// Macro `HandleResponse(m, disk)`, Raft.tla:817
+            /// A learner that returns with a retired disk catches up before it is bound. Until its log has the entry that adds it,
+            /// a lagging peer can still dismiss it, and the binding would then lock out the server that replaces it.
+            ///
+            /// Macro `HandleResponse(m, disk)`, Raft.tla:821
             fn handle_response(
                 &mut self,
                 section: &mut rt::Section,
@@ -4386,16 +4391,25 @@ mod model {
                 let term = self.term.read(section, &())?;
                 if m_term == term && self.state.next.get(&m_from).is_some() {
                     let configuration = self.configuration.read(section, &())?;
-                    if self.constants.disk_of(&configuration, m_from)? == 0
+                    let unbound = self.constants.disk_of(&configuration, m_from)? == 0
+                        && m_round >= *self.state.resent.at(&m_from)?;
+                    let returning = unbound && !configuration.voters.contains(&m_from)
+                        && configuration.retired.contains(&disk);
+                    if unbound
                         && self.state.commit
                             >= self.constants.max(self.state.first, configuration.index)
-                        && m_round >= *self.state.resent.at(&m_from)?
+                        && (!returning || (m_fits && m_index >= configuration.index))
                     {
+                        // Any earlier acknowledgement may be from another disk.
+                        let value = 0;
+                        *self.state.r#match.at_mut(&m_from)? = value;
                         // AppendChange(<<Bound(configuration, m.from :> disk)>>)
                         self.append_change_2(section, &configuration, m_from, disk)?;
                     }
                     let configuration = self.configuration.read(section, &())?;
-                    if self.constants.disk_of(&configuration, m_from)? == disk {
+                    if self.constants.disk_of(&configuration, m_from)? == disk
+                        || returning
+                    {
                         self.handle_appended(section, m_fits, m_from, m_index, m_round)?;
                     }
                 }
@@ -4405,7 +4419,7 @@ mod model {
             /// Halts if a peer has applied this server's removal. A server does not halt when it applies its own removal, because
             /// a later entry may add it again. A new server that a running cluster has yet to add must not found another one.
             ///
-            /// Macro `HandleStanding(theirs)`, Raft.tla:830
+            /// Macro `HandleStanding(theirs)`, Raft.tla:840
             fn handle_standing(
                 &mut self,
                 section: &mut rt::Section,
@@ -4440,7 +4454,7 @@ mod model {
 
             /// Starts an election for a leadership transfer. The successor of a removed leader may be the only voter.
             ///
-            /// Macro `HandleTimeoutNow(m)`, Raft.tla:839
+            /// Macro `HandleTimeoutNow(m)`, Raft.tla:849
             fn handle_timeout_now(
                 &mut self,
                 section: &mut rt::Section,
@@ -4459,7 +4473,7 @@ mod model {
 
             /// Handles a message from a server of this cluster, whose disk is `disk`.
             ///
-            /// Macro `HandleMessage(m, disk)`, Raft.tla:849
+            /// Macro `HandleMessage(m, disk)`, Raft.tla:859
             fn handle_message(
                 &mut self,
                 section: &mut rt::Section,
@@ -4595,7 +4609,7 @@ mod model {
             /// learned that this member was added again with a new disk, so a server that a leader has accepted ignores the peer's
             /// opinion of its disk.
             ///
-            /// Macro `Receive(envelope)`, Raft.tla:881
+            /// Macro `Receive(envelope)`, Raft.tla:891
             fn receive(
                 &mut self,
                 section: &mut rt::Section,
@@ -4675,7 +4689,7 @@ mod model {
 
             /// Acts on an applied configuration: tells the removed members, and hands over if the leader itself is one of them.
             ///
-            /// Macro `AnnounceRemovals(before)`, Raft.tla:909
+            /// Macro `AnnounceRemovals(before)`, Raft.tla:919
             fn announce_removals(
                 &mut self,
                 section: &mut rt::Section,
