@@ -240,6 +240,22 @@ impl<'p> System<'p> {
 
     /// Returns the claim that `predicate` holds for the encoder's values of the variables.
     fn claim_of(&mut self, predicate: &'p Term) -> Result<Claim, Unsupported> {
+        if !self.encoder.problem.assumes_no_failures || self.cx.bound.is_some() {
+            return self.claim_with_gaps(predicate);
+        }
+
+        // This proof ignores the encoder's gaps, but only the steps are assumed not to fail.
+        let step_gaps = std::mem::take(&mut self.encoder.gaps);
+        let claim = self.claim_with_gaps(predicate);
+        let mut gaps = std::mem::replace(&mut self.encoder.gaps, step_gaps).into_iter();
+        match (claim?, gaps.next()) {
+            (claim, None) => Ok(claim),
+            (_, Some(gap)) => Err(Rc::unwrap_or_clone(gap)),
+        }
+    }
+
+    /// Returns the claim of `predicate`, and leaves a gap for each unsupported term whose value it does not need.
+    fn claim_with_gaps(&mut self, predicate: &'p Term) -> Result<Claim, Unsupported> {
         let encoder = &mut self.encoder;
         let mut result = Vec::new();
         for (term, scope) in encoder.conjuncts(predicate, &Scope::default()) {

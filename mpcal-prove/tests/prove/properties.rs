@@ -185,3 +185,29 @@ fn lemmas_are_suggested_for_a_property() {
     report.expect_proved();
     assert_contains(&report.summary, "P, with");
 }
+
+#[test]
+#[ignore = "needs z3: cargo xtask test --all"]
+fn only_steps_are_assumed_not_to_fail() {
+    let body = r"VARIABLES x, y
+        RECURSIVE Endless(_)
+        Endless(n) == IF n <= 0 THEN {} ELSE {Endless(n + 1)}
+        Init == x = 0 /\ y = ToString(0)
+        Next == x' = x + 1 /\ y' = ToString(x)
+        Inv == Len(<<ITEM>>) = 1
+        P == [][Inv]_<<x, y>>";
+    let mut options = options();
+    options.assumes_no_failures = true;
+
+    for claim in ["INVARIANT Inv", "PROPERTY P"] {
+        for (item, verdict) in [
+            ("x", Proved),
+            (r"ToString(1 \div (2 - x))", Unknown),
+            ("Endless(x)", Unknown),
+        ] {
+            let configuration = format!("INIT Init NEXT Next {claim}");
+            let report = try_prove(&body.replace("ITEM", item), &configuration, &options).unwrap();
+            assert_eq!(report.verdict, verdict, "{claim}, {item}: {report}");
+        }
+    }
+}
