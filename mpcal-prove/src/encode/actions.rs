@@ -151,6 +151,25 @@ impl<'p> Executor<'_, 'p> {
             .unwrap_or_else(|reason| Part::Opaque(reason).into())
     }
 
+    /// Evaluates the new value of a ghost variable, which is never assumed to succeed.
+    fn ghost_value(&mut self, term: &'p Term, scope: &Scope<'p>, path: &mut Path) -> Symbolic {
+        self.is_in_ghost_update = true;
+        let earlier_gaps = std::mem::take(&mut self.encoder.gaps);
+        let value = self.value(term, scope, path);
+
+        for gap in std::mem::replace(&mut self.encoder.gaps, earlier_gaps) {
+            self.encoder.add_gap(&gap);
+
+            // A proof that assumes no failures ignores gaps, so it needs a check instead.
+            if self.encoder.problem.assumes_no_failures {
+                let claim = "this unsupported term of a ghost update has a value";
+                self.fail(path.clone(), gap.location, claim);
+            }
+        }
+        self.is_in_ghost_update = false;
+        value
+    }
+
     /// Records that the evaluation fails at the end of `path`, because `claim` is false there.
     pub(super) fn fail(&mut self, mut path: Path, location: Location, claim: &'static str) {
         self.on(&mut path, location, |encoder| {
@@ -361,11 +380,10 @@ impl<'p> Executor<'_, 'p> {
                 .filter(|index| path.next[*index].is_none())?;
             let assigned = if matches!(operator, Builtin::In | Builtin::SubsetOrEqual) {
                 self.pick(*operator, &operands[1], scope, path)
+            } else if self.encoder.problem.ghosts.contains(&variable) {
+                Some((self.ghost_value(&operands[1], scope, &mut path), path))
             } else {
-                self.is_in_ghost_update = self.encoder.problem.ghosts.contains(&variable);
-                let value = self.value(&operands[1], scope, &mut path);
-                self.is_in_ghost_update = false;
-                Some((value, path))
+                Some((self.value(&operands[1], scope, &mut path), path))
             };
 
             // The evaluation of an undefined value always fails, so the path has no successor.

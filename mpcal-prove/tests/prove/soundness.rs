@@ -151,7 +151,12 @@ fn a_ghost_update_may_rely_on_the_success_of_its_step() {
 #[test]
 #[ignore = "needs z3: cargo xtask test --all"]
 fn a_ghost_update_is_not_assumed_to_succeed() {
-    for (first, next) in [("0", r"1 \div x"), ("0", "[a |-> 1].b"), (r"1 \div x", "0")] {
+    for (first, next) in [
+        ("0", r"1 \div x"),
+        ("0", "[a |-> 1].b"),
+        (r"1 \div x", "0"),
+        ("0", r"Len(<<ToString(1 \div x)>>)"),
+    ] {
         let body = format!(
             r"VARIABLES x, g
               Start == x \in {{0, 1}}
