@@ -167,7 +167,7 @@ impl Server {
             leader: leader.clone(),
             configuration: configuration.clone(),
             settled: settled.clone(),
-            readmission: Readmission::new(settings, origin.0.identity.disk),
+            readmission: Readmission::new(settings, id, origin.0.identity.disk),
         };
         let (inbox, send) = peers::link(&port, id, &this_member, &all.storage, context)?;
 

@@ -21,8 +21,8 @@ const GRACE_TIMEOUTS: u32 = 5;
 pub(crate) struct Readmission {
     /// The identity of this server's disk.
     pub disk: i64,
-    /// The number of other servers in the cluster file, or 0 without a file.
-    peer_count: usize,
+    /// The other servers in the cluster file. The set is empty without a file.
+    peers: BTreeSet<i64>,
     grace: Duration,
     dispute: Option<Dispute>,
 }
@@ -36,14 +36,14 @@ struct Dispute {
 }
 
 impl Readmission {
-    pub(crate) fn new(settings: &ConsensusSettings, disk: i64) -> Self {
+    pub(crate) fn new(settings: &ConsensusSettings, id: i64, disk: i64) -> Self {
         let listed = settings
             .initial_cluster
             .iter()
-            .filter(|member| member.id.is_some());
+            .filter_map(|member| member.id);
         Self {
             disk,
-            peer_count: listed.count().saturating_sub(1),
+            peers: listed.filter(|peer| *peer != id).collect(),
             grace: GRACE_TIMEOUTS * settings.election_timeout,
             dispute: None,
         }
@@ -52,7 +52,7 @@ impl Readmission {
     /// Returns `true` if the model is to receive `envelope`. `is_objection` is `true` if it would halt the server.
     pub(super) fn admits(&mut self, envelope: &Envelope, is_objection: bool) -> bool {
         let from = *envelope.message.from();
-        if is_objection && self.dispute.is_none() && self.peer_count > 0 {
+        if is_objection && self.dispute.is_none() && !self.peers.is_empty() {
             tracing::warn!(
                 "member {from:x} knows this member with other data: waiting for a leader to confirm that it has been \
                  removed and added again"
@@ -85,6 +85,6 @@ impl Readmission {
         // Some peer knows of a committed removal, but it may be only one: the file also lists learners and removed
         // members. `IsConfirmed` in `membership/Members.tla` models this rule.
         dispute.objectors.insert(from);
-        is_from_leader || dispute.objectors.len() >= self.peer_count
+        is_from_leader || self.peers.is_subset(&dispute.objectors)
     }
 }
