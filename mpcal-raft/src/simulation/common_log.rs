@@ -36,7 +36,7 @@ struct NodeState {
 
 #[derive(Default)]
 struct History {
-    /// The entry at each index, and the term in which it was committed.
+    /// The entry at each index, and the least term in which it was committed.
     committed: BTreeMap<i64, (Value, i64)>,
     /// The latest state of the leader of each term.
     leaders: BTreeMap<i64, ServerState>,
@@ -143,11 +143,13 @@ impl History {
         }
 
         for (index, entry) in (from + 1..=server.commit).zip(&server.entries) {
-            if let Some(known) = self.entry(index) {
+            if let Some((known, term)) = self.committed.get(&index) {
                 if known != entry {
                     return Err(format!("commits a second entry {index}"));
                 }
-                continue;
+                if *term <= server.term {
+                    continue;
+                }
             }
 
             // Delayed acknowledgements let a deposed leader commit after its successors were elected.
