@@ -34,8 +34,10 @@ pub(super) enum Effort {
 
 /// The reason why a conjunct stays open.
 enum Failure {
-    /// The model satisfies all instances that the search would try.
-    Saturation,
+    /// The model satisfies all instances that the search would try after this much work.
+    Saturation(usize),
+    /// z3 is missing or has ended. A later query falls back to cvc5, or names the cause.
+    Solver,
     Limit,
 }
 
@@ -139,7 +141,7 @@ impl Worker<'_, '_> {
     async fn obligation(&mut self, obligation: &Obligation) -> Option<Obligation> {
         let mut rest = obligation.clone();
         let granted = match self.effort {
-            Effort::Glance => Some(1),
+            Effort::Glance => rest.spend(1, self.engine.settings.timeout),
             Effort::Seconds(seconds) => rest.spend(seconds, self.engine.settings.timeout),
         };
         let Some(seconds) = granted else {
@@ -157,7 +159,11 @@ impl Worker<'_, '_> {
                     cores.push(core);
                     continue;
                 }
-                Err(Failure::Saturation) => rest.doubt(),
+                Err(Failure::Solver) => rest.refund(seconds),
+                Err(Failure::Saturation(work)) => {
+                    rest.doubt();
+                    rest.refund(seconds.saturating_sub((work / WORK_PER_SECOND) as u64));
+                }
                 Err(Failure::Limit) if rest.is_doubtful || rest.reason.starts_with(CRASH) => {}
                 Err(Failure::Limit) => rest.reason = TIME_LIMIT.into(),
             }
@@ -230,6 +236,7 @@ impl Worker<'_, '_> {
             match self.ask(&request, deadline).await.as_deref().map(str::trim) {
                 Some("unsat") => break,
                 Some("sat") if work <= max_work && Instant::now() < deadline => {}
+                None if Instant::now() < deadline => return Err(Failure::Solver),
                 Some(_) | None => return Err(Failure::Limit),
             }
 
@@ -240,7 +247,7 @@ impl Worker<'_, '_> {
                 .search
                 .refine(task, &model, weights, library, &exact.system.cx.theory)
             {
-                return Err(Failure::Saturation);
+                return Err(Failure::Saturation(work));
             }
         }
 

@@ -135,6 +135,11 @@ impl Obligation {
         (granted > 0).then_some(granted)
     }
 
+    /// Returns seconds that an attempt has not used.
+    pub(super) fn refund(&mut self, seconds: u64) {
+        self.spent -= seconds;
+    }
+
     /// Returns the obligation for one conjunct.
     pub(super) fn part(&self, conjunct: &Conjunct) -> Self {
         Self {

@@ -63,19 +63,19 @@ impl Engine<'_> {
         }
 
         let whole = [schedule.first, schedule.second, &schedule.last].concat();
-        let hard = hard.into_iter().map(|part| (part, &schedule.last));
-        let postponed = postponed
-            .iter()
-            .flat_map(Obligation::split)
-            .map(|part| (part, &whole));
-        for (part, attempts) in hard.chain(postponed) {
+        let postponed: Vec<_> = postponed.iter().flat_map(Obligation::split).collect();
+        let threads = self.settings.threads;
+        let hard = hard.chunks(threads).map(|batch| (batch, &schedule.last));
+        for (batch, attempts) in hard.chain(postponed.chunks(threads).map(|batch| (batch, &whole)))
+        {
             // The proof has already failed if a similar obligation is reported, so this one may stay untried.
-            if is_reported_enough(&summary.open, &part.open()) || self.is_cached(&part) {
-                continue;
-            }
+            let mut parts = batch.to_vec();
+            parts.retain(|part| {
+                !is_reported_enough(&summary.open, &part.open()) && !self.is_cached(part)
+            });
 
             progress(summary.total - 1, summary.total);
-            let open = self.discharge(vec![part], attempts);
+            let open = self.discharge(parts, attempts);
             if let Some(refuted) = self.refute(&open, &mut searches, confirm) {
                 return Some(refuted);
             }

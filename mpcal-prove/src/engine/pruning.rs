@@ -19,22 +19,19 @@ impl Engine<'_> {
     /// Removes the paths that no state with the lemmas enables.
     fn remove_dead_paths(&mut self) {
         let paths = self.exact.system.next.paths.iter();
-        let mut claims: Vec<_> = paths
-            .map(|(path, _)| Obligation::denial(path.guard(), false))
-            .collect();
-        claims.retain(|claim| !self.is_cached(claim));
+        let claim = |guard: &Formula| Obligation::denial(*guard, false);
+        let (mut dead, untried): (Vec<_>, Vec<_>) = paths
+            .map(|(path, _)| path.guard())
+            .partition(|guard| self.is_cached(&claim(guard)));
 
-        let open = self.instantiate(&claims, Effort::Glance);
-        let live: HashSet<_> = open
-            .iter()
-            .flatten()
-            .map(|claim| !claim.conclusion())
-            .collect();
-        self.exact
-            .system
-            .next
-            .paths
-            .retain(|(path, _)| live.contains(&path.guard()));
+        let claims: Vec<_> = untried.iter().map(claim).collect();
+        let results = untried
+            .into_iter()
+            .zip(self.instantiate(&claims, Effort::Glance));
+        dead.extend(results.filter_map(|(guard, open)| open.is_none().then_some(guard)));
+
+        let paths = &mut self.exact.system.next.paths;
+        paths.retain(|(path, _)| !dead.contains(&path.guard()));
     }
 
     /// Splits the checks that each path has passed, and removes those that its guard evidently implies.

@@ -111,6 +111,11 @@ impl Form {
         };
 
         match self.argument {
+            // Without sizes, these forms equal `RICH`.
+            None if matches!(self.strength, Strength::Pairwise | Strength::Quantified) => {
+                theory.has_count(obligation.key())
+                    || hypotheses.any(|hypothesis| theory.has_count(hypothesis.clause))
+            }
             None => true,
             Some(Argument::Subsets) => counts_subsets(),
             Some(Argument::Growth | Argument::Overlap) => {

@@ -32,7 +32,6 @@ const SECOND: &[Attempt] = &[
 
 const ROUND: &[Attempt] = &[
     (Query(Form::RICH, Tactic::Default), 1),
-    (Guided, 10),
     (Query(Form::GROWTH, Tactic::Matching), 1),
     (Query(Form::OVERLAP, Tactic::Matching), 1),
     (Query(Form::SUBSETS, Tactic::Shallow), 1),
@@ -42,6 +41,7 @@ const ROUND: &[Attempt] = &[
     (Query(Form::QUANTIFIED, Tactic::Default), 1),
     (Query(Form::RICH, Tactic::Matching), 1),
     (Query(Form::RICH, Tactic::Enumerative), 1),
+    (Guided, 10),
 ];
 
 /// The attempts on a claim about one state.

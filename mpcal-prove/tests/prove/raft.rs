@@ -101,6 +101,14 @@ mod slow {
     #[test]
     #[ignore = "slow: cargo xtask nightly proofs"]
     fn each_bug_breaks_its_lemma() {
+        // A lemma that stays open says nothing, unless the same limits prove it without the bug.
+        let mut control = only("");
+        control.only_lemmas = BUGS.iter().map(|(.., lemma)| lemma.to_string()).collect();
+        assert_contains(
+            &prove(&model(), control).to_string(),
+            "the selected obligations hold",
+        );
+
         for (text, replacement, lemma) in BUGS {
             let report = prove(&model().replace(text, replacement), only(lemma));
             let mut messages = report.diagnostics.iter().map(|error| &error.message);

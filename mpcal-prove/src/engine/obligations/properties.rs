@@ -21,14 +21,14 @@ impl Engine<'_> {
         &mut self,
         summary: &mut Summary,
     ) -> Result<Vec<Obligation>, Unsupported> {
-        let attempts = if self.is_large {
-            schedule::LARGE_PROPERTY
-        } else {
-            schedule::PROPERTY
-        };
-
         let mut pending = Vec::new();
         for property in self.exact.system.properties() {
+            let mut attempts = if self.is_large {
+                schedule::LARGE_PROPERTY
+            } else {
+                schedule::PROPERTY
+            };
+
             let is_selected = self.settings.selects_lemma(property.name);
             for (index, (mut path, after)) in self
                 .exact
@@ -38,7 +38,10 @@ impl Engine<'_> {
                 .enumerate()
             {
                 path.passed.retain(|_| self.settings.assumes_no_failures);
-                let obligation = self.exact.for_property_on(property, path, &after)?;
+                let obligation = match self.exact.for_property_on(property, path, &after) {
+                    Err(_) if !is_selected => break,
+                    result => result?,
+                };
                 let Some(obligation) =
                     obligation.filter(|obligation| self.settings.selects_step(&obligation.step))
                 else {
@@ -51,7 +54,13 @@ impl Engine<'_> {
 
                 let is_cached = self.is_cached(&obligation);
                 let untried = Vec::from_iter((!is_cached).then(|| obligation.clone()));
-                match self.discharge(untried, attempts).pop() {
+                let open = self.discharge(untried, attempts).pop();
+                if open.is_some() {
+                    // The property may be false, and must not take long on every path.
+                    attempts = schedule::PROPERTY;
+                }
+
+                match open {
                     None => {
                         summary.total += usize::from(is_selected);
                         summary.cached += usize::from(is_selected && is_cached);
