@@ -108,6 +108,15 @@ impl CountedSet {
         self.is_subset(whole).implies(self.size.at_most(whole.size))
     }
 
+    /// Returns the fact that this set has two elements outside `other` if it is larger by more than one.
+    pub(super) fn surplus(&self, other: &Self) -> Formula {
+        let outside = Self {
+            member: self.member & !other.contains(&self.element),
+            ..self.clone()
+        };
+        self.size.at_most(other.size.plus(1)) | outside.has_at_least(2)
+    }
+
     /// Returns the fact that two disjoint subsets together are no larger than this set.
     pub(super) fn bounds_disjoint(&self, one: &Self, other: &Self) -> Formula {
         let are_inside = one.is_subset(self) & other.is_subset(self);
@@ -209,13 +218,7 @@ fn compare_pairs(sets: &[CountedSet], strength: Strength, facts: &mut Vec<Formul
             if is_exact {
                 facts
                     .push((is_subset & other.size.at_most(one.size)).implies(other.is_subset(one)));
-
-                let member = one.member & !other.contains(&one.element);
-                let surplus = CountedSet {
-                    member,
-                    ..one.clone()
-                };
-                facts.push(one.size.at_most(other.size.plus(1)) | surplus.has_at_least(2));
+                facts.push(one.surplus(&other));
             }
         }
     }

@@ -127,7 +127,7 @@ impl Library {
     }
 
     /// Adds the facts by which the sizes in the model call for an element: one that a smaller set lacks, or one that
-    /// two large sets share.
+    /// two large sets share. The sets of the goal get more facts, as for the quorums of two similar configurations.
     fn compare(&mut self, measures: &[Measure], sources: &mut Vec<Source>) {
         let mut add = |operands: &[&Measure], fact: &dyn Fn() -> Formula| {
             let sizes = operands.iter().map(|measure| measure.set.size).collect();
@@ -156,13 +156,19 @@ impl Library {
                 .filter(|other| other.size < one.size)
             {
                 add(&[one, other], &|| one.set.monotonicity(&other.set));
+                if one.generation == 0 && other.generation == 0 {
+                    add(&[one, other, other], &|| one.set.surplus(&other.set));
+                }
             }
 
             for other in measures[..index].iter().filter(is_alike) {
                 for whole in measures.iter().filter(is_alike) {
                     let is_third = ![one.set.size, other.set.size].contains(&whole.set.size);
                     if is_third
-                        && whole.set.size.is_constant()
+                        && (whole.set.size.is_constant()
+                            || [one, other, whole]
+                                .iter()
+                                .all(|measure| measure.generation == 0))
                         && one.size.saturating_add(other.size) > whole.size
                     {
                         add(&[one, other, whole], &|| {
