@@ -837,10 +837,11 @@ RedirectFor(request, leader) ==
 
   \* Halts if a peer has applied this server's removal. A server does not halt when it applies its own removal, because
   \* a later entry may add it again. A new server that a running cluster has yet to add must not found another one.
+  \* A leader keeps its voters even while its only entry is unstable, because `Commit` needs them.
   macro HandleStanding(theirs) {
     if (identity.disk \in theirs.retired /\ self \notin DOMAIN theirs.members /\ theirs.index >= configuration.index) {
       Halt(Dismissed);
-    } else if (theirs.cluster # 0 /\ self \notin DOMAIN theirs.members /\ Last(snapshot, log) = 0) {
+    } else if (theirs.cluster # 0 /\ self \notin DOMAIN theirs.members /\ Last(snapshot, log \o fresh) = 0) {
       configuration := [configuration EXCEPT !.voters = {}];
     };
   }

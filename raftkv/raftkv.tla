@@ -1036,7 +1036,8 @@ ReadFor(machine, index, request) ==
 
                       \* Macro HandleStanding: Halts if a peer has applied this server's removal. A server does not halt
                       \* when it applies its own removal, because a later entry may add it again. A new server that a
-                      \* running cluster has yet to add must not found another one.
+                      \* running cluster has yet to add must not found another one. A leader keeps its voters even while
+                      \* its only entry is unstable, because `Commit` needs them.
                       HandleStanding(state, theirs) ==
                         IF /\ identity.disk \in theirs.retired
                            /\ self \notin DOMAIN theirs.members
@@ -1045,7 +1046,7 @@ ReadFor(machine, index, request) ==
                           Halt(state, Dismissed)
                         ELSE IF /\ theirs.cluster # 0
                                 /\ self \notin DOMAIN theirs.members
-                                /\ Last(state.snapshot, state.log) = 0
+                                /\ Last(state.snapshot, state.log \o state.fresh) = 0
                         THEN
                           [state EXCEPT !.configuration = [state.configuration EXCEPT !.voters = {}]]
                         ELSE state

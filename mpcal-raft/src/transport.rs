@@ -282,7 +282,7 @@ mod tests {
     /// If the model changes, decide whether old and new nodes can work together, and otherwise raise `PROTOCOL`.
     #[test]
     fn the_protocol_belongs_to_this_model() {
-        let expected = mpcal_runtime::generated::model_hash(0x1b27_45f1_131e_8043);
+        let expected = mpcal_runtime::generated::model_hash(0xed2a_7940_bbcb_e2d8);
         assert_eq!((super::PROTOCOL, crate::model::MODEL_HASH), (1, expected));
     }
 }
