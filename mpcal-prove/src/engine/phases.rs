@@ -98,8 +98,12 @@ impl Engine<'_> {
                 .filter(|(_, holds)| **holds)
                 .map(|(index, _)| *index);
             let claim = self.exact.corollary(lemma, earlier.collect());
-            let holds = self.is_cached(&claim)
-                || self.discharge(vec![claim], schedule::COROLLARY).is_empty();
+            let attempts = if self.is_large {
+                schedule::LARGE_CLAIM
+            } else {
+                schedule::COROLLARY
+            };
+            let holds = self.is_cached(&claim) || self.discharge(vec![claim], attempts).is_empty();
             self.corollaries.insert(lemma, holds);
         }
     }

@@ -54,8 +54,8 @@ pub(super) const COROLLARY: &[Attempt] = &[
 
 /// The attempts to prove an action property from the state before its step.
 pub(super) const PROPERTY: &[Attempt] = &[(Guided, 1)];
-/// The same in a large system, where many lemmas may rely on the property.
-pub(super) const LARGE_PROPERTY: &[Attempt] = &[(Guided, 6), (Guided, 12)];
+/// The attempts on an action property or a corollary in a large system, where it stands for many obligations.
+pub(super) const LARGE_CLAIM: &[Attempt] = &[(Guided, 6), (Guided, 12)];
 
 /// The attempts in the three phases of a proof. An obligation gets them until it has used up its time.
 pub(super) struct Schedule {

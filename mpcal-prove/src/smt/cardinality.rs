@@ -96,11 +96,11 @@ impl CountedSet {
         self.each(|tuple| other.contains(tuple))
     }
 
-    /// Returns the fact that the size is positive exactly if the set has an element.
-    pub(super) fn emptiness(&self) -> Formula {
-        Formula::int(1)
+    /// Returns the fact that the size is at least `count` exactly if the set has that many elements.
+    pub(super) fn threshold(&self, count: i128) -> Formula {
+        Formula::int(count)
             .at_most(self.size)
-            .equals(self.has_at_least(1))
+            .equals(self.has_at_least(count))
     }
 
     /// Returns the fact that this set is no larger than `whole` if it is a subset.
@@ -189,12 +189,7 @@ fn compare_pairs(sets: &[CountedSet], strength: Strength, facts: &mut Vec<Formul
     let is_exact = strength == Strength::Pairwise;
     for one in sets {
         for count in 1..=if is_exact { 3 } else { 1 } {
-            let is_large = Formula::int(count).at_most(one.size);
-            facts.push(
-                is_large
-                    .equals(one.has_at_least(count))
-                    .for_all(&one.indices),
-            );
+            facts.push(one.threshold(count).for_all(&one.indices));
         }
 
         for other in sets

@@ -24,7 +24,7 @@ impl Engine<'_> {
         let mut pending = Vec::new();
         for property in self.exact.system.properties() {
             let mut attempts = if self.is_large {
-                schedule::LARGE_PROPERTY
+                schedule::LARGE_CLAIM
             } else {
                 schedule::PROPERTY
             };

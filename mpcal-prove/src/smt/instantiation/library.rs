@@ -25,7 +25,7 @@ pub(crate) struct Library {
     /// The axioms of each call of a defined function.
     definitions: HashMap<Formula, Option<Formula>>,
     sets: HashMap<Formula, Option<Rc<CountedSet>>>,
-    /// The fact about each list of sizes.
+    /// The fact about each list of sizes. Repetitions tell the facts about the same sets apart.
     comparisons: HashMap<Vec<Formula>, Rc<Rule>>,
     witnesses: HashMap<Formula, Formula>,
 }
@@ -148,13 +148,23 @@ impl Library {
         for (index, one) in measures.iter().enumerate() {
             let is_alike = |other: &&Measure| other.set.sorts() == one.set.sorts();
             if one.gate.is_some() {
-                add(&[one], &|| one.set.emptiness());
+                add(&[one], &|| one.set.threshold(1));
+                if one.generation == 0 {
+                    add(&[one, one], &|| one.set.threshold(2));
+                }
             }
             for other in measures
                 .iter()
                 .filter(is_alike)
                 .filter(|other| other.size < one.size)
             {
+                // Each witness against another set of the same family may index a further one.
+                if one.set.size.symbol() == other.set.size.symbol()
+                    && one.generation + other.generation > 1
+                {
+                    continue;
+                }
+
                 add(&[one, other], &|| one.set.monotonicity(&other.set));
                 if one.generation == 0 && other.generation == 0 {
                     add(&[one, other, other], &|| one.set.surplus(&other.set));

@@ -328,7 +328,12 @@ impl Matcher<'_> {
                 .collect(),
             source: self.source.clone(),
             values: self.estimator.bindings.clone(),
-            generation: novelty.generation + 1,
+            // The witness of an unlikely hypothesis would start a chain of instances that are even less likely.
+            generation: novelty.generation
+                + 1
+                + 2 * Generation::from(
+                    self.source.penalty > 2 && self.source.rule.body.node().height > 0,
+                ),
             cost: self.cost(novelty),
         };
         if novelty.new_calls == 0 {

@@ -4,7 +4,7 @@ use foldhash::{HashMap, HashSet};
 
 use super::circuit::{GateId, HeadId, Operation, Value};
 use super::ground::Ground;
-use crate::smt::{Formula, Op, Sort};
+use crate::smt::{Formula, Op, Range, Sort};
 
 /// The number of instantiations that separate a term from the goal.
 pub(super) type Generation = u32;
@@ -50,12 +50,25 @@ impl Model {
 
     /// Marks a gate as relevant, with as few of its operands as determine its value.
     pub(super) fn justify(&mut self, ground: &Ground, id: GateId, generation: Generation) {
+        self.mark(ground, id, generation, false);
+    }
+
+    /// Justifies a gate, which is `is_nested` if it is part of an argument of a choice.
+    fn mark(&mut self, ground: &Ground, id: GateId, inherited: Generation, is_nested: bool) {
         if self.generations[id].is_some() {
             return;
         }
+
+        // The definitions inside a choice serve to show that it exists, which few goals are about.
+        let gate = &ground.circuit.gates[id];
+        let definition = gate
+            .formula
+            .symbol()
+            .filter(|symbol| symbol.definition.is_some());
+        let generation = inherited + 2 * Generation::from(is_nested && definition.is_some());
+        let is_choice = definition.is_some_and(|symbol| symbol.range != Range::Natural);
         self.generations[id] = Some(generation);
 
-        let gate = &ground.circuit.gates[id];
         let is_false = |id: &GateId| self.values[*id] == 0;
         let mut reasons = gate.operands.clone();
         if gate.operation == Operation::And && is_false(&id) {
@@ -67,7 +80,7 @@ impl Model {
             reasons.extend(ground.witnesses.get(&id));
         }
         for reason in reasons {
-            self.justify(ground, reason, generation);
+            self.mark(ground, reason, inherited, is_nested || is_choice);
         }
 
         let Operation::Lookup(head) = gate.operation else {
