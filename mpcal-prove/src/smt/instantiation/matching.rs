@@ -211,6 +211,11 @@ impl Matcher<'_> {
             }
             novelty = novelty.join(estimate.novelty);
         }
+
+        // A definition is as close to the goal as its call, whatever terms it mentions.
+        if rule.triggers.is_empty() && self.source.premise == Premise::Axiom {
+            novelty.generation = self.source.generation;
+        }
         if novelty.new_calls != 0 && !self.selection.admits(self.cost(novelty)) {
             return;
         }
