@@ -1,6 +1,6 @@
 ----------------------------- MODULE AnyMachine -----------------------------
 (***************************************************************************)
-(* The unchanged servers of `Raft`, with fixed members and no lost disk.   *)
+(* The unchanged servers of `Raft`, with one disk for each id.             *)
 (*                                                                         *)
 (* The state machine records the arguments of `ApplyAll`.  It stands for   *)
 (* any other, because the servers only copy a machine or pass it on.  The  *)
@@ -12,10 +12,12 @@ EXTENDS Integers, Sequences
 CONSTANTS
   \* The batches that clients may submit to any server, any number of times.
   Batches,
-  \* The identities of disks and clusters, and the indices that an operator's request may name.
+  \* The identities of disks and clusters, and the servers and indices that an operator's request may name.
   Numbers,
   \* The details of members, such as their addresses.
   Details,
+  \* The ids of the initial members.
+  Founding,
   \* The parameters of `Raft`.
   NumServers, PreVote, LeaseReads, Window, Batch, Keep, WindowBytes, BatchBytes, KeepBytes
 
@@ -71,10 +73,10 @@ ReplyFor(machine, index, request) == [kind |-> "answer", client |-> request.clie
     }
   }
 
-  \* An operator's request that keeps the members.
   mapping macro AnyOrder {
     read {
-      with (operation \in {MoveLeader, Describe}; server \in Numbers; details \in Details; base \in Numbers) {
+      with (operation \in {AddVoter, AddLearner, Promote, Remove, Describe, MoveLeader};
+            server \in Numbers; details \in Details; base \in Numbers) {
         yield [operation |-> operation, server |-> server, details |-> details, base |-> base];
       };
     }
@@ -83,15 +85,16 @@ ReplyFor(machine, index, request) == [kind |-> "answer", client |-> request.clie
     }
   }
 
-  \* The identity and initial configuration of an empty disk. The founders need to agree only on their ids.
+  \* The identity and initial configuration of an empty disk. A server that joins knows no members, and the founders
+  \* need to agree only on their ids.
   mapping macro AnyOrigin {
     read {
-      with (disk \in Numbers; proposed \in Numbers; cluster \in Numbers;
-            disks \in [Servers -> Numbers]; addresses \in [Servers -> Details]) {
+      with (disk \in Numbers; proposed \in Numbers; cluster \in Numbers; founders \in {Founding, {}};
+            disks \in [Founding -> Numbers]; addresses \in [Founding -> Details]) {
         yield [identity |-> [server |-> self, disk |-> disk, cluster |-> proposed],
                configuration |->
-                 [index |-> 0, cluster |-> cluster, voters |-> Servers, retired |-> {},
-                  members |-> [s \in Servers |-> [disk |-> disks[s], promotes |-> FALSE, details |-> addresses[s]]]]];
+                 [index |-> 0, cluster |-> cluster, voters |-> founders, retired |-> {},
+                  members |-> [s \in founders |-> [disk |-> disks[s], promotes |-> FALSE, details |-> addresses[s]]]]];
       };
     }
     write {

@@ -2,7 +2,7 @@
 (***************************************************************************)
 (* The theorem that a committed entry survives.                            *)
 (***************************************************************************)
-EXTENDS Lemmas
+EXTENDS Quorums
 
 \* Every batch given to `ApplyAll` is the next slice of the common log, also in a machine that comes from a snapshot.
 BatchesAreNextSlices == \A s \in Servers : HasApplied(machine[s], applied[s])

@@ -9,10 +9,13 @@ EXTENDS AnyMachine
 VARIABLES
   \* The common log: the entries that leaders have committed. It only grows.
   common,
-  \* For each entry of `common`, the least `term` in which it was committed, and that leader's commit `index`.
+  \* For each entry of `common`, the least `term` in which it was committed, with that leader's commit `index` and
+  \* `last` index at the time.
   decision,
   cast,      \* <<term, voter, candidate>> for each vote
   winner,    \* the leader of each term that has had one
+  platform,  \* the last entry <<t, i>> with which each winner was elected
+  setting,   \* the configuration in effect at each entry <<t, i>>; see `FirstSetting`
   electors,  \* <<term, voter>> for each vote that the winner counted
   termLogs,  \* <<t, i, u>> if entry `i` in the log of term `t` has the term `u`; entry 0 has the term 0
   ends,      \* the last index in the log of each term
@@ -23,26 +26,44 @@ VARIABLES
 DiskEnd(s) == Last(snapshot[s], log[s])
 DiskTerm(s) == LastTerm(snapshot[s], log[s])
 LogEnd(s) == DiskEnd(s) + Len(fresh[s])
+LogTerm(s) == IF fresh[s] = <<>> THEN DiskTerm(s) ELSE term[s]
 
 Has(t, i, u) == <<t, i, u>> \in termLogs
 IsOnDisk(s, t, i) == i <= DiskEnd(s) /\ Has(DiskTerm(s), i, t)
+IsInLog(s, t, i) == i <= LogEnd(s) /\ Has(LogTerm(s), i, t)
 
-\* Each of these sets holds the server that takes the step, or is empty.
+\* Each of these sets holds the server that takes the step, or is empty. A leader that is the only voter can step down
+\* and win again in one step.
 Voting == {s \in Servers : vote'[s] # vote[s] /\ vote'[s] # Nobody}
             \cup {s \in Servers : term'[s] # term[s] /\ vote'[s] # Nobody}
 Winning == {s \in Servers : role'[s] # role[s] /\ role'[s] = Leader}
-Appending == {s \in Servers : Len(fresh'[s]) # Len(fresh[s]) /\ Len(fresh'[s]) # 0}
+             \cup {s \in Servers : term'[s] # term[s] /\ role'[s] = Leader}
+Appending == Winning \cup {s \in Servers : Len(fresh'[s]) # Len(fresh[s]) /\ Len(fresh'[s]) # 0}
 Committing == {s \in Servers : commit'[s] # commit[s] /\ role'[s] = Leader}
 
 \* Returns `New(s)` for the only server in `acting`, or else `old`.
 Updated(old, acting, New(_)) == IF acting = {} THEN old ELSE New(CHOOSE s \in acting : TRUE)
 
-NewEnd(s) == DiskEnd(s) + Len(fresh'[s])
+NewDiskEnd(s) == Last(snapshot[s], log'[s])
+NewEnd(s) == NewDiskEnd(s) + Len(fresh'[s])
 NewIndices(s) == (LogEnd(s) + 1)..NewEnd(s)
-Inherited(s) == {<<term'[s], x[2], x[3]>> : x \in {y \in termLogs : IsOnDisk(s, y[3], y[2]) /\ y[1] = DiskTerm(s)}}
+Inherited(s) == {<<term'[s], x[2], x[3]>> : x \in {y \in termLogs : y[1] = LogTerm(s) /\ y[2] <= LogEnd(s)}}
 Omitted(s) ==
-  {<<x[1], x[2]>> : x \in {y \in termLogs : y[1] = y[3] /\ y[1] < term'[s] /\ ~IsOnDisk(s, y[1], y[2])}}
+  {<<x[1], x[2]>> : x \in {y \in termLogs : y[1] = y[3] /\ y[1] < term'[s] /\ ~IsInLog(s, y[1], y[2])}}
 IsSuperseded(t) == \E u \in DOMAIN winner : u > t
+
+\* The entry <<term, index>> holds the configuration. A new leader may append one at once, but that has the same voters.
+\* Any other begins an "era", at the entry <<eraTerm, era>>. Its leader had committed the entry <<eraTerm, anchor>>.
+FirstSetting == [term |-> 0, index |-> 0, voters |-> Founding, eraTerm |-> 0, era |-> 0, anchor |-> 0]
+
+Reconfigures(s) == configuration'[s].index # configuration[s].index
+
+NewSetting(s) ==
+  LET old == setting[<<LogTerm(s), LogEnd(s)>>]
+  IN IF ~Reconfigures(s) THEN old
+     ELSE IF s \in Winning THEN [old EXCEPT !.term = term'[s], !.index = LogEnd(s) + 1]
+     ELSE [term |-> term[s], index |-> LogEnd(s) + 1, voters |-> configuration'[s].voters,
+           eraTerm |-> term[s], era |-> LogEnd(s) + 1, anchor |-> commit'[s]]
 
 Acknowledged(s, t, n) == {<<s, t, i>> : i \in {j \in 1..n : Has(t, j, t)}}
 
@@ -58,6 +79,7 @@ HistoryInit ==
   /\ Init
   /\ common = <<>> /\ decision = <<>> /\ cast = {} /\ winner = NoneReached /\ electors = {}
   /\ termLogs = {<<0, 0, 0>>} /\ ends = NoneReached /\ authored = <<>> /\ stored = {} /\ lost = {}
+  /\ platform = <<>> /\ setting = (<<0, 0>> :> FirstSetting)
 
 HistoryNext ==
   /\ Next
@@ -66,17 +88,19 @@ HistoryNext ==
   /\ decision' = Updated(decision, Committing, LAMBDA s :
                    [i \in 1..Max(Len(decision), commit'[s]) |->
                       IF i <= Len(decision) /\ (i > commit'[s] \/ decision[i].term <= term[s]) THEN decision[i]
-                      ELSE [term |-> term[s], index |-> commit'[s]]])
+                      ELSE [term |-> term[s], index |-> commit'[s], last |-> LogEnd(s)]])
   /\ cast' = cast \cup {<<term'[s], s, vote'[s]>> : s \in Voting}
   /\ winner' = Updated(winner, Winning, LAMBDA s : winner @@ (term'[s] :> s))
+  /\ platform' = Updated(platform, Winning, LAMBDA s : platform @@ (term'[s] :> <<LogTerm(s), LogEnd(s)>>))
+  /\ setting' = Updated(setting, Appending, LAMBDA s : [key \in {term'[s]} \X NewIndices(s) |-> NewSetting(s)] @@ setting)
   /\ electors' = electors \cup UNION {{<<term'[s], v>> : v \in DOMAIN votes'[s]} : s \in Winning}
   /\ termLogs' = termLogs \cup UNION {Inherited(s) : s \in Winning}
                           \cup UNION {{<<term'[s], i, term'[s]>> : i \in NewIndices(s)} : s \in Appending}
   /\ ends' = Updated(ends, Appending, LAMBDA s : (term'[s] :> NewEnd(s)) @@ ends)
   /\ authored' = Updated(authored, Appending, LAMBDA s :
-                   authored @@ [key \in {term'[s]} \X NewIndices(s) |-> fresh'[s][key[2] - DiskEnd(s)]])
+                   authored @@ [key \in {term'[s]} \X NewIndices(s) |-> fresh'[s][key[2] - NewDiskEnd(s)]])
   /\ stored' = stored \cup NewlyAcknowledged
-                      \cup UNION {Acknowledged(s, term[s], Last(snapshot[s], log'[s])) : s \in Committing}
+                      \cup UNION {Acknowledged(s, term[s], NewDiskEnd(s)) : s \in Committing}
   /\ lost' = lost \cup UNION {Omitted(s) : s \in Winning}
                   \cup UNION {{term'[s]} \X NewIndices(s) : s \in {v \in Appending : IsSuperseded(term'[v])}}
 =============================================================================

@@ -29,27 +29,12 @@ MessagesHaveFields ==
     /\ m.kind = Committed => {"index", "requests"} \subseteq DOMAIN m
     /\ m.kind = Standing => "configuration" \in DOMAIN m)
 
-\* Leaders still append configurations, to bind the members to their disks and to describe them.
-IsFixed(c) == c.voters = Servers /\ DOMAIN c.members = Servers /\ \A s \in Servers : ~c.members[s].promotes
-AreFixed(entries) == \A i \in 1..Len(entries) : entries[i].change # <<>> => IsFixed(entries[i].change[1])
-
-MembersAreFixed ==
-  /\ \A s \in Servers :
-       /\ identity[s] = NoIdentity => pc[s] = "start" /\ snapshot[s].configuration = NoConfiguration
-       /\ identity[s] # NoIdentity => IsFixed(snapshot[s].configuration)
-       /\ pc[s] # "start" => IsFixed(configuration[s]) /\ IsFixed(settled[s])
-       /\ AreFixed(log[s])
-       /\ AreFixed(fresh[s])
-  /\ EachMessage(LAMBDA to, m :
-       /\ m.kind = AppendEntries => AreFixed(m.entries)
-       /\ m.kind = InstallSnapshot => IsFixed(m.snapshot.configuration)
-       /\ m.kind = Standing => Servers \subseteq DOMAIN m.configuration.members)
-
 RolesHaveTheirState ==
   \A s \in Servers :
-    LET peers == {p \in Servers : p # s /\ role[s] = Leader}
+    LET peers == {p \in DOMAIN configuration[s].members : p # s /\ role[s] = Leader}
     IN /\ DOMAIN next[s] = peers /\ DOMAIN match[s] = peers /\ DOMAIN heard[s] = peers /\ DOMAIN resent[s] = peers
-       /\ DOMAIN votes[s] \subseteq Servers
+       /\ role[s] = Candidate => DOMAIN votes[s] \subseteq DOMAIN configuration[s].members
+       /\ role[s] = Leader => configuration[s].voters # {}
        /\ round[s] >= 0 /\ \A p \in DOMAIN resent[s] : resent[s][p] >= 0
        /\ \A i \in 1..Len(reads[s]) : {"from", "requests"} \subseteq DOMAIN reads[s][i]
        /\ role[s] # Leader => fresh[s] = <<>> /\ \A i \in 1..Len(reads[s]) : reads[s][i].round = 0
@@ -67,7 +52,7 @@ TermsAreOrdered ==
   /\ EachMessage(LAMBDA to, m : m.from \in Servers /\ m.term <= term[m.from])
 
 -----------------------------------------------------------------------------
-\* Elections. A server votes once in a term, and quorums overlap, so a term has one leader.
+\* Elections. A server votes once in a term. That a term has one leader follows only below, with the quorums.
 
 \* TRUE for a candidate that is past its pre-vote.
 Campaigns(s) == role[s] = Candidate /\ ballot[s] = term[s]
@@ -92,10 +77,6 @@ OnlyWinnersLead ==
 
 ElectorsHaveVoted == \A <<t, v>> \in electors : t \in DOMAIN winner /\ <<t, v, winner[t]>> \in cast
 
-WinnersHadQuorums == \A t \in DOMAIN winner : IsQuorum({v \in Servers : <<t, v>> \in electors}, Servers)
-
-TermsAreWonOnce == [][\A s \in Winning : term'[s] \notin DOMAIN winner]_role
-
 -----------------------------------------------------------------------------
 \* Log matching. A disk is a prefix of the log of its last entry's term, and a message is a slice of the log of its own
 \* term. Nothing relies on the order of messages, so pipelining needs no lemma.
@@ -104,6 +85,7 @@ End(t) == Reached(ends, t)
 
 TermLogsAreBounded ==
   /\ DOMAIN ends = DOMAIN winner
+  /\ \A <<t, i, u>> \in termLogs : Has(t, 0, 0)
   /\ \A <<t, i, u>> \in termLogs : i \in 0..End(t) /\ u \in 0..t /\ (t # 0 => t \in DOMAIN winner)
 
 \* A log with an entry of the term `u` is the same as the log of `u`, up to that entry.
@@ -121,6 +103,11 @@ Follows(t, index, u, entries) ==
 LeadersHoldTermLogs ==
   \A s \in Servers : role[s] = Leader => End(term[s]) = LogEnd(s) /\ Follows(term[s], DiskEnd(s), DiskTerm(s), fresh[s])
 
+LeadersHaveEntries ==
+  \A s \in Servers :
+    /\ role[s] = Leader => Has(term[s], first[s], term[s]) /\ Has(term[s], LogEnd(s), term[s]) /\ LogEnd(s) > 0
+    /\ Campaigns(s) => DiskTerm(s) < term[s]
+
 DisksFollowTermLogs ==
   \A s \in Servers : DiskTerm(s) <= term[s] /\ Follows(DiskTerm(s), snapshot[s].from, snapshot[s].term, log[s])
 
@@ -128,6 +115,8 @@ DisksFollowTermLogs ==
 LeadersFollowTermLogs ==
   \A s \in Servers :
     /\ Has(DiskTerm(s), DiskEnd(s), DiskTerm(s))
+    /\ \A <<t, i, u>> \in termLogs : t = DiskTerm(s) /\ i <= DiskEnd(s) => Has(LogTerm(s), i, u)
+    /\ role[s] = Leader => LogTerm(s) = term[s]
     /\ role[s] = Leader => Follows(term[s], snapshot[s].from, snapshot[s].term, log[s])
     /\ role[s] = Leader => \A <<t, i, u>> \in termLogs : t = term[s] /\ i <= DiskEnd(s) => Has(DiskTerm(s), i, u)
 
@@ -136,15 +125,16 @@ MessagesFollowTermLogs ==
     /\ m.kind = AppendEntries => Follows(m.term, m.previous, m.previousTerm, m.entries)
     /\ m.kind = InstallSnapshot => m.snapshot.from = m.snapshot.index /\ Has(m.term, m.snapshot.from, m.snapshot.term))
 
-FreshCounts == [s \in Servers |-> Len(fresh[s])]
+\* Subscripts that change in each step that sends or appends.
+Sends == Len(sent)
+Appends == <<Sends, [s \in Servers |-> Len(fresh[s])]>>
 
 \* Only a leader appends, and only at the end of its term's log.
 TermLogsGrowAtTheEnd ==
   [][\A s \in Appending :
        /\ role'[s] = Leader /\ NewEnd(s) > LogEnd(s) /\ term'[s] > 0
-       /\ s \in Winning => fresh[s] = <<>>
        /\ s \notin Winning => role[s] = Leader /\ term'[s] = term[s]
-       /\ End(term'[s]) <= LogEnd(s)]_FreshCounts
+       /\ End(term'[s]) <= LogEnd(s)]_Appends
 
 -----------------------------------------------------------------------------
 \* Leader completeness. Unless an entry is lost, it stays on each disk that has acknowledged it, and is on the disk of
@@ -159,6 +149,22 @@ ResponsesAreTrue ==
   /\ EachMessage(LAMBDA to, m : m.kind = Appended =>
        /\ m.fits => Acknowledges(m.from, m.term, m.index)
        /\ m.fits \/ m.round >= 0 => m.index <= End(m.term))
+
+\* TRUE if the log that ends with the entry `last` has the entry <<t, i>>.
+Includes(last, t, i) == i <= last[2] /\ Has(last[1], i, t)
+
+WinnersInherit ==
+  /\ DOMAIN platform = DOMAIN winner
+  /\ \A u \in DOMAIN platform : platform[u][1] < u /\ Has(u, platform[u][2], platform[u][1])
+  /\ \A <<u, i, t>> \in termLogs : t < u => Includes(platform[u], t, i)
+
+\* TRUE if the winner of `u`, a term after `t`, had no entry of a term after `t`.
+Succeeds(u, t) == platform[u][1] <= t /\ t < u
+
+NextTerm(t) == LET later == {u \in DOMAIN winner : u > t} IN CHOOSE u \in later : \A other \in later : u <= other
+
+OldTermsHaveSuccessors ==
+  [][\A s \in Appending : IsSuperseded(term'[s]) => Succeeds(NextTerm(term'[s]), term'[s])]_Appends
 
 LaterLogsKeepEntries ==
   \A <<t, i, w>> \in termLogs : w = t /\ <<t, i>> \notin lost => \A u \in DOMAIN winner : t < u => Has(u, i, t)
@@ -180,23 +186,18 @@ CandidatesCoverVoters ==
 
 LostEntriesAreBarred ==
   \A <<t, i>> \in lost :
-    \E u \in DOMAIN winner : t < u /\ \A v \in Servers : <<u, v>> \in electors => <<v, t, i>> \notin stored
+    \E u \in DOMAIN winner :
+      Succeeds(u, t) /\ ~Has(u, i, t) /\ \A v \in Servers : <<u, v>> \in electors => <<v, t, i>> \notin stored
 
 -----------------------------------------------------------------------------
 \* Commits. Each commit index, in a server, a message, a mark or a snapshot, names a prefix of the common log that was
 \* committed by its holder's term. No leader that the holder obeys can replace that prefix.
-
-IsChosen(acknowledgements, t, i) == IsQuorum({s \in Servers : <<s, t, i>> \in acknowledgements}, Servers)
 
 CommitsAreInTheTerm ==
   [][\A s \in Committing :
        /\ role[s] = Leader /\ term'[s] = term[s]
        /\ commit'[s] \in (commit[s] + 1)..LogEnd(s)
        /\ Has(term[s], commit'[s], term[s])]_commit
-
-CommitsAreChosen == [][\A s \in Committing : IsChosen(stored', term[s], commit'[s])]_commit
-
-CommitsAreNotLost == [][\A s \in Committing : <<term[s], commit'[s]>> \notin lost]_commit
 
 DecisionsCoverCommon ==
   /\ Len(decision) = Len(common)
@@ -206,11 +207,9 @@ DecisionsCoverCommon ==
           /\ Has(t, i, common[i].term)
           /\ \A j \in 1..i : decision[j].term <= t
 
-DecisionsAreChosen == \A i \in 1..Len(decision) : IsChosen(stored, decision[i].term, decision[i].index)
-
-\* Four corollaries.
 DecisionsAreNotLost == \A i \in 1..Len(decision) : <<decision[i].term, decision[i].index>> \notin lost
 
+\* Three corollaries.
 LaterLogsExtendCommon ==
   \A u \in DOMAIN winner : \A i \in 1..Len(common) : decision[i].term <= u => Has(u, i, common[i].term)
 
@@ -244,6 +243,7 @@ MatchCommon(index, entries, last) ==
 \* A corollary.
 CommittedTermsMatch ==
   /\ \A s \in Servers :
+       /\ \A u \in DOMAIN winner : u >= term[s] /\ commit[s] > 0 => Has(u, commit[s], common[commit[s]].term)
        /\ snapshot[s].from > 0 => snapshot[s].term = common[snapshot[s].from].term
        /\ MatchCommon(snapshot[s].from, log[s], commit[s])
        /\ MatchCommon(DiskEnd(s), fresh[s], commit[s])

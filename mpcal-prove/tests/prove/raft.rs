@@ -17,7 +17,7 @@ const BUGS: &[(&str, &str, &str)] = &[
     (
         "> Cardinality(members)",
         ">= Cardinality(members)",
-        "TermsAreWonOnce",
+        "WinnersHaveQuorums",
     ),
     (r"m.granted /\ m.term = term", "m.granted", "VotesWereCast"),
     (
@@ -28,7 +28,7 @@ const BUGS: &[(&str, &str, &str)] = &[
     (
         "Last(snapshot, log)) @@ match",
         "Last(snapshot, all)) @@ match",
-        "CommitsAreChosen",
+        "CommitsHaveQuorums",
     ),
     (
         "m.lastTerm > LastTerm(snapshot, log)",
@@ -46,6 +46,21 @@ const BUGS: &[(&str, &str, &str)] = &[
         "~Holds(snapshot, log, m.previous, m.entries)",
         "TRUE",
         "DisksKeepStored",
+    ),
+    (
+        r"(/\ commit >= Max(first, configuration.index)",
+        r"(/\ commit >= first",
+        "ChangesWait",
+    ),
+    (
+        r"(/\ commit >= Max(first, configuration.index)",
+        r"(/\ commit >= configuration.index",
+        "ChangesWait",
+    ),
+    (
+        r"Last(snapshot, log \o fresh) = 0",
+        "Last(snapshot, log) = 0",
+        "RolesHaveTheirState",
     ),
 ];
 
@@ -78,9 +93,14 @@ fn each_bug_fits_the_model() {
 
 #[test]
 #[ignore = "needs z3: cargo xtask test --all"]
-fn disks_keep_acknowledged_entries() {
-    let report = prove(&model(), only("DisksKeepStored"));
-    assert_contains(&report.to_string(), "the selected obligations hold");
+fn a_restart_preserves_the_configuration_and_the_commits() {
+    let mut options = only("ServersHaveSettings");
+    options.only_lemmas.push("DisksHoldCommitted".into());
+    options.only_steps = vec!["start".into()];
+    assert_contains(
+        &prove(&model(), options).to_string(),
+        "the selected obligations hold",
+    );
 }
 
 mod slow {
@@ -102,6 +122,12 @@ mod slow {
     #[ignore = "slow: cargo xtask nightly proofs"]
     fn each_bug_breaks_its_lemma() {
         // A lemma that stays open says nothing, unless the same limits prove it without the bug.
+        let cache = tempfile::tempdir().unwrap();
+        let only = |lemma| {
+            let mut options = only(lemma);
+            options.cache = Some(cache.path().into());
+            options
+        };
         let mut control = only("");
         control.only_lemmas = BUGS.iter().map(|(.., lemma)| lemma.to_string()).collect();
         assert_contains(
