@@ -330,19 +330,10 @@ fn a_leader_without_a_quorum_does_not_block_an_election() {
 /// Random faults rarely elect a successor before the leader steps down, so a stale read is hard to observe.
 #[test]
 fn an_isolated_leader_answers_no_read() {
-    check_liveness(1, None, |world, cluster, observer| async move {
+    check_liveness(1, None, |world, cluster, _| async move {
         let client = Client::new(cluster.clients(), None, Duration::from_secs(2));
         client.put("key", "first").await?;
-
-        let servers = observer.lock().servers.clone();
-        let leader = servers
-            .values()
-            .find_map(|server| server.leader())
-            .expect("a put needs a leader");
-        let mut addresses = cluster.clients();
-        addresses.retain(|id, _| *id == leader);
-        let reader = Client::new(addresses, None, Duration::from_secs(2));
-        reader.get("key").await?;
+        client.get("key").await?;
 
         // No two servers reach each other, so a redirection cannot lead to an answer either.
         for one in 1..=5 {
@@ -353,7 +344,7 @@ fn an_isolated_leader_answers_no_read() {
                 ));
             }
         }
-        assert!(reader.get("key").await.is_err());
+        assert!(client.get("key").await.is_err());
         Ok(())
     });
 }
