@@ -177,4 +177,13 @@ ReplyFor(machine, index, request) == [kind |-> "answer", client |-> request.clie
 
 \* BEGIN TRANSLATION
 \* END TRANSLATION
+
+\* An operator starts a halted server again, for example after adding it back.
+Relaunch ==
+  /\ \E s \in Servers : role[s] = Halted /\ pc' = [pc EXCEPT ![s] = "start"]
+  /\ UNCHANGED <<sent, marks, unused, identity, term, vote, log, snapshot, held, leader, configuration, settled, machine,
+                 role, ballot, votes, fresh, next, match, first, round, heard, resent, active, silent, heir, handing,
+                 reads, strangers, commit, applied>>
+
+AnyStep == Next \/ Relaunch
 =============================================================================

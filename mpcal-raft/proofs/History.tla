@@ -52,8 +52,9 @@ Omitted(s) ==
   {<<x[1], x[2]>> : x \in {y \in termLogs : y[1] = y[3] /\ y[1] < term'[s] /\ ~IsInLog(s, y[1], y[2])}}
 IsSuperseded(t) == \E u \in DOMAIN winner : u > t
 
-\* The entry <<term, index>> holds the configuration. A new leader may append one at once, but that has the same voters.
-\* Any other begins an "era", at the entry <<eraTerm, era>>. Its leader had committed the entry <<eraTerm, anchor>>.
+\* A setting describes the configuration in the entry <<term, index>>. Each configuration begins an "era", except one in
+\* a leader's first entry, which keeps the voters. The current era began at <<eraTerm, era>>. Its "anchor", the entry
+\* <<eraTerm, anchor>>, is the last that its leader had committed by then.
 FirstSetting == [term |-> 0, index |-> 0, voters |-> Founding, eraTerm |-> 0, era |-> 0, anchor |-> 0]
 
 Reconfigures(s) == configuration'[s].index # configuration[s].index
@@ -82,7 +83,7 @@ HistoryInit ==
   /\ platform = <<>> /\ setting = (<<0, 0>> :> FirstSetting)
 
 HistoryNext ==
-  /\ Next
+  /\ AnyStep
   /\ common' = Updated(common, Committing, LAMBDA s :
                  common \o Entries(snapshot[s], log[s] \o fresh[s], Len(common) + 1, commit'[s]))
   /\ decision' = Updated(decision, Committing, LAMBDA s :

@@ -52,7 +52,7 @@ TermsAreOrdered ==
   /\ EachMessage(LAMBDA to, m : m.from \in Servers /\ m.term <= term[m.from])
 
 -----------------------------------------------------------------------------
-\* Elections. A server votes once in a term. That a term has one leader follows only below, with the quorums.
+\* Elections. A server votes once in a term. `TermsAreWonOnce` in `Quorums` shows that a term has one leader.
 
 \* TRUE for a candidate that is past its pre-vote.
 Campaigns(s) == role[s] = Candidate /\ ballot[s] = term[s]

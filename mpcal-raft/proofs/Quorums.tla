@@ -44,7 +44,8 @@ ErasChangeOneVoter ==
   \A key \in DOMAIN setting : LET c == setting[key] IN AreAdjacent(c.voters, Setting(c.eraTerm, c.anchor).voters)
 
 -----------------------------------------------------------------------------
-\* The servers' configurations. A server that has joined may not know the voters, and then cannot win an election.
+\* The servers' configurations. A server that joins, or learns that it is not a member, may have no voters. It then
+\* cannot win an election.
 
 Describes(c, t, i) ==
   /\ c.index = Setting(t, i).index
@@ -92,6 +93,7 @@ ConfigurationsAreInLogs ==
     /\ Tip(s) \in DOMAIN setting /\ configuration[s].index <= LogEnd(s)
     /\ role[s] = Leader => configuration[s].voters = Setting(term[s], LogEnd(s)).voters
 
+\* Two logs, each named by its last entry, are close if each has the other's anchor.
 HasAnchor(last, key) == Includes(last, setting[key].eraTerm, setting[key].anchor)
 AreClose(one, other) == HasAnchor(one, other) /\ HasAnchor(other, one)
 
@@ -171,7 +173,7 @@ WinnersHaveCloseDecisions ==
        decision[i].term < term'[s] /\ AreClose(Tip(s), DecisionTip(i)) =>
          IsInLog(s, decision[i].term, decision[i].index)]_Sends
 
-\* The first missing entry was decided by a log whose anchor is not missing.
+\* The leader that committed the first missing entry had an earlier anchor, which the winner therefore has.
 WinnersMissOnlyLaterEntries ==
   [][\A s \in Winning : Missing(s) # {} => decision[FirstMissing(s)].term >= term'[s]]_Sends
 
