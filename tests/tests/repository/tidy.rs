@@ -147,7 +147,10 @@ fn dependencies_are_confined_to_wrapper_modules() {
         ("tokio::", &["mpcal-build/src/cli/explore/server.rs"]),
         ("crc32fast::", &["mpcal-raft/src/snapshots.rs"]),
         ("rmp_serde::", &["mpcal-raft/src/codec.rs"]),
-        ("mpcal_sim::", &["mpcal-raft/src/simulation.rs"]),
+        (
+            "mpcal_sim::",
+            &["mpcal-raft/src/simulation.rs", "mpcal-raft/src/simulation/"],
+        ),
         ("sha2::", &["mpcal-view/src/html.rs"]),
         ("sha2::", &["mpcal-prove/src/smt/term.rs"]),
     ];
