@@ -57,12 +57,14 @@ pub struct Comparison {
     /// `true` if both versions say which variables are durable. Otherwise, every plain variable counts as stored.
     pub knows_storage: bool,
     /// The Rust types and variants that a later edition spells differently. They affect only the program's source.
+    #[doc(hidden)]
     pub renames: Vec<Rename>,
 }
 
 /// A Rust type or variant of the generated module that a later edition replaces.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
+#[doc(hidden)]
 pub struct Rename {
     /// The old spelling, such as `IntOrNil`.
     pub old: String,

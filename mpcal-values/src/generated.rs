@@ -433,6 +433,7 @@ pub use serde;
 
 pub use self::names::variant;
 pub use crate::value::opaque::{Bytes, MessagePack, Opaque, OpaqueSet, Raw};
+#[doc(hidden)]
 pub use crate::value::option::Optional;
 pub use crate::value::schema::probe::{answer_probe, field_of, probe_schema};
 pub use crate::{
@@ -493,6 +494,7 @@ pub fn of_another_kind(expected: &str, value: &impl Data) -> EvalError {
 ///
 /// # Errors
 /// Fails unless the domain is `1..n`.
+#[doc(hidden)]
 pub fn function_len<T: Data>(function: &crate::Function<i64, T>) -> Eval<i64> {
     let length = function.len() as i64;
     if function.count_in(&1, Some(&(length + 1))) < function.len() {
@@ -505,6 +507,7 @@ pub fn function_len<T: Data>(function: &crate::Function<i64, T>) -> Eval<i64> {
 ///
 /// # Errors
 /// Fails unless TLC can compare them, as it can a sequence and a record of different sizes.
+#[doc(hidden)]
 #[cold]
 pub fn equal_across_kinds(a: &impl Data, b: &impl Data) -> Eval<bool> {
     a.to_value().equal(&b.to_value())

@@ -29,6 +29,7 @@ impl<T: Data> Data for Option<T> {
 }
 
 /// The accessors that `Option` shares with generated enums such as `IntOrNull`.
+#[doc(hidden)]
 pub trait Optional<T> {
     /// Returns the payload.
     ///

@@ -93,5 +93,6 @@ pub enum Op {
     RandomSubset,
     RandomSetOfSubsets,
     /// Any operator of a built-in module that only the model checker implements, such as `ToJson`.
+    #[doc(hidden)]
     CheckerOnly,
 }
