@@ -13,7 +13,6 @@ use crate::Config;
 const MAIN: &str = "\
 //! A node with no Rust code of its own. `mpcal-build run` writes and builds this file.
 
-#[allow(dead_code)]
 mod model {
     include!(\"model.rs\");
 }
