@@ -14,8 +14,8 @@ use serde_json::Value;
 
 use crate::repository::{self, cargo, command, root, run, suite_cargo, target_directory};
 
-/// The releases whose public API is frozen.
-const RELEASES: [&str; 3] = ["b166118", "13e1d832", "c482939a"];
+/// The releases whose public API is frozen, oldest first.
+pub(crate) const RELEASES: [&str; 3] = ["b166118", "13e1d832", "c482939a"];
 
 /// The release whose examples are also run.
 const FIRST: &str = "8b4ce3d";
@@ -226,7 +226,7 @@ fn frozen_workspace(release: &str) -> Result<Command> {
 }
 
 /// Extracts a commit into the target directory, and returns the path.
-fn export(commit: &str) -> Result<PathBuf> {
+pub(crate) fn export(commit: &str) -> Result<PathBuf> {
     let sources = target().join(commit);
     let archive = target().join("export.tar");
     fs::create_dir_all(&sources)?;

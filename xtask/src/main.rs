@@ -25,6 +25,7 @@ mod stand_in;
 mod test;
 mod tools;
 mod trace_speed;
+mod upgrades;
 
 use std::process::ExitCode;
 

@@ -16,7 +16,7 @@ use clap::ValueEnum;
 use self::results::{Outcome, Results};
 use crate::fuzz::Deployments;
 use crate::repository::{copy_environment, root, suite_cargo};
-use crate::{ci, compat, install, test, tools};
+use crate::{ci, compat, install, test, tools, upgrades};
 
 /// The variable that selects the full size of the tests. Changing it rebuilds `mpcal-tests`, so every run sets it.
 const NIGHTLY: &str = "MPCAL_NIGHTLY";
@@ -122,6 +122,8 @@ enum Part {
     Crates,
     /// The examples of earlier releases
     Frozen,
+    /// Rolling upgrades from the executables of the last release
+    Upgrades,
     /// The step `light` of `cargo xtask ci`
     Light,
     /// The step `platforms` of `cargo xtask ci`
@@ -256,6 +258,10 @@ impl Run {
             Part::Suite => self.finish(Self::tests("")?.envs(FULL_SIZE)),
             Part::Crates => self.finish(&Self::tests(SLOW)?),
             Part::Frozen => compat::run_examples(),
+            Part::Upgrades => {
+                let programs = upgrades::build_old_programs()?;
+                self.finish(Self::tests(upgrades::TESTS)?.env("OLD_PROGRAMS", programs))
+            }
             Part::Light => ci::check(&[ci::Step::Light]),
             Part::Platforms => ci::check(&[ci::Step::Platforms]),
             Part::Openraft => ci::lint_openraft(),

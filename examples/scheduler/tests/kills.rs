@@ -1,14 +1,17 @@
-//! A cluster of operating-system processes, which are killed while jobs arrive.
+//! A cluster of operating-system processes, which are killed or upgraded while jobs arrive.
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::io::Write;
+use std::path::PathBuf;
 use std::process::Stdio;
 use std::sync::mpsc::{channel, Receiver, Sender};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use mpcal_test_support::{command, forward_lines, Cluster};
+use mpcal_test_support::{command, forward_lines, Cluster, Releases};
+
+const PROGRAM: &str = env!("CARGO_BIN_EXE_scheduler");
 
 /// The shortest time for which a coordinator stays down, which is several election timeouts.
 const OUTAGE: Duration = Duration::from_secs(2);
@@ -17,6 +20,8 @@ const OUTAGE: Duration = Duration::from_secs(2);
 struct Jobs {
     /// Three coordinators, followed by the workers.
     cluster: Cluster,
+    /// The executable of the nodes that start from now on.
+    program: PathBuf,
     output: (Sender<String>, Receiver<String>),
     /// The ids of jobs, each with the number of its request.
     accepted: BTreeSet<(u64, u64)>,
@@ -24,7 +29,7 @@ struct Jobs {
 }
 
 impl Jobs {
-    fn start() -> Self {
+    fn start(program: PathBuf) -> Self {
         let cluster = Cluster::new(5);
         let mut file = include_str!("../cluster.toml").to_owned();
         for (port, address) in (7001..=7003).zip(&cluster.addresses) {
@@ -34,6 +39,7 @@ impl Jobs {
 
         let mut jobs = Self {
             cluster,
+            program,
             output: channel(),
             accepted: BTreeSet::new(),
             executed: BTreeSet::new(),
@@ -46,9 +52,12 @@ impl Jobs {
         let coordinator = self.cluster.addresses[worker_id % 3];
         let arguments = match slot {
             0..3 => format!("--cluster cluster.toml --node c{}", slot + 1),
+            _ if self.cluster.path("worker.toml").exists() => {
+                format!("--join {coordinator} --id {worker_id} --cluster worker.toml")
+            }
             _ => format!("--join {coordinator} --id {worker_id}"),
         };
-        let mut node = command(env!("CARGO_BIN_EXE_scheduler"), &arguments);
+        let mut node = command(&self.program, &arguments);
         node.current_dir(self.cluster.path(""))
             .env("RUST_LOG", "error")
             .stdin(Stdio::piped())
@@ -98,6 +107,13 @@ impl Jobs {
         });
     }
 
+    /// Waits until every accepted job has run, and checks that no id was used twice.
+    fn finish(&mut self) {
+        self.wait_until(|jobs| jobs.accepted.is_subset(&jobs.executed));
+        let ids: BTreeSet<_> = self.executed.iter().map(|(job, _)| job).collect();
+        assert_eq!(ids.len(), self.executed.len(), "two jobs have one id");
+    }
+
     fn wait_until(&mut self, is_reached: impl Fn(&Self) -> bool) {
         let deadline = Instant::now() + Duration::from_secs(120);
         while !is_reached(self) {
@@ -128,7 +144,7 @@ fn no_accepted_job_is_lost() {
     } else {
         10
     };
-    let mut jobs = Jobs::start();
+    let mut jobs = Jobs::start(PROGRAM.into());
 
     for round in 0..kill_count {
         // The kill follows the round's first acknowledgement, while its other jobs are in flight.
@@ -154,11 +170,64 @@ fn no_accepted_job_is_lost() {
         jobs.run_jobs_without(slot, 10_000 * (1 + slot as u64));
     }
 
-    jobs.wait_until(|jobs| jobs.accepted.is_subset(&jobs.executed));
-    let ids: BTreeSet<_> = jobs.executed.iter().map(|(job, _)| job).collect();
-    assert_eq!(ids.len(), jobs.executed.len(), "two jobs have one id");
+    jobs.finish();
     println!(
         "{} jobs were accepted and ran, through {kill_count} kills and three outages",
         jobs.accepted.len()
     );
+}
+
+#[test]
+#[ignore = "needs OLD_PROGRAMS: cargo xtask nightly upgrades"]
+fn no_accepted_job_is_lost_in_an_upgrade_from_the_last_release() {
+    let mut releases = Releases::find("scheduler", PROGRAM);
+    let mut jobs = Jobs::start(releases.old.clone());
+    jobs.program = releases.new.clone();
+
+    // Each step begins with a backlog of accepted jobs, which only the replicated log remembers.
+    let mut first = 0;
+    let mut load = |jobs: &mut Jobs| {
+        first += 10_000;
+        jobs.run_job(0, first);
+        let goal = jobs.accepted.len() + 30;
+        (1..=30).for_each(|offset| jobs.submit(offset as usize % 3, first + offset));
+        jobs.wait_until(|jobs| jobs.accepted.len() >= goal);
+
+        (0..5).for_each(|slot| releases.observe(slot, jobs.cluster.node(slot).id()));
+        first + 100
+    };
+    load(&mut jobs);
+
+    // The model's hash has changed. An old coordinator lacks the setting, so a worker that joins through it needs its own.
+    let setting = "accept_other_versions = true\n";
+    let path = jobs.cluster.path("cluster.toml");
+    let file = fs::read_to_string(&path).unwrap();
+    fs::write(&path, format!("{setting}{file}")).unwrap();
+    fs::write(jobs.cluster.path("worker.toml"), setting).unwrap();
+
+    // During each outage, a worker leaves and a new one joins. The worker in slot 4 is the last old node.
+    for slot in 0..3 {
+        let number = load(&mut jobs);
+        jobs.run_jobs_without(slot, number);
+    }
+
+    // That worker alone runs jobs for the new coordinators, before and after its upgrade.
+    jobs.kill(3);
+    jobs.run_job(0, 1);
+    jobs.kill(4);
+    jobs.spawn(4, 14);
+    jobs.run_job(0, 2);
+    jobs.spawn(3, 15);
+    load(&mut jobs);
+
+    // Remove the setting, and recover from the files that both releases have written.
+    fs::write(&path, file).unwrap();
+    fs::remove_file(jobs.cluster.path("worker.toml")).unwrap();
+    (0..5).for_each(|slot| jobs.kill(slot));
+    (0..5).for_each(|slot| jobs.spawn(slot, 20 + slot));
+    load(&mut jobs);
+
+    jobs.finish();
+    releases.assert_upgraded(5);
+    println!("{} jobs were accepted and ran", jobs.accepted.len());
 }

@@ -17,6 +17,10 @@ mod processes;
 mod releases;
 mod replicated_log;
 #[cfg(target_os = "linux")]
+mod rolling;
+#[cfg(target_os = "linux")]
+mod service;
+#[cfg(target_os = "linux")]
 mod shards;
 mod simulated;
 #[cfg(target_os = "linux")]

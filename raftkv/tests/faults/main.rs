@@ -27,6 +27,7 @@ mod long_requests;
 mod members;
 mod patroni;
 mod process;
+mod rolling;
 mod rounds;
 mod servers;
 mod violation;

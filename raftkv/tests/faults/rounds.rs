@@ -40,7 +40,14 @@ const PRINTED_VIOLATIONS: usize = 10;
 /// Runs rounds until `injector` is done. Returns an error after the first round that violates a guarantee.
 pub async fn run(servers: &mut Servers, injector: &mut Injector) -> Result<()> {
     for round in 0.. {
-        let mut violations = run_round(round, servers, injector).await?;
+        let seed = injector.seed;
+        let inject = async |servers: &mut Servers| {
+            while !injector.is_done() && injector.count < (round + 1) * FAULTS_PER_ROUND {
+                injector.inject_next(servers).await?;
+            }
+            Ok(())
+        };
+        let mut violations = run_round(round, seed, servers, inject).await?;
         if servers.system == System::Etcd {
             let known: Vec<_> = violations
                 .extract_if(.., |violation| violation.is_known_in_etcd())
@@ -69,10 +76,12 @@ pub async fn run(servers: &mut Servers, injector: &mut Injector) -> Result<()> {
     Ok(())
 }
 
-async fn run_round(
+/// Runs all kinds of clients during `disturb`, and returns the violations in their histories.
+pub async fn run_round(
     round: u64,
+    seed: u64,
     servers: &mut Servers,
-    injector: &mut Injector,
+    disturb: impl AsyncFnOnce(&mut Servers) -> Result<()>,
 ) -> Result<Vec<Violation>> {
     let first = snapshot(servers, 0).await?;
     // A compaction that fails or comes late does no harm.
@@ -90,7 +99,7 @@ async fn run_round(
         Context {
             id,
             endpoints: servers.connect(),
-            rng: Rng::with_seed(injector.seed ^ id << 32),
+            rng: Rng::with_seed(seed ^ id << 32),
             start,
             stop: stop.clone(),
         }
@@ -128,9 +137,7 @@ async fn run_round(
         ));
     }
 
-    while !injector.is_done() && injector.count < (round + 1) * FAULTS_PER_ROUND {
-        injector.inject_next(servers).await?;
-    }
+    disturb(servers).await?;
     servers.wait_until_healthy().await?;
     let goal = answered.load(Ordering::Relaxed) + FINAL_COMMANDS;
     wait_until(servers, "the clients make progress", || {

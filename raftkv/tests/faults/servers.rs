@@ -62,6 +62,8 @@ pub enum OnExit {
 /// A server, which may be down.
 pub struct Server {
     pub process: Option<Process>,
+    /// The raftkv executable for the server's next start.
+    pub program: PathBuf,
     pub on_exit: OnExit,
     /// The members of the cluster that the server joins, or `None` if it is one of the first members.
     pub joins: Option<Vec<usize>>,
@@ -112,6 +114,16 @@ pub fn others(server: usize) -> Vec<usize> {
 impl Servers {
     /// Starts three servers with their files in `directory`, and waits until they are healthy.
     pub async fn start(system: System, profile: Profile, directory: &Path) -> Result<Self> {
+        Self::start_program(&raftkv(), system, profile, directory).await
+    }
+
+    /// Starts the servers like [`start`](Self::start), with `program` as raftkv's executable.
+    pub async fn start_program(
+        program: &Path,
+        system: System,
+        profile: Profile,
+        directory: &Path,
+    ) -> Result<Self> {
         let links = Links::default();
         let mut all = Vec::new();
         for server in 0..=SPARE {
@@ -119,6 +131,7 @@ impl Servers {
             let proxy = links.proxy(server, peer).await?;
             all.push(Server {
                 process: None,
+                program: program.to_owned(),
                 on_exit: OnExit::Fail,
                 joins: None,
                 client,
@@ -293,15 +306,13 @@ impl Servers {
             .current_dir(&self.directory);
         match self.system {
             System::Raftkv => command
-                .arg(fs::canonicalize(raftkv())?)
+                .arg(fs::canonicalize(&self.all[server].program)?)
                 .arg("server")
                 .args(self.flags(server)),
             System::ClusterFile => {
-                command.arg(fs::canonicalize(raftkv())?).args([
-                    "server",
-                    "--id",
-                    &(server + 1).to_string(),
-                ]);
+                command
+                    .arg(fs::canonicalize(&self.all[server].program)?)
+                    .args(["server", "--id", &(server + 1).to_string()]);
                 command
                     .arg("--config")
                     .arg(self.write_cluster_file(server)?)

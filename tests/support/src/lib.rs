@@ -11,6 +11,7 @@ mod generator;
 mod ports;
 mod process;
 mod random;
+mod releases;
 
 pub use self::campaign::{env_number, Campaign};
 pub use self::cluster::Cluster;
@@ -20,3 +21,4 @@ pub use self::generator::{Generator, Grammar, Shape};
 pub use self::ports::{free_address, free_port, free_ports};
 pub use self::process::{forward_lines, signal, wait_until, Process};
 pub use self::random::RandomSource;
+pub use self::releases::Releases;
