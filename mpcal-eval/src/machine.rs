@@ -440,6 +440,8 @@ impl Machine {
             }
             self.notice(Difference::LargeInteger);
         }
+
+        self.check_headroom(number)?;
         Ok(self.store.integer(number))
     }
 

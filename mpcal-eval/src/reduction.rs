@@ -109,6 +109,11 @@ impl Reduction {
         (!self.symmetry.atoms.is_empty()).then(|| self.symmetry.quantifiers.clone())
     }
 
+    /// Returns a sum whose terms the symmetry reorders.
+    pub(crate) fn reordered_sum(&self) -> Option<Location> {
+        self.symmetry.sum
+    }
+
     /// Returns the set that holds the process with this id, if there is one.
     fn process_set(&self, id: ValueId) -> u64 {
         let index = self

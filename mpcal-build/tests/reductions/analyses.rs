@@ -119,6 +119,17 @@ fn an_order_of_elements_breaks_a_symmetry() {
 }
 
 #[test]
+fn a_sum_can_overflow_in_another_order() {
+    expect_violated(
+        pair,
+        &[
+            "FoldSet(LAMBDA i, n : n + (IF i = x THEN -(2^30) ELSE 2^30), 0, P) > 0",
+            r"Sum([i \in P |-> IF i = y THEN -(2^30) ELSE 2^30], P) > 0",
+        ],
+    );
+}
+
+#[test]
 fn an_early_witness_does_not_hide_an_error() {
     expect_violated(
         pair,

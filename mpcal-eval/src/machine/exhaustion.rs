@@ -5,7 +5,7 @@
 //! goes for the loops inside `\subseteq` and `\in`, if they evaluate the condition of a filter.
 
 use super::{ErrorKind, Eval, Failed, Machine};
-use crate::spec::Location;
+use crate::spec::{Dialect, Location};
 use crate::value::ValueId;
 
 /// The work on instances after the deciding one, beyond which the symmetry is given up: an allowance, plus a multiple of
@@ -20,6 +20,8 @@ type Instance<'i> = &'i mut dyn FnMut(&mut Machine) -> Eval<bool>;
 pub(crate) struct Exhaustion {
     /// The quantifiers over permuted values in ascending order, or `None` if there is no inferred symmetry.
     pub(crate) quantifiers: Option<Vec<Location>>,
+    /// A sum over permuted values.
+    pub(crate) sum: Option<Location>,
     /// The work that finished quantifiers have done after their decisions.
     extra_work: u64,
     /// The machine's work at the decision of the outermost running quantifier that has been decided.
@@ -116,6 +118,16 @@ impl Machine {
             return self.raise(error);
         }
         self.refute_symmetry(quantifier.or(error.location).unwrap_or_default())
+    }
+
+    /// Refutes the symmetry if `number` may be a partial sum that overflows in another order of the terms.
+    pub(super) fn check_headroom(&mut self, number: i64) -> Eval<()> {
+        // In the 32 bits of TLC, every integer without an immediate id is close to the limit.
+        let is_near_limit = self.store.dialect == Dialect::Tlc || number.unsigned_abs() >= 1 << 48;
+        match self.exhaustion.sum {
+            Some(sum) if is_near_limit => Err(self.refute_symmetry(sum)),
+            _ => Ok(()),
+        }
     }
 
     #[cold]

@@ -161,6 +161,7 @@ impl Evaluator {
         let mut machine = program.prototype.clone();
         if let Some(reduction) = program.reduction.get() {
             machine.exhaustion.quantifiers = reduction.quantifiers();
+            machine.exhaustion.sum = reduction.reordered_sum();
         }
 
         let found = Successors::default();

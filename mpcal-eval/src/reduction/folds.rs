@@ -12,6 +12,15 @@ use crate::graph::{Binding, Form, Graph, NodeId};
 use crate::spec::Builtin;
 use crate::value::ValueId;
 
+/// A fold whose result does not depend on the order.
+#[derive(Clone, Copy)]
+pub(super) struct Fold {
+    /// The name or the `CHOOSE` that stands for the next element.
+    pub(super) element: NodeId,
+    /// `true` if the fold adds, so that a partial result may overflow in only some orders.
+    pub(super) is_sum: bool,
+}
+
 /// One step of a fold.
 struct Step<'g> {
     graph: &'g Graph,
@@ -41,6 +50,14 @@ fn descendants(
 }
 
 impl Step<'_> {
+    /// Returns the fold whose next partial result is `term`, unless the order matters.
+    fn into_fold(mut self, term: NodeId) -> Option<Fold> {
+        self.commutes(term).then(|| Fold {
+            element: self.element,
+            is_sum: self.operator == Some(Builtin::Add),
+        })
+    }
+
     fn is_independent(&self, term: NodeId) -> bool {
         let first = self.changing.iter().copied().min().unwrap_or_default();
         let used = descendants(self.graph, term, first, Some(self.element));
@@ -68,10 +85,10 @@ impl Step<'_> {
     }
 }
 
-/// Returns `true` if the order does not matter for a native fold with this operator argument.
-pub(super) fn is_commutative(graph: &Graph, lambda: NodeId) -> bool {
+/// Recognizes the operator argument of a native fold.
+pub(super) fn native(graph: &Graph, lambda: NodeId) -> Option<Fold> {
     let (Form::Lambda, &[element, partial, body]) = graph.view(lambda) else {
-        return false;
+        return None;
     };
     Step {
         graph,
@@ -80,11 +97,11 @@ pub(super) fn is_commutative(graph: &Graph, lambda: NodeId) -> bool {
         changing: vec![partial],
         operator: None,
     }
-    .commutes(body)
+    .into_fold(body)
 }
 
-/// Returns the `CHOOSE` that picks the next element, if `node` is the outermost call of such a fold.
-pub(super) fn irrelevant_choice(graph: &Graph, node: NodeId, empty_set: ValueId) -> Option<NodeId> {
+/// Recognizes the outermost call of a recursive fold.
+pub(super) fn recursive(graph: &Graph, node: NodeId, empty_set: ValueId) -> Option<Fold> {
     let (Form::Recursion, &[result, ref bindings @ .., body]) = graph.view(node) else {
         return None;
     };
@@ -117,14 +134,14 @@ pub(super) fn irrelevant_choice(graph: &Graph, node: NodeId, empty_set: ValueId)
     };
     let is_base_case = graph.constant(empty) == Some(empty_set)
         && !descendants(graph, base, result, None).contains(&result);
-    let mut step = Step {
+    let step = Step {
         graph,
         element,
         partial,
         changing: vec![result, set, partial],
         operator: None,
     };
-    (is_base_case && step.commutes(combined)).then_some(element)
+    step.into_fold(combined).filter(|_| is_base_case)
 }
 
 /// Returns the `CHOOSE` if `rest` is `set \ {CHOOSE x \in set : TRUE}`.

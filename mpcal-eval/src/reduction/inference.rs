@@ -3,8 +3,6 @@
 //! Afterwards every term is *equivariant*: permuting the state permutes the term's value by the term's sort. That holds
 //! for each permutation that respects the restrictions and maps each constant to itself.
 
-use std::collections::BTreeSet;
-
 use super::folds;
 use super::signatures::{self, Pattern, Signature, VARIABLE_COUNT};
 use super::sorts::{Child, Restriction, SortId, Sorts};
@@ -38,6 +36,8 @@ pub(super) struct Inference {
     /// The constant keys with which functions are built or applied, each after the sort of its function.
     pub(super) fields: Vec<(SortId, ValueId, Location)>,
     pub(super) counters: Vec<(SortId, Counter)>,
+    /// The sums, each after the sort whose order it follows.
+    pub(super) sums: Vec<(SortId, Location)>,
 }
 
 struct Pass<'g> {
@@ -45,7 +45,7 @@ struct Pass<'g> {
     found: Inference,
     /// The direction of each variable that is a counter.
     directions: &'g [Option<i64>],
-    irrelevant_choices: BTreeSet<NodeId>,
+    recursive_folds: Vec<folds::Fold>,
     /// The location of the current node.
     location: Location,
 }
@@ -63,11 +63,12 @@ impl Inference {
                 constants: Vec::new(),
                 fields: Vec::new(),
                 counters: Vec::new(),
+                sums: Vec::new(),
             },
             directions,
-            irrelevant_choices: nodes
+            recursive_folds: nodes
                 .clone()
-                .filter_map(|node| folds::irrelevant_choice(graph, node, store.empty_set))
+                .filter_map(|node| folds::recursive(graph, node, store.empty_set))
                 .collect(),
             location: Location::default(),
         };
@@ -185,9 +186,11 @@ impl Pass<'_> {
             Binding::Map => self.unify_part(node, Child::Element, body),
             Binding::Choose => {
                 self.unify(node, bounds[0]);
-                if !self.irrelevant_choices.contains(&node) {
-                    self.restrict(node, Restriction::Order);
-                }
+                let fold = self
+                    .recursive_folds
+                    .iter()
+                    .find(|fold| fold.element == node);
+                self.enumerate(node, fold.copied());
             }
             Binding::Function => {
                 self.unify_part(node, Child::Value, body);
@@ -238,10 +241,17 @@ impl Pass<'_> {
         let is_fold = graph
             .native_name(node)
             .is_some_and(signatures::is_unordered_fold);
-        if let Some(ordered) =
-            variables[0].filter(|_| is_fold && !folds::is_commutative(graph, operands[0]))
-        {
-            self.restrict(ordered, Restriction::Order);
+        if let Some(ordered) = variables[0].filter(|_| is_fold) {
+            self.enumerate(ordered, folds::native(graph, operands[0]));
+        }
+    }
+
+    /// Records that the current node takes the values of `sort` in their order, which matters unless it is part of a `fold`.
+    fn enumerate(&mut self, sort: SortId, fold: Option<folds::Fold>) {
+        match fold {
+            None => self.restrict(sort, Restriction::Order),
+            Some(fold) if fold.is_sum => self.found.sums.push((sort, self.location)),
+            Some(_) => {}
         }
     }
 

@@ -56,6 +56,8 @@ pub(super) struct Symmetry {
     pub(super) variables: Vec<usize>,
     /// The quantifiers whose order of evaluation a permutation changes, in ascending order.
     pub(super) quantifiers: Vec<Location>,
+    /// The first sum whose terms a permutation reorders.
+    pub(super) sum: Option<Location>,
 }
 
 impl Symmetry {
@@ -120,7 +122,12 @@ impl Symmetry {
             }
         }
 
+        let sum = inference
+            .sums
+            .iter()
+            .find(|(sort, _)| index(*sort) != FIXED);
         Self {
+            sum: sum.map(|(_, location)| *location),
             classes,
             atoms,
             typings,
