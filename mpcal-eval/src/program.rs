@@ -7,6 +7,7 @@ mod reducing;
 mod refutation;
 mod splitting;
 mod traces;
+mod trial;
 mod view;
 
 use std::sync::atomic::Ordering;

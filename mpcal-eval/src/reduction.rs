@@ -109,6 +109,12 @@ impl Reduction {
         (!self.symmetry.atoms.is_empty()).then(|| self.symmetry.quantifiers.clone())
     }
 
+    /// Returns `true` if there is a symmetry, and counters issue all of its values.
+    pub(crate) fn permutes_only_issued_ids(&self) -> bool {
+        let classes = &self.symmetry.classes;
+        !classes.is_empty() && classes.iter().all(|class| !class.counters.is_empty())
+    }
+
     /// Returns a sum whose terms the symmetry reorders.
     pub(crate) fn reordered_sum(&self) -> Option<Location> {
         self.symmetry.sum

@@ -87,6 +87,39 @@ fn a_checkpoint_belongs_to_its_reductions() {
 }
 
 #[test]
+fn a_symmetry_of_ids_must_repay_its_cost() {
+    let issuer = |choices: &str| {
+        let body = format!(
+            r"VARIABLES next, kept, n
+Issue == next < 6 /\ next' = next + 1 /\ kept' \in {choices} /\ UNCHANGED n
+Count == 2 * n < 2000 /\ n' \in {{2 * n, 2 * n + 1}} /\ UNCHANGED <<next, kept>>
+Spec == next = 1 /\ kept = {{}} /\ n = 1 /\ [][Issue \/ Count]_<<next, kept, n>>
+Fresh == next \notin kept"
+        );
+        project(&body, "INVARIANT Fresh CHECK_DEADLOCK FALSE")
+    };
+
+    for (choices, is_worthwhile) in [
+        (r"{kept, kept \cup {next}}", true),
+        (r"{kept \cup {next}}", false),
+    ] {
+        let project = issuer(choices);
+        let whole = Report::of(&project, "--reduce");
+        assert_eq!(
+            whole.kinds() == ["symmetry"],
+            is_worthwhile,
+            "{}",
+            whole.output
+        );
+        assert_eq!(whole.output.contains("repay"), !is_worthwhile);
+
+        assert!(Report::of(&project, "--reduce --checkpoint saved --max-states 50").is_cut_short());
+        let resumed = Report::of(&project, "--reduce --checkpoint saved --resume");
+        assert_eq!(resumed.state_count(), whole.state_count());
+    }
+}
+
+#[test]
 fn the_files_have_the_real_counterexample() {
     let [full, reduced] = ["", "--reduce"].map(|flag| {
         let project = race(FAILS);

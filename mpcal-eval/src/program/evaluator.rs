@@ -19,7 +19,7 @@ use super::digests::{Digests, Permutations};
 use super::Program;
 use crate::compile::{Label, Solution, COLLECT};
 use crate::machine::{Error, Eval, Failed, Machine, NEXT, NOW};
-use crate::reduction::Canonicalizer;
+use crate::reduction::{Canonicalizer, Reduction};
 use crate::value::{Store, Symbolic, Unstorable, ValueId, MAX_DEPTH};
 
 /// The number of parts of a variable that are inspected for its size.
@@ -478,6 +478,17 @@ impl Evaluator {
         Ok(self
             .digests
             .of_changes(group, &self.machine, writes.iter().copied()))
+    }
+
+    /// Returns the digest of the current state under a reduction that the program does not have. `canonicalizer` must
+    /// serve only that reduction and this evaluator, which must be [bounded](Self::bounded) so that it keeps its ids.
+    pub(super) fn digest_under(
+        &self,
+        reduction: &Reduction,
+        canonicalizer: &mut Canonicalizer,
+    ) -> u128 {
+        canonicalizer.load(reduction, &self.machine);
+        canonicalizer.digest(reduction, &self.machine, &[])
     }
 
     /// Returns the image of the current state under the permutation of the `SYMMETRY` with this index.

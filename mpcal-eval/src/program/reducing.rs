@@ -25,6 +25,18 @@ pub struct ProgramSource<'s> {
     pub processes: Option<(&'s Processes, &'s [u32])>,
 }
 
+impl ProgramSource<'_> {
+    /// Computes all successors of the evaluator's current state.
+    pub(super) fn expand(self, evaluator: &mut Evaluator) -> Result<(), Error> {
+        evaluator.clear_successors();
+        match self.processes {
+            Some((processes, _)) => (0..processes.instances.len())
+                .try_for_each(|process| evaluator.run_process(process).map(drop)),
+            None => evaluator.compute_successors(),
+        }
+    }
+}
+
 #[doc(hidden)]
 impl Program {
     /// Returns the reduction that preserves this program's verdict, if there is one, and its description. This needs a
@@ -42,7 +54,7 @@ impl Program {
                 None,
             )),
             (None, Some(_)) => Err(Error::new("the configuration has a VIEW", None)),
-            (None, None) => self.plan(source, options),
+            (None, None) => self.plan_with_trial(source, options),
         };
 
         planned.unwrap_or_else(|error| {
@@ -55,6 +67,42 @@ impl Program {
                 }],
             )
         })
+    }
+
+    /// Plans the reduction, and leaves out a symmetry of issued ids that fails its trial.
+    fn plan_with_trial(
+        self: &Arc<Self>,
+        source: ProgramSource<'_>,
+        options: ReductionOptions,
+    ) -> Result<(Option<Reduction>, Vec<Finding>), Error> {
+        let (reduction, mut findings) = self.plan(source, options)?;
+        let uncertain = reduction
+            .as_ref()
+            .filter(|reduction| reduction.permutes_only_issued_ids());
+        let Some(symmetric) = uncertain.filter(|_| self.permutations.len() == 1) else {
+            return Ok((reduction, findings));
+        };
+
+        let (plain, _) = self.plan(
+            source,
+            ReductionOptions {
+                omits_symmetry: true,
+                ..options
+            },
+        )?;
+        if !self.saves_little(source, symmetric, plain.as_ref()) {
+            return Ok((reduction, findings));
+        }
+
+        for finding in findings
+            .iter_mut()
+            .filter(|finding| finding.kind == FindingKind::Symmetry)
+        {
+            finding.kind = FindingKind::Obstacle;
+            finding.message += ", saves too few of the first states to repay its cost";
+        }
+        findings.sort_by_key(|finding| finding.kind);
+        Ok((plain, findings))
     }
 
     pub(super) fn plan(

@@ -105,12 +105,7 @@ impl Program {
             .map(|check| evaluator.holds(check.predicate).ok())
             .collect();
 
-        evaluator.clear_successors();
-        let computed = match source.processes {
-            Some((processes, _)) => (0..processes.instances.len())
-                .try_for_each(|process| evaluator.run_process(process).map(drop)),
-            None => evaluator.compute_successors(),
-        };
+        let computed = source.expand(evaluator);
         let steps = (0..evaluator.successors().len()).map(|at| {
             evaluator.select(at);
             let actions = checks.steps.iter().chain(&checks.action_constraints);
@@ -126,7 +121,11 @@ impl Program {
     }
 
     /// Returns the computed successors of `state` that satisfy the constraints.
-    fn allowed_successors(&self, evaluator: &mut Evaluator, state: &[u32]) -> Vec<Vec<u32>> {
+    pub(super) fn allowed_successors(
+        &self,
+        evaluator: &mut Evaluator,
+        state: &[u32],
+    ) -> Vec<Vec<u32>> {
         let checks = &self.checks;
         let mut allowed = Vec::new();
         for at in 0..evaluator.successors().len() {
