@@ -52,3 +52,35 @@ impl<'s> Hints<'s> {
         notes
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use mpcal_check::{SearchOptions, SpecificationOptions};
+    use mpcal_compiler::{Source, SpecCompilation, SpecOptions};
+
+    use super::*;
+
+    #[test]
+    fn each_note_is_given_once_after_its_delay() {
+        let module = "---- MODULE M ----\nEXTENDS Naturals\nVARIABLE ticks\nInit == ticks = 0\nNext == ticks' = ticks + 1\n====";
+        let mut options = SpecOptions::default();
+        options.configuration = Some(Source::new("M.cfg", "INIT Init NEXT Next"));
+        let compilation =
+            SpecCompilation::new(Source::new("M.tla", module), &|_| Ok(None), options);
+        let system = Specification::new(&compilation, SpecificationOptions::default()).unwrap();
+
+        let mut search = SearchOptions {
+            threads: 1,
+            ..SearchOptions::default()
+        };
+        search.limits.states = 2000;
+        system.check(&search, &|_| {}).unwrap();
+
+        let hints = Hints::new(&system, true, false);
+        let due = |elapsed| hints.due(elapsed).concat();
+        assert_eq!(due(REDUCTION_DELAY / 2), "");
+        assert!(due(REDUCTION_DELAY).contains("by ignoring `ticks`"));
+        assert!(due(GROWTH_DELAY).starts_with("still growing: ticks"));
+        assert_eq!(due(GROWTH_DELAY * 2), "");
+    }
+}
