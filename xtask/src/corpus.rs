@@ -31,7 +31,7 @@ pub(crate) struct Corpus {
     /// Run only these steps, and the tests whose function name contains one of the other strings
     ///
     /// The steps are examples, tlc-tests, mutations, speed, large, liveness, liveness-memory, etcd-trace, own-models,
-    /// seeded-bugs, planted-bugs and long-searches. They measure the model checker, mostly against TLC, can take hours,
+    /// seeded-bugs, planted-bugs, long-searches and reduced-examples. They measure the model checker, mostly against TLC, can take hours,
     /// and run only if they are named.
     #[arg(value_name = "FILTER")]
     filters: Vec<String>,

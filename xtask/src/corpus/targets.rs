@@ -18,6 +18,7 @@ mod own_models;
 mod patch;
 mod planted_bugs;
 mod ratios;
+mod reductions;
 mod replay;
 mod seeded_bugs;
 mod session;
@@ -52,6 +53,7 @@ pub(super) enum Step {
     SeededBugs,
     PlantedBugs,
     LongSearches,
+    ReducedExamples,
 }
 
 impl Step {
@@ -73,7 +75,7 @@ impl Step {
                 OVERRIDES,
                 COMMUNITY,
             ],
-            Self::LivenessMemory | Self::PlantedBugs => &[],
+            Self::LivenessMemory | Self::PlantedBugs | Self::ReducedExamples => &[],
         }
     }
 }
@@ -105,6 +107,7 @@ pub(super) fn run(
             Step::SeededBugs => seeded_bugs::run(&session)?,
             Step::PlantedBugs => planted_bugs::run(&session)?,
             Step::LongSearches => long_searches::run(&session)?,
+            Step::ReducedExamples => vec![reductions::run(&session)?],
         };
         for row in step_rows {
             println!("\n{}: {}\n", row.subject, row.measured);
