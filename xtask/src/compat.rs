@@ -12,6 +12,7 @@ use std::process::{Command, Stdio};
 use anyhow::{ensure, Context, Result};
 use serde_json::Value;
 
+use self::api::Scope;
 use crate::repository::{self, cargo, command, root, run, suite_cargo, target_directory};
 
 /// The releases whose public API is frozen, oldest first.
@@ -69,7 +70,7 @@ pub(crate) fn run_examples() -> Result<()> {
 /// `cargo` is a cargo command without arguments. With the environment of the last test run, it builds nothing.
 pub(crate) fn check_api(cargo: Command) -> Result<()> {
     let libraries = Libraries::read(root(), rustdoc::current(cargo)?)?;
-    let listing = libraries.list(&BTreeSet::new());
+    let listing = libraries.list(&BTreeSet::new(), Scope::All);
     RELEASES
         .iter()
         .try_for_each(|release| check_release(release, &libraries, &listing))
@@ -86,7 +87,7 @@ fn check_release(
     let frozen: BTreeSet<String> = listing.lines().map(str::to_owned).collect();
 
     // A type that a release exported under two names is listed under that of its definition.
-    let mut current = libraries.list(&frozen);
+    let mut current = libraries.list(&frozen, Scope::All);
     current.extend(current_listing.iter().cloned());
     for (released, generalized) in GENERALIZED {
         if current.contains(generalized) {
@@ -107,7 +108,7 @@ fn check_release(
     Ok(())
 }
 
-/// Prints the public items of the working tree, or of a commit.
+/// Prints the public items of the working tree, or those that a release of a commit promises to keep.
 pub(crate) fn print_api(commit: Option<&str>) -> Result<()> {
     let sources = commit.map_or_else(|| Ok(root().to_owned()), export)?;
     let files = if commit.is_some() {
@@ -115,8 +116,9 @@ pub(crate) fn print_api(commit: Option<&str>) -> Result<()> {
     } else {
         rustdoc::current(suite_cargo(""))
     }?;
+    let scope = commit.map_or(Scope::All, |_| Scope::Promised);
     Libraries::read(&sources, files)?
-        .list(&BTreeSet::new())
+        .list(&BTreeSet::new(), scope)
         .iter()
         .for_each(|line| println!("{line}"));
     Ok(())
@@ -280,8 +282,8 @@ impl Libraries {
     }
 
     /// Returns a line for each public item and each feature. Renamed types have their names in `frozen`.
-    fn list(&self, frozen: &BTreeSet<String>) -> BTreeSet<String> {
-        let mut lines = api::list(&self.crates, frozen);
+    fn list(&self, frozen: &BTreeSet<String>, scope: Scope) -> BTreeSet<String> {
+        let mut lines = api::list(&self.crates, frozen, scope);
         lines.extend(self.features.iter().cloned());
         lines
     }

@@ -25,9 +25,25 @@ const UNNAMEABLE: [(&str, &str); 2] = [
     ("mpcal_compiler::middle::infer::TypedModel", "Typed"),
 ];
 
+/// The modules that generated code imports as `rt`. Users may commit that code, so their hidden items must stay too.
+const GENERATED_CODE_SUPPORT: [&str; 3] = [
+    "mpcal_runtime::generated",
+    "mpcal_values::generated",
+    "mpcal_values::operators::plan",
+];
+
+/// The items that a listing includes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Scope {
+    /// Every item that another crate can name.
+    All,
+    /// The documented items, and the hidden ones that generated code can use.
+    Promised,
+}
+
 /// Returns the lines of the given crates. A type that was renamed keeps the name under which `frozen` lists it, provided
 /// that a re-export or an alias of that name is left.
-pub(super) fn list(crates: &[Value], frozen: &BTreeSet<String>) -> BTreeSet<String> {
+pub(super) fn list(crates: &[Value], frozen: &BTreeSet<String>, scope: Scope) -> BTreeSet<String> {
     let is_frozen = |path: &str, kind: &str| {
         let start = format!("{path} {kind}");
         frozen
@@ -39,7 +55,7 @@ pub(super) fn list(crates: &[Value], frozen: &BTreeSet<String>) -> BTreeSet<Stri
     let mut exported = Vec::new();
     let no_renames = HashMap::new();
     for krate in crates {
-        let api = Api::new(krate, &no_renames);
+        let api = Api::new(krate, &no_renames, scope);
         let root = api.item(&krate["root"]);
         let mut found = Vec::new();
         api.walk(text(&root["name"]), root, &mut found);
@@ -64,7 +80,7 @@ pub(super) fn list(crates: &[Value], frozen: &BTreeSet<String>) -> BTreeSet<Stri
     renamed.extend(UNNAMEABLE.map(|(path, old)| (path.to_owned(), old.to_owned())));
     let mut lines = BTreeSet::new();
     for (krate, found) in crates.iter().zip(exported) {
-        let mut api = Api::new(krate, &renamed);
+        let mut api = Api::new(krate, &renamed, scope);
         found
             .iter()
             .for_each(|(path, item)| api.describe(path, item));
@@ -81,14 +97,16 @@ pub(super) fn list(crates: &[Value], frozen: &BTreeSet<String>) -> BTreeSet<Stri
 
 struct Api<'k> {
     krate: &'k Value,
+    scope: Scope,
     signatures: Signatures<'k>,
     lines: BTreeSet<String>,
 }
 
 impl<'k> Api<'k> {
-    fn new(krate: &'k Value, renamed: &'k HashMap<String, String>) -> Self {
+    fn new(krate: &'k Value, renamed: &'k HashMap<String, String>, scope: Scope) -> Self {
         Self {
             krate,
+            scope,
             signatures: Signatures { krate, renamed },
             lines: BTreeSet::new(),
         }
@@ -108,6 +126,11 @@ impl<'k> Api<'k> {
         items(ids).iter().map(|id| self.item(id)).collect()
     }
 
+    /// Returns `true` if the scope leaves out `item`, and so everything in it.
+    fn omits(&self, path: &str, item: &Value) -> bool {
+        self.scope == Scope::Promised && is_hidden(item) && !supports_generated_code(path)
+    }
+
     /// Collects the public items of a module and its submodules, following re-exports.
     fn walk(&self, path: &str, module: &Value, found: &mut Vec<(String, &'k Value)>) {
         for item in self
@@ -115,11 +138,13 @@ impl<'k> Api<'k> {
             .into_iter()
             .filter(|item| is_public(item))
         {
-            let (name, item) = match variant(&item["inner"]) {
+            let (name, target) = match variant(&item["inner"]) {
                 ("use", import) => match self.item(&import["id"]) {
                     Value::Null => (&import["name"], item),
                     target if import["is_glob"] == true => {
-                        self.walk(path, target, found);
+                        if !self.omits(path, item) {
+                            self.walk(path, target, found);
+                        }
                         continue;
                     }
                     target => (&import["name"], target),
@@ -127,12 +152,19 @@ impl<'k> Api<'k> {
                 _ => (&item["name"], item),
             };
             let path = format!("{path}::{}", text(name));
-            self.walk(&path, item, found);
-            found.push((path, item));
+            if self.omits(&path, item) || self.omits(&path, target) {
+                continue;
+            }
+            self.walk(&path, target, found);
+            found.push((path, target));
         }
     }
 
     fn describe(&mut self, path: &str, item: &Value) {
+        if self.omits(path, item) {
+            return;
+        }
+
         let (kind, inner) = variant(&item["inner"]);
         let signatures = &self.signatures;
         let generics = signatures.generics(&inner["generics"]);
@@ -212,7 +244,12 @@ impl<'k> Api<'k> {
 
     /// Adds the lines for the `impl` blocks of a type or a trait.
     fn implementations(&mut self, path: &str, ids: &Value, is_trait: bool) {
-        for block in self.all(ids).into_iter().map(|item| &item["inner"]["impl"]) {
+        for item in self.all(ids) {
+            if self.omits(path, item) {
+                continue;
+            }
+
+            let block = &item["inner"]["impl"];
             let signatures = &self.signatures;
             let generics = signatures.generics(&block["generics"]);
             let target = signatures.of(&block["for"]);
@@ -270,6 +307,20 @@ impl<'k> Api<'k> {
 
 fn is_public(item: &Value) -> bool {
     item["visibility"] == "public"
+}
+
+fn is_hidden(item: &Value) -> bool {
+    items(&item["attrs"])
+        .iter()
+        .any(|attribute| attribute["other"] == "#[doc(hidden)]")
+}
+
+fn supports_generated_code(path: &str) -> bool {
+    // Of the hidden items of `deploy`, generated code uses only `wiring`, which is also `rt::wiring`.
+    GENERATED_CODE_SUPPORT
+        .iter()
+        .any(|module| path.starts_with(module))
+        && !path.starts_with("mpcal_runtime::generated::deploy::")
 }
 
 /// Returns `true` if an item of a trait has no default.
