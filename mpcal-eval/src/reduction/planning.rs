@@ -323,6 +323,10 @@ impl Planner<'_> {
                 format!("the symmetry of {values}, as in `{}`", names[stored[sort]]),
             );
         }
+
+        // One counter can issue ids of several sorts.
+        self.findings
+            .dedup_by(|one, other| one.message == other.message);
         self.report_broken_sets(classifier, &stored);
         classes
     }
