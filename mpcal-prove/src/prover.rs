@@ -31,6 +31,10 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The time for which the checker tries to contradict a finished proof.
 const CROSS_CHECK_TIME: Duration = Duration::from_millis(400);
 
+/// The help for a counterexample that starts in an initial state.
+const FIX_OR_EXCLUDE: &str =
+    "fix the model, or exclude these constants with an `ASSUME` or `--pin`";
+
 /// Proves a module that was compiled with [`Options::for_compiler`]. `compile` must do the same for other options.
 /// `progress` receives the numbers of finished and of all obligations.
 ///
@@ -322,6 +326,25 @@ impl<'p> Prover<'p> {
         false
     }
 
+    /// Searches like [`search`](Self::search), after a failed proof. Only then may the result rest on the assumptions
+    /// being true for the configured constants: after a successful proof, a violation would show that they are not.
+    fn search_unproved(&mut self, suggested: Option<&Instance>) -> bool {
+        let time = self.options.search_time;
+        let Some(configured) = Instance::trusting_assumptions(self.problem) else {
+            return self.search(suggested, time);
+        };
+        let SearchResult::Violation(found) =
+            search(&configured, self.compilation, self.options, time)
+        else {
+            return false;
+        };
+
+        self.report_false(*found, None);
+        let note = "for these constants, the assumptions were tested on only some elements of infinite sets";
+        self.report.notes.push(note.to_owned());
+        true
+    }
+
     fn report_false(&mut self, found: Counterexample, failing: Option<Span>) {
         self.report.verdict = Verdict::False;
         self.report.summary = match &found.failure {
@@ -348,7 +371,7 @@ impl<'p> Prover<'p> {
             "a behaviour of {} leads here",
             count_of(found.states.len().saturating_sub(1), "step")
         ))
-        .help("fix the model, or exclude these constants with an `ASSUME` or `--pin`");
+        .help(FIX_OR_EXCLUDE);
         self.report.diagnostics.push(error);
         self.report.counterexample = Some(found);
     }
@@ -399,7 +422,7 @@ impl<'p> Prover<'p> {
         if refutation.before.is_none() && refutation.instance.is_sound {
             return self.report_false(refutation.counterexample(sources), failing);
         }
-        if self.search(Some(&refutation.instance), self.options.search_time) {
+        if self.search_unproved(Some(&refutation.instance)) {
             return;
         }
 
@@ -427,7 +450,11 @@ impl<'p> Prover<'p> {
             &self.report.summary,
         )
         .and(self.first_line(span(refutation.step_location)), "the step")
-        .help("if the first state is unreachable, add an invariant that excludes it");
+        .help(if found.starts_initially {
+            FIX_OR_EXCLUDE
+        } else {
+            "if the first state is unreachable, add an invariant that excludes it"
+        });
         self.report.diagnostics.push(error);
         self.report.counterexample = Some(found);
     }
@@ -448,7 +475,7 @@ impl<'p> Prover<'p> {
     }
 
     fn give_up(&mut self, open: &[Open], unsupported: &[Unsupported]) {
-        if self.search(None, self.options.search_time) {
+        if self.search_unproved(None) {
             return;
         }
 

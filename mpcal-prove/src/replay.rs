@@ -190,6 +190,7 @@ impl Refutation {
             failure: failure.clone(),
             explanation: explanation.map(|reason| Explanation::new(reason, sources)),
             spec: spec.clone(),
+            starts_initially: self.before.is_none(),
         }
     }
 }

@@ -48,6 +48,9 @@ pub struct Counterexample {
     pub explanation: Option<Explanation>,
     /// The specification with these constants.
     pub spec: Spec,
+    /// `true` if the first state satisfies the initial predicate.
+    #[doc(hidden)]
+    pub starts_initially: bool,
 }
 
 impl Counterexample {
@@ -150,7 +153,7 @@ impl Report {
         for (number, state) in (1..).zip(&found.states) {
             let cause = match &state.step {
                 Some((_, action)) => action,
-                None if self.verdict == Verdict::False => "initial",
+                None if found.starts_initially => "initial",
                 None => "satisfies all invariants, but may be unreachable",
             };
             writeln!(f, "\nState {number}: {cause}")?;

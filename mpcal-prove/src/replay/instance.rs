@@ -20,6 +20,8 @@ pub(crate) struct Instance {
     pub(crate) is_sound: bool,
     /// `true` if, in addition, the invariants, properties and assumptions have their exact meaning.
     pub(crate) is_exact: bool,
+    /// `true` if the instance is unsound only because an assumption is tested on a part of an infinite set.
+    rests_on_assumptions: bool,
 }
 
 impl Instance {
@@ -38,6 +40,17 @@ impl Instance {
             }
         }
         Self::new(problem.spec.clone(), constants, Vec::new())
+    }
+
+    /// Returns the configured instance as a sound one, if all that stands against that is a partly tested assumption.
+    /// The user claims that these constants satisfy it.
+    pub(crate) fn trusting_assumptions(problem: &Problem) -> Option<Self> {
+        let instance =
+            Self::of_samples(problem).filter(|instance| instance.rests_on_assumptions)?;
+        Some(Self {
+            is_sound: true,
+            ..instance
+        })
     }
 
     /// Returns the instance with the constants of `witness`.
@@ -119,15 +132,16 @@ impl Instance {
         let mut truncation = Truncation::new(&mut spec.definitions, &numbers);
         truncation.visit(&mut init, Slack::Initial);
         truncation.visit(&mut next, Slack::Stronger);
-        for assumption in &mut spec.assumptions {
-            truncation.visit(&mut assumption.term, Slack::Stronger);
-        }
 
         let mut is_weakened = false;
         for invariant in &mut spec.invariants {
             is_weakened |= truncation.visit(&mut invariant.term, Slack::Weaker);
         }
 
+        let has_sound_behaviours = truncation.is_sound;
+        for assumption in &mut spec.assumptions {
+            truncation.visit(&mut assumption.term, Slack::Stronger);
+        }
         let is_sound = truncation.is_sound;
 
         let mut approximate_properties = Vec::new();
@@ -151,6 +165,7 @@ impl Instance {
             approximate_properties,
             is_sound,
             is_exact: is_sound && !is_weakened,
+            rests_on_assumptions: has_sound_behaviours && !is_sound,
         })
     }
 }

@@ -75,6 +75,7 @@ pub(crate) fn search(
                 failure,
                 explanation: system.explanation(),
                 spec: instance.spec.clone(),
+                starts_initially: true,
             }));
         }
         if is_exhaustive {

@@ -86,3 +86,26 @@ fn a_quorum_that_suits_only_three_nodes_is_false() {
     let report = mpcal_prove::prove(root().join("docs/proofs/election.tla"), &options).unwrap();
     assert_eq!(report.verdict, False, "{report}");
 }
+
+#[test]
+#[ignore = "needs z3: cargo xtask test --all"]
+fn an_assumption_about_all_numbers_does_not_hide_a_behaviour() {
+    let mut options = options();
+    options.search_time = Duration::from_secs(60);
+    let counter = |start: u8| {
+        format!(
+            r"VARIABLE x ASSUME \A n \in Nat : n >= 0 Init == x = {start} Next == x' = x + 1 Low == x < 2"
+        )
+    };
+    let configuration = "INIT Init NEXT Next INVARIANT Low";
+
+    let report = try_prove(&counter(0), configuration, &options).unwrap();
+    assert_eq!(report.verdict, False, "{report}");
+    assert_contains(
+        &report.to_string(),
+        "the assumptions were tested on only some",
+    );
+
+    let unsearched = check(&counter(2), configuration, NotInductive);
+    assert_contains(&unsearched, "State 1: initial");
+}

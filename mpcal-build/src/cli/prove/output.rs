@@ -111,7 +111,7 @@ fn counterexample_page(
 
     for state in &found.states {
         let mut step = page.describe(state, None);
-        if state.step.is_none() && proof.verdict == Verdict::NotInductive {
+        if state.step.is_none() && !found.starts_initially {
             step.text = Some("A state that may be unreachable".to_owned());
         }
         page.take(step, state);
