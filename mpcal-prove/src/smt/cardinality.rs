@@ -1,6 +1,7 @@
 //! Facts about the sizes of finite sets. They are incomplete, but cover the usual arguments about quorums.
 
 pub(crate) mod directed;
+pub(super) mod projections;
 
 use super::{Formula, Sort};
 

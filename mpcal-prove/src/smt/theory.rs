@@ -440,6 +440,9 @@ impl Theory {
             .map(|goal| grounding::witnesses(*goal))
             .unwrap_or_default();
         axioms.extend(cardinality::facts(&sets, &universes, &witnesses, strength));
+        if strength != Strength::Pairwise {
+            axioms.extend(cardinality::projections::facts(&sets, &witnesses));
+        }
         axioms
     }
 

@@ -282,3 +282,18 @@ fn enabled_depends_on_an_unchanged_variable() {
         NotInductive,
     );
 }
+
+#[test]
+#[ignore = "needs z3: cargo xtask test --all"]
+fn a_quorum_of_messages_has_a_quorum_of_senders() {
+    let body = r#"CONSTANT Node VARIABLES sent, done
+Init == sent = {} /\ done = FALSE
+Send == \E n \in Node, kind \in {"yes", "no"} : sent' = sent \cup {[kind |-> kind, from |-> n]} /\ UNCHANGED done
+Decide == 2 * Cardinality({m \in sent : m.kind = "yes"}) > Cardinality(Node) /\ done' = TRUE /\ UNCHANGED sent
+Next == Send \/ Decide
+Inv == /\ sent \subseteq [kind : {"yes", "no"}, from : Node]
+       /\ done => 2 * Cardinality({n \in Node : \E m \in sent : m.from = n}) > Cardinality(Node)"#;
+
+    // Without the test of the kind, a sender counts twice.
+    check_twins(body, r#"m.kind = "yes""#, "TRUE", NotInductive);
+}
