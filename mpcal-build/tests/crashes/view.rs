@@ -175,6 +175,39 @@ fn an_idle_server_hides_no_stuck_process() {
 }
 
 #[test]
+fn a_process_that_needs_two_related_requests_is_idle() {
+    let with_guard = |guard| {
+        let model = format!(
+            r#"---- MODULE m ----
+EXTENDS Integers, Sequences, TLC
+(* --mpcal M {{
+  import ReliableLink, Requests;
+  archetype Front(ref net[_], ref requests) {{ relay: while (TRUE) {{ net[2] := requests; }}; }}
+  archetype Store(ref net[_]) variables keys = {{}}; trash = <<>>; {{
+    serve: while (TRUE) {{
+      either {{ await trash # <<>>; net[3] := Head(trash); trash := Tail(trash); }}
+      or with (r = net[self]) {{
+        if (r.op = "put") {{ keys := keys \cup {{r.key}}; }} else if ({guard}) {{ trash := Append(trash, r); }};
+      }};
+    }};
+  }}
+  archetype Archive(ref net[_]) {{ keep: while (TRUE) {{ with (r = net[self]) {{ skip; }}; }}; }}
+  variables net = [n \in 2..3 |-> <<>>]; requests = 1;
+  process (front = 1) == instance Front(ref net[_], ref requests)
+    mapping net[_] via ReliableLink mapping requests via Requests([op : {{"put", "delete"}}, key : 1..8]);
+  process (store = 2) == instance Store(ref net[_]) mapping net[_] via ReliableLink;
+  process (archive = 3) == instance Archive(ref net[_]) mapping net[_] via ReliableLink;
+}} *)
+===="#
+        );
+        Project::new(&[("m.tla", &model)])
+    };
+
+    with_guard(r"r.key \in keys").expect("verify m.tla", 0, PASSED);
+    with_guard(r"-r.key \in keys").expect("verify m.tla", 1, "found that wake Archive(3)");
+}
+
+#[test]
 fn an_exported_trace_has_the_processes_and_the_variables_of_the_translation() {
     let project = server("TRUE", "INVARIANT Counts");
     project.expect("verify --crashes 1 --itf run.json m.tla", 1, "NodeCrash");

@@ -2,6 +2,9 @@
 //!
 //! Real clients have no such limit, so an idle state is not a deadlock. Further requests must lead to a step of *every*
 //! waiting process. Otherwise a front end that always takes a request would hide each deadlock behind it.
+//!
+//! Two searches take turns. A breadth-first one finds the rare request that wakes a process at once. Random walks find
+//! the process that needs several related requests, such as a deletion after an insertion.
 
 use std::collections::{HashSet, VecDeque};
 use std::ops::ControlFlow;
@@ -10,15 +13,22 @@ use mpcal_values::Value;
 
 use super::context::EvalContext;
 use super::program::{Process, Program, State, VariableLocation};
-use super::section::PathStop;
+use super::section::{PathStop, Transition};
 use crate::ir::resolved::{Argument, Standard, VariableId};
 
 /// The values that a used-up counter gets, in turn. A model may use its counter as an index into its workload, which
 /// needs a small value, or as a request id, which needs an unused one.
 const REFILLS: [i64; 3] = [100, 1, 2];
 
-/// The number of states after which the search for one refill gives up. The state then counts as a deadlock, as in TLC.
-const MAX_STATES: usize = 2_000;
+/// The growing efforts for each refill, as the numbers of walks and of states for the breadth-first search. After the
+/// last one, the state counts as a deadlock, as in TLC.
+const EFFORTS: [(usize, usize); 3] = [(2, 16), (16, 200), (128, 2_000)];
+
+/// The number of turns that each process has in a walk.
+const TURN_COUNT: usize = 64;
+
+/// The number of requests in a walk. With many more, a step that takes subsets of the stored ones would never end.
+const REQUEST_COUNT: usize = 12;
 
 impl Program {
     /// Returns `true` if some process has a parameter that is mapped via `Requests`.
@@ -50,19 +60,69 @@ impl Program {
             return (0..state.processes.len()).collect();
         }
 
-        for refill in REFILLS {
-            self.remove_woken(state, refill, &mut stuck);
+        let mut random = fastrand::Rng::with_seed(0);
+        for (walk_count, max_states) in EFFORTS {
+            for refill in REFILLS {
+                for _ in 0..walk_count {
+                    self.wake_by_walk(state, refill, &mut random, &mut stuck);
+                    if stuck.is_empty() {
+                        return stuck;
+                    }
+                }
+                self.wake_by_search(state, refill, max_states, &mut stuck);
+            }
         }
         stuck
     }
 
+    /// Lets the processes take random steps in turn, and removes each one that becomes enabled from `stuck`.
+    fn wake_by_walk(
+        &self,
+        start: &State,
+        refill: i64,
+        random: &mut fastrand::Rng,
+        stuck: &mut Vec<usize>,
+    ) {
+        let process_count = start.processes.len();
+        let mut state = start.clone();
+        let mut request_count = 0;
+        let mut blocked_count = 0;
+
+        for index in (0..process_count).cycle().take(TURN_COUNT * process_count) {
+            self.replenish(&mut state, refill);
+            let process = &state.processes[index];
+            stuck.retain(|other| *other != index || !self.is_enabled(&state.globals, process));
+            if stuck.is_empty() || blocked_count == process_count {
+                return;
+            }
+
+            let is_request = |way: &Transition| self.takes_request(&state.globals, process, way);
+            let mut ways = self.run(&state.globals, process).ways;
+            ways.retain(|way| request_count < REQUEST_COUNT || !is_request(way));
+            let Some(way) = random.choice(ways) else {
+                blocked_count += 1;
+                continue;
+            };
+
+            blocked_count = 0;
+            request_count += usize::from(is_request(&way));
+            advance(&mut state, index, way);
+        }
+    }
+
     /// Searches from `start` with unlimited requests, and removes each process that becomes enabled from `stuck`.
-    fn remove_woken(&self, start: &State, refill: i64, stuck: &mut Vec<usize>) {
+    fn wake_by_search(
+        &self,
+        start: &State,
+        refill: i64,
+        max_states: usize,
+        stuck: &mut Vec<usize>,
+    ) {
         let mut visited = HashSet::new();
         let mut frontier = VecDeque::from([start.clone()]);
 
         while let Some(mut state) = frontier.pop_front() {
-            if stuck.is_empty() || visited.len() == MAX_STATES {
+            if stuck.is_empty() || visited.len() == max_states {
                 return;
             }
             self.replenish(&mut state, refill);
@@ -80,20 +140,33 @@ impl Program {
             for (index, process) in state.processes.iter().enumerate() {
                 for way in self.run(&state.globals, process).ways {
                     let mut next = state.clone();
-                    next.processes[index] = way.process;
-                    for (at, value) in way.globals {
-                        next.globals[usize::from(at)] = value;
-                    }
+                    advance(&mut next, index, way);
 
                     // Following a request from one process to the next wakes a long pipeline within the limit.
                     if woken.contains(&index) {
                         frontier.push_front(next);
-                    } else if frontier.len() < MAX_STATES {
+                    } else if frontier.len() < max_states {
                         frontier.push_back(next);
                     }
                 }
             }
         }
+    }
+
+    /// Returns `true` if the transition `way` of `process` changes a counter of requests.
+    fn takes_request(&self, globals: &[Value], process: &Process, way: &Transition) -> bool {
+        let is_changed = |variable: VariableId| match self.location(variable) {
+            VariableLocation::Global(counter) => {
+                let mut writes = way.globals.iter();
+                writes.any(|(at, value)| *at == counter && *value != globals[usize::from(*at)])
+            }
+            VariableLocation::Local | VariableLocation::Observed(_) => {
+                way.process.locals.get(&variable) != process.locals.get(&variable)
+            }
+        };
+        self.request_counters(process.declaration)
+            .into_iter()
+            .any(is_changed)
     }
 
     fn replenish(&self, state: &mut State, refill: i64) {
@@ -155,6 +228,14 @@ impl Program {
             ControlFlow::Break(())
         });
         is_enabled
+    }
+}
+
+/// Applies the transition `way` of the process with this `index`.
+fn advance(state: &mut State, index: usize, way: Transition) {
+    state.processes[index] = way.process;
+    for (at, value) in way.globals {
+        state.globals[usize::from(at)] = value;
     }
 }
 

@@ -139,7 +139,7 @@ impl ModelContext {
             .map(|index| self.name(&state.processes[*index]))
             .collect();
         Some(format!(
-            "no further requests were found that wake {}",
+            "no further requests were found that wake {}; that search tries only short runs",
             names.join(", ")
         ))
     }
