@@ -9,7 +9,7 @@ use super::program::{Process, Program};
 use super::section::PathStop;
 use super::step_matching::StepMatcher;
 use crate::base::source::{Sources, Span};
-use crate::ir::resolved::MappingMacroId;
+use crate::ir::resolved::{MappingMacroId, Standard};
 
 /// The number of characters from which a quoted guard is shortened.
 const MAX_QUOTE: usize = 120;
@@ -213,8 +213,15 @@ impl Program {
         } else {
             reasons.join(", or ")
         };
+        let is_request =
+            definition.is_some_and(|mapping| mapping.standard == Some(Standard::Requests));
+        let help = if is_request {
+            "; to accept any request, pass its variable to `--open`"
+        } else {
+            ""
+        };
         let message = format!(
-            "{} was recorded, but {subject} {reason}",
+            "{} was recorded, but {subject} {reason}{help}",
             accesses[position]
         );
         Some(Mismatch::Statement(message, matcher.span_of(position)).describe(Some(sources)))
