@@ -165,6 +165,7 @@ impl Wal {
                 None
             };
             if let Some(content) = content.as_mut().filter(|_| converter.is_some()) {
+                tracing::info!(name, "converting a stored value to its new type");
                 content.load()?;
             }
 
