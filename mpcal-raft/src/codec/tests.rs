@@ -1,6 +1,6 @@
 //! Round trips, values that must be refused, and changed types.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::fmt::Debug;
 use std::net::IpAddr;
 
@@ -252,6 +252,14 @@ fn a_value_that_its_attributes_change_is_refused() {
         ),
         (
             encode_checked(&Untagged::<u32, u64>::Second(500)),
+            "read back as another",
+        ),
+        (
+            encode_checked(&Untagged::<BTreeSet<u8>, _>::Second(vec![3_u8, 1, 2])),
+            "read back as another",
+        ),
+        (
+            encode_checked(&Untagged::<HashSet<u8>, _>::Second(vec![3_u8, 1, 2])),
             "read back as another",
         ),
         (

@@ -60,6 +60,7 @@ enum Kind {
     Some,
     Unit,
     Seq,
+    Set,
     Tuple,
     Map,
     Struct,
@@ -116,6 +117,14 @@ impl Hasher {
             hasher: self,
         }
     }
+}
+
+/// Returns `true` if `I` is a reference to one of std's sets. Serde's data model has no sets, so only the name tells.
+#[inline]
+fn is_set<I>() -> bool {
+    let name = std::any::type_name::<I>();
+    name.starts_with("&alloc::collections::btree::set::")
+        || name.starts_with("&std::collections::hash::set::")
 }
 
 macro_rules! scalars {
@@ -210,6 +219,16 @@ impl<'h> Serializer for &'h mut Hasher {
 
     fn serialize_seq(self, _: Option<usize>) -> Result<Unordered<'h>, Error> {
         Ok(self.begin(Kind::Seq).unordered())
+    }
+
+    fn collect_seq<I: IntoIterator<Item: Serialize>>(self, elements: I) -> Result<(), Error> {
+        // A list that reads back as a set has lost its order, which the sum of its elements would not show.
+        let kind = if is_set::<I>() { Kind::Set } else { Kind::Seq };
+        let mut sequence = self.begin(kind).unordered();
+        for element in elements {
+            ser::SerializeSeq::serialize_element(&mut sequence, &element)?;
+        }
+        ser::SerializeSeq::end(sequence)
     }
 
     fn serialize_tuple(self, _: usize) -> Result<Self, Error> {
