@@ -28,8 +28,8 @@ pub(crate) type AnswerTimes = BTreeMap<i64, Instant>;
 pub(crate) struct Control {
     pub answers: signal::Sender<AnswerTimes>,
     notices: signal::Sender<BTreeSet<Notice>>,
-    /// The warning that a leader still counts on this node's deleted replica.
-    pub deletion_warning: Once,
+    /// The warning that a leader still counts on a replica that this node has deleted or recovered.
+    pub former_replica_warning: Once,
     sender: mpsc::Sender<(i64, Message)>,
     /// The messages to be sent, with their recipients.
     pub outgoing: tokio::sync::Mutex<mpsc::Receiver<(i64, Message)>>,
@@ -41,7 +41,7 @@ impl Control {
         Self {
             answers: signal::Sender::default(),
             notices: signal::Sender::default(),
-            deletion_warning: Once::new(),
+            former_replica_warning: Once::new(),
             sender,
             outgoing: outgoing.into(),
         }

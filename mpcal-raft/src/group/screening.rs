@@ -23,7 +23,7 @@ impl Group {
             // A member that lags must be heard, or this replica could neither win its vote nor bring it up to date.
             let is_bound = self.disk_of(self.settings.id) == Some(disk);
             if is_foreign || !is_bound || !self.is_from_member(&envelope) {
-                self.warn_if_still_member(&envelope.message);
+                self.warn_if_still_member(&envelope.message, is_foreign);
                 return None;
             }
             envelope.your_disk = 0;
@@ -141,16 +141,23 @@ impl Group {
                 .inspect(|now| now.retired.contains(&disk))
     }
 
-    /// Warns once if `message`, which is meant for a former disk, shows that this empty replica would wait forever.
-    fn warn_if_still_member(&self, message: &Message) {
-        if matches!(message, Message::AppendEntries { .. }) && self.storage.is_empty() {
-            self.control.deletion_warning.call_once(|| {
-                let id = self.settings.id;
-                self.warn(&format!(
-                    "the leader still counts on the deleted replica of node {id}: remove the node, and add it again"
-                ));
-            });
+    /// Warns once if `message`, which is meant for a former disk, shows that this empty replica would wait forever, or
+    /// that the cluster which this node has left by a recovery still has a leader.
+    fn warn_if_still_member(&self, message: &Message, is_foreign: bool) {
+        let is_empty = self.storage.is_empty();
+        if !matches!(message, Message::AppendEntries { .. }) || !(is_empty || is_foreign) {
+            return;
         }
+
+        self.control.former_replica_warning.call_once(|| {
+            let id = self.settings.id;
+            let leader = message.from();
+            self.warn(&if is_empty {
+                format!("the leader still counts on the deleted replica of node {id}: remove the node, and add it again")
+            } else {
+                format!("node {leader} still leads the former cluster of node {id}, so two clusters accept commands: stop one")
+            });
+        });
     }
 
     fn is_from_member(&self, envelope: &Envelope) -> bool {

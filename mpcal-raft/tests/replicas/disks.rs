@@ -169,6 +169,34 @@ async fn a_survivor_recovers_from_the_loss_of_a_majority() {
     assert!(four.status().members.into_keys().eq([3, 4]));
 }
 
+#[tokio::test]
+async fn a_recovered_node_reports_that_its_former_cluster_runs() {
+    let cluster = Cluster::new(3);
+    let [_one, _two, three] = cluster.found().await;
+    append(&three, 20).await;
+    stop([three]).await;
+    Node::recover::<Journal>(cluster.config(3), "default")
+        .await
+        .unwrap();
+
+    let log = cluster.directory(3).with_extension("log");
+    let subscriber = tracing_subscriber::fmt().with_writer(fs::File::create(&log).unwrap());
+    let _logging = tracing::subscriber::set_default(subscriber.finish());
+    let _three = cluster.start(3).await;
+
+    let warned = async {
+        while !fs::read_to_string(&log)
+            .unwrap()
+            .contains("still leads the former cluster of node 3")
+        {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(60), warned)
+        .await
+        .unwrap();
+}
+
 /// The situation of <https://github.com/lni/dragonboat/issues/150>, if the crashed nodes still have their disks.
 #[tokio::test]
 async fn a_crashed_majority_returns_at_new_addresses() {
