@@ -239,7 +239,7 @@ async fn explain_halt(group: Arc<Group>, fates: OutputReceiver<Str>) -> Result<(
     }
 
     let problem = if reason == OTHER_DISK {
-        "was wiped or replaced since this node last ran"
+        "was wiped or replaced since this node last ran, unless the path is wrong"
     } else if reason == OLD_COPY {
         "is an old copy, which lacks entries that this node has acknowledged"
     } else {

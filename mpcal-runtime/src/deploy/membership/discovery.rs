@@ -232,7 +232,7 @@ impl Discovery {
 
         Err(Error::new(format!(
             "the cluster runs model {theirs:016x}, and this node {ours:016x}: build both from the same model, or set \
-             `accept_other_versions`"
+             `accept_other_versions` in this node's `--cluster` file"
         )))
     }
 
