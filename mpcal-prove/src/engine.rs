@@ -294,6 +294,10 @@ impl<'p> Engine<'p> {
                     let results = self.instantiate(&obligations, Effort::Seconds(seconds));
                     results.into_iter().flatten().collect()
                 }
+                Method::Deep => {
+                    let results = self.instantiate(&obligations, Effort::DeepSeconds(seconds));
+                    results.into_iter().flatten().collect()
+                }
                 Method::Query(form, tactic) => self.portfolio.attempt(
                     &self.exact,
                     obligations,

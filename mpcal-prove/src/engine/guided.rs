@@ -20,8 +20,6 @@ const WORK_PER_SECOND: usize = 50_000;
 /// The matching that takes a second or two. With nested quantifiers, it can cost far more than the queries.
 const FUEL_PER_SECOND: usize = 10_000_000;
 
-/// The time limit from which an attempt counts as long.
-const LONG_SECONDS: u64 = 8;
 /// The work for a claim that is probably false.
 const GLANCE: usize = 3_000;
 /// The number of terms above which a conjunct gets a new scope, instead of the instances of those before it.
@@ -32,6 +30,8 @@ const MAX_SHARED_TERMS: usize = 700;
 pub(super) enum Effort {
     Glance,
     Seconds(u64),
+    /// Seconds with [`Weights::DEEP`].
+    DeepSeconds(u64),
 }
 
 /// The reason why a conjunct stays open.
@@ -144,7 +144,9 @@ impl Worker<'_, '_> {
         let mut rest = obligation.clone();
         let granted = match self.effort {
             Effort::Glance => rest.spend(1, self.engine.settings.timeout),
-            Effort::Seconds(seconds) => rest.spend(seconds, self.engine.settings.timeout),
+            Effort::Seconds(seconds) | Effort::DeepSeconds(seconds) => {
+                rest.spend(seconds, self.engine.settings.timeout)
+            }
         };
         let Some(seconds) = granted else {
             return Some(rest);
@@ -220,15 +222,15 @@ impl Worker<'_, '_> {
         let Engine { guide, exact, .. } = self.engine;
         let max_work = match self.effort {
             Effort::Glance => GLANCE,
-            Effort::Seconds(_) => WORK_PER_SECOND.saturating_mul(self.seconds as usize),
+            Effort::Seconds(_) | Effort::DeepSeconds(_) => {
+                WORK_PER_SECOND.saturating_mul(self.seconds as usize)
+            }
         };
         let deadline = Instant::now() + Duration::from_secs(self.seconds) * ELAPSED_FACTOR;
 
-        // A long attempt follows short ones, which it should not repeat.
-        let weights = if self.seconds < LONG_SECONDS {
-            Weights::BROAD
-        } else {
-            Weights::DEEP
+        let weights = match self.effort {
+            Effort::Glance | Effort::Seconds(_) => Weights::BROAD,
+            Effort::DeepSeconds(_) => Weights::DEEP,
         };
 
         self.search.fuel = FUEL_PER_SECOND.saturating_mul(self.seconds as usize);

@@ -45,7 +45,7 @@ impl Engine<'_> {
             // An edit of one lemma seldom kills a path, and that path's obligations would then be easy.
             let tolerance = match effort {
                 Effort::Glance => clauses.len() / 10,
-                Effort::Seconds(_) => 0,
+                Effort::Seconds(_) | Effort::DeepSeconds(_) => 0,
             };
             let added = self
                 .cache

@@ -6,7 +6,7 @@
 use super::obligations::{Encoding, Hypothesis, Obligation};
 use crate::smt::cardinality::directed::Occurrences;
 use crate::smt::cardinality::Strength;
-use crate::smt::grounding::{Grounder, Grounding};
+use crate::smt::grounding::Grounder;
 use crate::smt::print::Script;
 use crate::smt::{clauses, Formula, Sort};
 
@@ -17,14 +17,13 @@ pub(super) struct Form {
     is_focused: bool,
     has_shifts: bool,
     strength: Strength,
-    grounding: Grounding,
+    is_grounded: bool,
     argument: Option<Argument>,
 }
 
 /// An argument about quorums, for which a query gets just the necessary facts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Argument {
-    Growth,
     Overlap,
     Subsets,
 }
@@ -34,19 +33,14 @@ impl Form {
         is_focused: false,
         has_shifts: false,
         strength: Strength::Basic,
-        grounding: Grounding::Off,
+        is_grounded: false,
         argument: None,
     };
 
-    pub(super) const GROWTH: Self = Self {
-        strength: Strength::Minimal,
-        argument: Some(Argument::Growth),
-        ..Self::PLAIN
-    };
-
     pub(super) const OVERLAP: Self = Self {
+        strength: Strength::Minimal,
         argument: Some(Argument::Overlap),
-        ..Self::GROWTH
+        ..Self::PLAIN
     };
 
     pub(super) const SHIFTED: Self = Self {
@@ -64,13 +58,8 @@ impl Form {
         ..Self::SHIFTED
     };
 
-    pub(super) const GROUND: Self = Self {
-        grounding: Grounding::Alone,
-        ..Self::MINIMAL
-    };
-
     pub(super) const STRATIFIED: Self = Self {
-        grounding: Grounding::Alternating,
+        is_grounded: true,
         ..Self::MINIMAL
     };
 
@@ -86,11 +75,6 @@ impl Form {
 
     pub(super) const RICH: Self = Self {
         strength: Strength::Rich,
-        ..Self::SHIFTED
-    };
-
-    pub(super) const QUANTIFIED: Self = Self {
-        strength: Strength::Quantified,
         ..Self::SHIFTED
     };
 
@@ -111,14 +95,14 @@ impl Form {
         };
 
         match self.argument {
-            // Without sizes, these forms equal `RICH`.
-            None if matches!(self.strength, Strength::Pairwise | Strength::Quantified) => {
+            // Without sizes, this form equals `RICH`.
+            None if self.strength == Strength::Pairwise => {
                 theory.has_count(obligation.key())
                     || hypotheses.any(|hypothesis| theory.has_count(hypothesis.clause))
             }
             None => true,
             Some(Argument::Subsets) => counts_subsets(),
-            Some(Argument::Growth | Argument::Overlap) => {
+            Some(Argument::Overlap) => {
                 hypotheses.any(|hypothesis| theory.has_count(hypothesis.clause))
                     && !counts_subsets()
             }
@@ -159,8 +143,14 @@ pub(super) fn query(
         }
     };
 
-    let mut grounder = Grounder::new(denial, form.grounding);
-    let mut ground = |formula: &Formula| prepare(&grounder.apply(*formula));
+    let mut grounder = Grounder::new(denial);
+    let mut ground = |formula: &Formula| {
+        if form.is_grounded {
+            prepare(&grounder.apply(*formula))
+        } else {
+            prepare(formula)
+        }
+    };
 
     let tracked: Vec<_> = hypotheses.iter().map(&mut ground).collect();
     let mut assertions: Vec<_> = [&denial].into_iter().chain(passed).map(ground).collect();
@@ -172,28 +162,19 @@ pub(super) fn query(
     );
 
     if let Some(argument) = form.argument {
-        // A set grows from its own earlier value, whereas any two sets may overlap.
-        let sources = encoding.hypotheses(obligation).filter(|hypothesis| {
-            argument == Argument::Overlap
-                || hypothesis.lemma.is_none()
-                || hypothesis.lemma == obligation.lemma
-        });
-        let sources: Vec<_> = match argument {
-            Argument::Subsets => tracked.clone(),
-            Argument::Growth | Argument::Overlap => {
-                sources.map(|hypothesis| hypothesis.clause).collect()
-            }
+        let sources = match argument {
+            Argument::Subsets => &tracked,
+            Argument::Overlap => &hypotheses,
         };
 
         let sets = Occurrences {
             goal: theory.counted_sets(&[goal]),
             guard: theory.counted_sets(&[guard]),
-            hypotheses: theory.counted_sets(&sources),
+            hypotheses: theory.counted_sets(sources),
             universes: theory.linked_universes(&[&sources[..], &[denial]].concat()),
             step_variables: obligation.guard.node().variables.clone(),
         };
         assertions.extend(match argument {
-            Argument::Growth => sets.growth(),
             Argument::Subsets => sets.subsets(),
             Argument::Overlap => sets.overlaps(goal),
         });

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use self::Method::{Guided, Query};
+use self::Method::{Deep, Guided, Query};
 use super::query::Form;
 use crate::solver::Tactic;
 
@@ -11,6 +11,8 @@ use crate::solver::Tactic;
 pub(super) enum Method {
     /// Model-guided instantiation, which proves nearly everything.
     Guided,
+    /// The same for proofs that use a few hypotheses many times. It does not repeat an earlier `Guided` attempt.
+    Deep,
     /// One query with quantifiers. It has the facts about sizes, sums and products that the other method lacks.
     Query(Form, Tactic),
 }
@@ -20,42 +22,35 @@ pub(super) type Attempt = (Method, u64);
 
 const SECOND: &[Attempt] = &[
     (Query(Form::FOCUSED, Tactic::Matching), 1),
-    (Query(Form::GROWTH, Tactic::Default), 1),
     (Query(Form::OVERLAP, Tactic::Default), 1),
     (Query(Form::SHIFTED, Tactic::ModelBased), 1),
     (Query(Form::STRATIFIED, Tactic::Default), 1),
     (Query(Form::SUBSETS, Tactic::Shallow), 10),
-    (Guided, 3),
-    (Query(Form::SHIFTED, Tactic::Default), 1),
     (Query(Form::PAIRWISE, Tactic::Default), 1),
+    (Deep, 4),
 ];
 
 const ROUND: &[Attempt] = &[
     (Query(Form::RICH, Tactic::Default), 1),
-    (Query(Form::GROWTH, Tactic::Matching), 1),
     (Query(Form::OVERLAP, Tactic::Matching), 1),
     (Query(Form::SUBSETS, Tactic::Shallow), 1),
-    (Query(Form::STRATIFIED, Tactic::ModelBased), 1),
-    (Query(Form::GROUND, Tactic::Enumerative), 1),
-    (Query(Form::PAIRWISE, Tactic::Matching), 1),
-    (Query(Form::QUANTIFIED, Tactic::Default), 1),
-    (Query(Form::RICH, Tactic::Matching), 1),
+    (Deep, 10),
+    (Guided, 3),
+    // The only attempt for which cvc5 replaces z3.
     (Query(Form::RICH, Tactic::Enumerative), 1),
-    (Guided, 10),
 ];
 
 /// The attempts on a claim about one state.
 pub(super) const COROLLARY: &[Attempt] = &[
     (Guided, 1),
     (Query(Form::OVERLAP, Tactic::Default), 1),
-    (Query(Form::SHIFTED, Tactic::Default), 1),
     (Query(Form::RICH, Tactic::Default), 1),
 ];
 
 /// The attempts to prove an action property from the state before its step.
 pub(super) const PROPERTY: &[Attempt] = &[(Guided, 1)];
 /// The attempts on an action property or a corollary in a large system, where it stands for many obligations.
-pub(super) const LARGE_CLAIM: &[Attempt] = &[(Guided, 6), (Guided, 12)];
+pub(super) const LARGE_CLAIM: &[Attempt] = &[(Guided, 6), (Deep, 12)];
 
 /// The attempts in the three phases of a proof. An obligation gets them until it has used up its time.
 pub(super) struct Schedule {
@@ -79,7 +74,7 @@ impl Schedule {
 
         if is_large {
             // A query with all hypotheses of a large system rarely ends in time.
-            let last = [(Guided, 12)]
+            let last = [(Deep, 12)]
                 .iter()
                 .chain(SECOND)
                 .copied()

@@ -22,8 +22,6 @@ pub(crate) enum Strength {
     Basic,
     /// Also unions and the sizes of overlaps.
     Rich,
-    /// Subsets and overlaps, for all indices.
-    Quantified,
 }
 
 /// A family of finite sets of tuples.
@@ -51,18 +49,13 @@ impl CountedSet {
         self.member.replace(&self.element, tuple)
     }
 
-    fn at(&self, values: &[Formula], indices: Vec<Formula>) -> Self {
+    fn at(&self, values: &[Formula]) -> Self {
         Self {
             member: self.member.replace(&self.indices, values),
             size: self.size.replace(&self.indices, values),
-            indices,
+            indices: Vec::new(),
             ..self.clone()
         }
-    }
-
-    fn renamed(&self) -> Self {
-        let indices = Formula::fresh_like(&self.indices);
-        self.at(&indices, indices.clone())
     }
 
     /// Returns the sets whose indices are among `witnesses`.
@@ -81,10 +74,7 @@ impl CountedSet {
                 .take(MAX_SETS)
                 .collect();
         }
-        tuples
-            .iter()
-            .map(|tuple| self.at(tuple, Vec::new()))
-            .collect()
+        tuples.iter().map(|tuple| self.at(tuple)).collect()
     }
 
     /// Returns the formula that every element satisfies `test`.
@@ -165,13 +155,7 @@ pub(super) fn facts(
             .collect();
         matching.sort_by_key(|family| family.indices.len());
         for family in matching {
-            let instances = match strength {
-                Strength::Quantified => vec![family.clone()],
-                Strength::Minimal | Strength::Pairwise | Strength::Basic | Strength::Rich => {
-                    family.instances(witnesses)
-                }
-            };
-            for instance in instances {
+            for instance in family.instances(witnesses) {
                 if sets.len() < MAX_SETS && !sets.iter().any(|known| known.size == instance.size) {
                     sets.push(instance);
                 }
@@ -186,35 +170,27 @@ pub(super) fn facts(
     facts
 }
 
+/// Adds the facts about `sets`, which have no indices.
 fn compare_pairs(sets: &[CountedSet], strength: Strength, facts: &mut Vec<Formula>) {
     let is_exact = strength == Strength::Pairwise;
     for one in sets {
         for count in 1..=if is_exact { 3 } else { 1 } {
-            facts.push(one.threshold(count).for_all(&one.indices));
+            facts.push(one.threshold(count));
         }
 
-        for other in sets
-            .iter()
-            .map(CountedSet::renamed)
-            .filter(|other| other.size != one.size)
-        {
-            let indices = [&one.indices[..], &other.indices].concat();
-            let is_subset = one.is_subset(&other);
-            facts.push(
-                is_subset
-                    .implies(one.size.at_most(other.size))
-                    .for_all(&indices),
-            );
+        for other in sets.iter().filter(|other| other.size != one.size) {
+            let is_subset = one.is_subset(other);
+            facts.push(is_subset.implies(one.size.at_most(other.size)));
 
             if let Some(elements) = &other.elements {
                 let exact =
                     Formula::count_true(elements.iter().map(|element| one.contains(&[*element])));
-                facts.push(is_subset.implies(one.size.equals(exact)).for_all(&indices));
+                facts.push(is_subset.implies(one.size.equals(exact)));
             }
             if is_exact {
                 facts
                     .push((is_subset & other.size.at_most(one.size)).implies(other.is_subset(one)));
-                facts.push(one.surplus(&other));
+                facts.push(one.surplus(other));
             }
         }
     }
@@ -233,14 +209,13 @@ fn compare_triples(sets: &[CountedSet], strength: Strength, facts: &mut Vec<Form
         constants.clone()
     };
 
-    for whole in wholes.into_iter().map(CountedSet::renamed) {
+    for whole in wholes {
         let parts: Vec<_> = sets.iter().filter(|set| set.size != whole.size).collect();
         for (index, one) in parts.iter().enumerate() {
-            for other in parts[index..].iter().map(|set| set.renamed()) {
-                let indices = [&whole.indices[..], &one.indices, &other.indices].concat();
+            for other in &parts[index..] {
                 let total = one.size + other.size;
-                let are_inside = one.is_subset(&whole) & other.is_subset(&whole);
-                facts.push(whole.bounds_disjoint(one, &other).for_all(&indices));
+                let are_inside = one.is_subset(whole) & other.is_subset(whole);
+                facts.push(whole.bounds_disjoint(one, other));
                 if strength != Strength::Rich {
                     continue;
                 }

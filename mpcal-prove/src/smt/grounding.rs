@@ -10,20 +10,9 @@ use super::{Formula, Op, Sort};
 /// The largest number of instances of a subformula.
 const MAX_INSTANCES: usize = 130;
 
-/// The treatment of the quantifiers over constant sets.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Grounding {
-    Off,
-    /// Their instances for the goal's variables replace them.
-    Alone,
-    /// They replace only those with another quantifier inside, whose witnesses would cause ever more instances.
-    Alternating,
-}
-
 /// A rewrite that weakens formulas, so it preserves their satisfiability.
 pub(crate) struct Grounder {
     witnesses: Vec<Formula>,
-    mode: Grounding,
     results: HashMap<(Formula, bool), Formula>,
 }
 
@@ -53,10 +42,9 @@ fn has_constant_range(body: Formula, variable: Formula) -> bool {
 
 impl Grounder {
     /// Returns a rewrite that instantiates quantifiers with the variables of `goal`.
-    pub(crate) fn new(goal: Formula, mode: Grounding) -> Self {
+    pub(crate) fn new(goal: Formula) -> Self {
         Self {
             witnesses: witnesses(goal),
-            mode,
             results: HashMap::default(),
         }
     }
@@ -68,7 +56,7 @@ impl Grounder {
     /// Returns a weaker formula if `is_positive` is `true`, and otherwise a stronger one.
     fn rewrite(&mut self, formula: Formula, is_positive: bool, copy_count: usize) -> Formula {
         let node = formula.node();
-        if node.height == 0 || self.mode == Grounding::Off {
+        if node.height == 0 {
             return formula;
         }
         if let Some(known) = self.results.get(&(formula, is_positive)) {
@@ -90,7 +78,9 @@ impl Grounder {
 
     fn instantiate(&mut self, formula: Formula, copy_count: usize) -> Formula {
         let (body, variables) = formula.open_all();
-        if self.mode == Grounding::Alternating && body.node().height == 0 {
+
+        // Only the witnesses of an inner quantifier cause ever more instances.
+        if body.node().height == 0 {
             return formula;
         }
 

@@ -54,23 +54,6 @@ impl Occurrences {
             .collect()
     }
 
-    /// Returns the facts by which a set of the goal is large because it includes another.
-    pub(crate) fn growth(self) -> Vec<Formula> {
-        let keys = self.keys(self.goal.iter().map(|set| set.size));
-        let goal = instances(&self.goal, &keys);
-        let guard = instances(&self.guard, &keys);
-        let (constants, earlier): (Vec<_>, Vec<_>) = instances(&self.hypotheses, &keys)
-            .into_iter()
-            .partition(|set| set.size.is_constant());
-
-        [
-            monotonicity(&earlier, &goal),
-            monotonicity(&guard, &goal),
-            monotonicity(&guard, &constants),
-        ]
-        .concat()
-    }
-
     /// Returns the facts by which the subsets that the goal quantifies over overlap, and equal sets have equal sizes.
     pub(crate) fn subsets(self) -> Vec<Formula> {
         let is_quantified = |index: &Formula| {
