@@ -11,7 +11,7 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-pub(crate) use self::incremental::IncrementalSolver;
+pub(crate) use self::incremental::{IncrementalSolver, Workload};
 
 /// The interval at which a running solver is checked for an interrupt.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);

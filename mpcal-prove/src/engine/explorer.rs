@@ -1,11 +1,14 @@
 //! The queries of the search for lemmas. Their answers only guide that search, and prove nothing.
 
+mod session;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use foldhash::{HashMap, HashSet};
 use mpcal_eval::spec::Term;
 
+use self::session::{Outcome, Session};
 use super::obligations::Obligation;
 use super::observation::{Assignment, Observer};
 use super::portfolio::Portfolio;
@@ -16,10 +19,10 @@ use crate::problem::Problem;
 use crate::smt::cardinality::Strength;
 use crate::smt::print::Script;
 use crate::smt::Formula;
-use crate::solver::{Answer, Solvers, Tactic};
+use crate::solver::Solvers;
 
-/// The time limit of one query.
-const SECONDS: u64 = 3;
+/// The number of targets after which a session is cleared, because their formulas slow it down.
+const TARGETS_PER_SESSION: usize = 8;
 
 /// The index of a lemma, or `None` for the claim that no step fails and that the properties hold.
 pub(crate) type Target = Option<usize>;
@@ -37,7 +40,8 @@ pub(crate) struct Query {
 pub(crate) enum Reply {
     /// The target follows from these lemmas.
     Holds(BTreeSet<usize>),
-    /// A counterexample, with the variables on which the violation depends.
+    /// A counterexample, with the variables on which the violation depends. For a lemma that fails initially, its state
+    /// is that initial state.
     Fails(Witness, BTreeSet<usize>),
     Unknown,
 }
@@ -52,6 +56,8 @@ pub(crate) struct Explorer<'p> {
     /// The clauses of a lemma before the step, by bound and lemma.
     clauses: HashMap<(usize, usize), Vec<Formula>>,
     violations: HashMap<Query, Vec<Formula>>,
+    /// The session for each bound, with the targets that it has seen.
+    sessions: BTreeMap<usize, (Session, BTreeSet<Target>)>,
 }
 
 impl<'p> Explorer<'p> {
@@ -68,6 +74,7 @@ impl<'p> Explorer<'p> {
             systems: BTreeMap::new(),
             clauses: HashMap::default(),
             violations: HashMap::default(),
+            sessions: BTreeMap::new(),
         }
     }
 
@@ -167,9 +174,24 @@ impl<'p> Explorer<'p> {
             .iter()
             .map(|constant| observer.layout(cx, constant))
             .collect();
-        let variables = system.state.iter().filter(|_| !query.is_initial);
-        let state: Vec<_> = variables
-            .map(|variable| observer.layout(cx, variable))
+        let states: Vec<&[_]> = match (query.is_initial, query.target) {
+            (false, _) => vec![&system.state],
+            (true, Some(_)) => system
+                .initial
+                .paths
+                .iter()
+                .map(|(_, state)| &state[..])
+                .collect(),
+            (true, None) => Vec::new(),
+        };
+        let states: Vec<Vec<_>> = states
+            .iter()
+            .map(|state| {
+                state
+                    .iter()
+                    .map(|variable| observer.layout(cx, variable))
+                    .collect()
+            })
             .collect();
         let selectors: Vec<_> = violations
             .iter()
@@ -187,27 +209,28 @@ impl<'p> Explorer<'p> {
         assertions.extend(cx.theory.axioms(&formulas, Strength::Basic));
         observer.observe_literals(&formulas);
 
-        // The script asks for both a model and a core, and the solver declines one of them.
         let script = Script {
             assertions: &assertions,
             tracked: &tracked,
             observed: &observer.terms,
         };
-        let text = format!(
-            "(set-option :produce-unsat-cores true)\n{}(get-unsat-core)\n",
-            script.text()
-        );
-        let output = match self.portfolio.solve(&text, Tactic::Default, SECONDS) {
-            Answer::Satisfiable(output) => output,
-            Answer::Unsatisfiable(output) => {
-                return Some(Reply::Holds(
-                    core(&output, lemmas).unwrap_or_else(|| lemmas.clone()),
-                ))
+        let (session, targets) = self.sessions.entry(query.bound).or_default();
+        if targets.insert(query.target) && targets.len() > TARGETS_PER_SESSION {
+            session.clear();
+            *targets = [query.target].into();
+        }
+        let output = match session.solve(&script, &self.portfolio)? {
+            Outcome::Model(output) => output,
+            Outcome::Core(are_needed) => {
+                let needed = lemmas
+                    .iter()
+                    .zip(are_needed)
+                    .filter(|(_, is_needed)| *is_needed);
+                return Some(Reply::Holds(needed.map(|(lemma, _)| *lemma).collect()));
             }
-            Answer::Unknown(_) => return None,
         };
 
-        let mut assignment = Assignment::parse(&observer, output.split("(error").next()?)?;
+        let mut assignment = Assignment::parse(&observer, &output)?;
         let violated = selectors
             .iter()
             .position(|selector| assignment.holds(*selector))?;
@@ -217,9 +240,10 @@ impl<'p> Explorer<'p> {
                 .map(|layout| assignment.value(layout, "element"))
                 .collect::<Option<Vec<_>>>()
         };
+        let state = states.get(if query.is_initial { violated } else { 0 });
         let witness = Witness {
             constants: values(&constants)?,
-            state: Some(values(&state)?).filter(|_| !query.is_initial),
+            state: state.and_then(|layouts| values(layouts)),
         };
         Some(Reply::Fails(
             witness,
@@ -247,18 +271,6 @@ fn property_violations(
         }
     }
     Some(violations)
-}
-
-/// Returns the members of `lemmas` that the unsatisfiable core at the end of `output` lists.
-fn core(output: &str, lemmas: &BTreeSet<usize>) -> Option<BTreeSet<usize>> {
-    let (_, names) = output.trim().strip_suffix(')')?.rsplit_once('(')?;
-    let lemma = |name: &str| {
-        lemmas
-            .iter()
-            .nth(name.strip_prefix('h')?.parse().ok()?)
-            .copied()
-    };
-    names.split_whitespace().map(lemma).collect()
 }
 
 /// Returns the state variables on which `formula` depends.

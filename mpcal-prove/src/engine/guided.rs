@@ -13,7 +13,7 @@ use super::obligations::Obligation;
 use super::Engine;
 use crate::smt::instantiation::{Instance, Library, Search, Task, Weights};
 use crate::smt::Formula;
-use crate::solver::{IncrementalSolver, CRASH, ELAPSED_FACTOR, TIME_LIMIT};
+use crate::solver::{IncrementalSolver, Workload, CRASH, ELAPSED_FACTOR, TIME_LIMIT};
 
 /// The work that takes about a second. A round counts once for each term of its query.
 const WORK_PER_SECOND: usize = 50_000;
@@ -125,10 +125,11 @@ impl Worker<'_, '_> {
     async fn ask(&mut self, commands: &str, deadline: Instant) -> Option<String> {
         let settings = self.engine.settings;
         let start = || {
-            self.engine
-                .portfolio
-                .solvers
-                .start(settings.memory_mib, settings.seed)
+            self.engine.portfolio.solvers.start(
+                Workload::Instances,
+                settings.memory_mib,
+                settings.seed,
+            )
         };
         let mut solver = self.solver.take().or_else(start)?;
 

@@ -109,14 +109,17 @@ pub(super) struct Assignment<'o> {
 }
 
 impl<'o> Assignment<'o> {
-    /// Parses the output of `get-value`, in which the values follow the names `o0`, `o1` and so on.
+    /// Parses the output of `get-value`, in which each value follows a name such as `o7`.
     pub(super) fn parse(observer: &'o Observer, output: &str) -> Option<Self> {
         let mut texts: Vec<String> = Vec::new();
         for token in output
             .split(|c: char| c.is_whitespace() || c == '(' || c == ')')
             .filter(|token| !token.is_empty())
         {
-            if token == format!("o{}", texts.len()) {
+            if token
+                .strip_prefix('o')
+                .is_some_and(|index| index.parse::<usize>().is_ok())
+            {
                 texts.push(String::new());
             } else {
                 texts.last_mut()?.push_str(token);

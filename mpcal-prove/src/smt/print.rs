@@ -1,10 +1,13 @@
 //! SMT-LIB text. Shared subterms are named, and no text of the user's reaches the solver except as letters and digits.
 
+mod series;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use foldhash::{HashMap, HashSet};
 
+pub(crate) use self::series::Series;
 use super::{Formula, Op, Range, Sort, Symbol};
 
 /// The definition of [`Op::Natural`].
@@ -23,22 +26,7 @@ pub(crate) struct Script<'a> {
 impl Script<'_> {
     pub(crate) fn text(&self) -> String {
         let mut printer = Printer::default();
-        let mut order = Vec::new();
-        let mut seen = HashSet::default();
-        for root in [self.tracked, self.assertions, self.observed].concat() {
-            root.walk(&mut seen, &mut |term| order.push(term));
-        }
-
-        let shared = shared(&order);
-        let conditions = quantified_conditions(&order);
-        for term in order {
-            printer.declare(term);
-            if conditions.contains(&term) {
-                printer.name(term);
-            } else if shared.contains(&term) && term.bound_variables().is_empty() {
-                printer.define(term);
-            }
-        }
+        printer.introduce(self, &mut HashSet::default());
 
         for (index, formula) in self.tracked.iter().enumerate() {
             let text = printer.term(*formula, &HashMap::default());
@@ -61,7 +49,7 @@ impl Script<'_> {
     }
 
     /// Adds the options, the sorts and the final commands.
-    fn wrap(&self, printer: Printer) -> String {
+    fn wrap(&self, mut printer: Printer) -> String {
         let mut lines = Vec::new();
         let mut requests = vec!["(check-sat)".to_owned()];
         if !self.observed.is_empty() {
@@ -81,10 +69,8 @@ impl Script<'_> {
             lines.push(format!("(declare-sort {} 0)", sort_name(*sort)));
         }
 
-        lines.extend(printer.lines);
-        for names in printer.literals.values().filter(|names| names.len() > 1) {
-            lines.push(format!("(assert (distinct {}))", names.join(" ")));
-        }
+        lines.append(&mut printer.lines);
+        lines.extend(printer.distinctions());
         lines.extend(requests);
         lines.join("\n") + "\n"
     }
@@ -150,6 +136,31 @@ pub(super) fn signature(term: Formula) -> Vec<Sort> {
 }
 
 impl Printer {
+    /// Declares the symbols of `script` and names its shared terms, except for those in `seen`.
+    fn introduce(&mut self, script: &Script<'_>, seen: &mut HashSet<Formula>) {
+        let mut order = Vec::new();
+        for root in [script.tracked, script.assertions, script.observed].concat() {
+            root.walk(seen, &mut |term| order.push(term));
+        }
+
+        let shared = shared(&order);
+        let conditions = quantified_conditions(&order);
+        for term in order {
+            self.declare(term);
+            if conditions.contains(&term) {
+                self.name(term);
+            } else if shared.contains(&term) && term.bound_variables().is_empty() {
+                self.define(term);
+            }
+        }
+    }
+
+    /// Returns the assertions that the literals of each sort differ.
+    fn distinctions(&self) -> impl Iterator<Item = String> + '_ {
+        let groups = self.literals.values().filter(|names| names.len() > 1);
+        groups.map(|names| format!("(assert (distinct {}))", names.join(" ")))
+    }
+
     /// Returns a new identifier, which resembles `hint`.
     fn identifier(&self, hint: &str) -> String {
         let words = hint

@@ -16,6 +16,26 @@ const MARKER: &str = "end-of-reply";
 /// The resource limit of one check, which is a few seconds of work. It also ends a solver whose parent was killed.
 const RESOURCE_LIMIT: u64 = 20_000_000;
 
+/// The kind of queries for which a solver is configured.
+#[derive(Clone, Copy)]
+pub(crate) enum Workload {
+    /// Instances of quantified formulas, which are satisfiable until the last round.
+    Instances,
+    /// Whole steps in a bounded encoding.
+    BoundedSteps,
+}
+
+impl Workload {
+    fn options(self) -> &'static [&'static str] {
+        match self {
+            // The simplex solver, with case splits on relevant atoms only, finds these models several times faster.
+            Self::Instances => &["smt.arith.solver=2", "smt.case_split=3"],
+            // Here the refutations take most of the time, and tracking relevance slows them down.
+            Self::BoundedSteps => &["smt.arith.solver=2", "smt.relevancy=0"],
+        }
+    }
+}
+
 /// A running solver with one open scope.
 pub(crate) struct IncrementalSolver {
     child: Child,
@@ -25,11 +45,15 @@ pub(crate) struct IncrementalSolver {
 
 impl Solvers {
     /// Starts z3, or returns `None` if it is missing or does not run.
-    pub(crate) fn start(&self, memory_mib: u64, seed: u64) -> Option<IncrementalSolver> {
+    pub(crate) fn start(
+        &self,
+        workload: Workload,
+        memory_mib: u64,
+        seed: u64,
+    ) -> Option<IncrementalSolver> {
         let mut child = limited(&self.z3.as_ref()?.path, None, memory_mib)
             .args(["-in", "model.compact=false", "auto_config=false"])
-            // The simplex solver, with case splits on relevant atoms only, finds these models several times faster.
-            .args(["smt.arith.solver=2", "smt.case_split=3"])
+            .args(workload.options())
             .arg(format!("-memory:{memory_mib}"))
             .arg(format!("smt.random_seed={}", seed % (1 << 31)))
             .stdin(Stdio::piped())
