@@ -258,9 +258,9 @@ fn search(task: Task<'_>, witnesses: &[Witness]) -> Result<Vec<Expression>, Obst
     }
 
     let mut vocabulary = Vocabulary::new(constants);
-    let conditions = guards::conditions(spec, &mut vocabulary);
-    places::add_atoms(&samples, &mut vocabulary);
-    guards::add_atoms(conditions, &mut vocabulary);
+    let excerpts = guards::read(spec, &mut vocabulary);
+    places::add_atoms(&samples, &excerpts, &mut vocabulary);
+    guards::add_atoms(excerpts.conditions, &mut vocabulary);
 
     // The atoms must not name the values that a solver has made up.
     samples.extend(further);

@@ -178,6 +178,18 @@ impl Expression {
         }
     }
 
+    /// Replaces each occurrence of `old` by `new`.
+    pub(super) fn replaced(&self, old: &Self, new: &Self) -> Self {
+        if self == old {
+            return new.clone();
+        }
+        let Self::Operation(operator, operands) = self else {
+            return self.clone();
+        };
+        let operands = operands.iter().map(|operand| operand.replaced(old, new));
+        Self::Operation(operator.clone(), operands.collect())
+    }
+
     pub(super) fn term(&self) -> Term {
         let (operator, operands) = match self {
             Self::Literal(value) => return term(TermKind::Literal(value.clone())),

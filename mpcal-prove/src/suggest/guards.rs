@@ -19,13 +19,21 @@ const MAX_WORK: usize = 300_000;
 /// The meaning of each local name that a lemma can express.
 type Bindings = BTreeMap<LocalId, Expression>;
 
-/// Adds the sorts of `spec` to `vocabulary`, and returns the conditions that it tests.
-pub(super) fn conditions(spec: &Spec, vocabulary: &mut Vocabulary) -> Vec<Expression> {
+/// The parts of a model's text that lemmas can contain.
+#[derive(Default)]
+pub(super) struct Excerpts {
+    pub(super) conditions: Vec<Expression>,
+    /// The operands of arithmetic and of order relations.
+    pub(super) quantities: Vec<Expression>,
+}
+
+/// Adds the sorts of `spec` to `vocabulary`, and returns its conditions and quantities.
+pub(super) fn read(spec: &Spec, vocabulary: &mut Vocabulary) -> Excerpts {
     let constants = vocabulary.constants.clone();
     let mut reader = Reader {
         spec,
         vocabulary,
-        conditions: Vec::new(),
+        excerpts: Excerpts::default(),
         depth: 0,
         work: 0,
     };
@@ -42,7 +50,7 @@ pub(super) fn conditions(spec: &Spec, vocabulary: &mut Vocabulary) -> Vec<Expres
         reader.work = 0;
         reader.visit(formula, &Bindings::new());
     }
-    reader.conditions
+    reader.excerpts
 }
 
 /// Adds `conditions` as atoms, each in the polarity in which the atoms for the variables have it.
@@ -63,7 +71,7 @@ pub(super) fn add_atoms(conditions: Vec<Expression>, vocabulary: &mut Vocabulary
 struct Reader<'r> {
     spec: &'r Spec,
     vocabulary: &'r mut Vocabulary,
-    conditions: Vec<Expression>,
+    excerpts: Excerpts,
     /// The number of definitions that are being expanded.
     depth: usize,
     work: usize,
@@ -139,9 +147,23 @@ impl Reader<'_> {
     }
 
     fn record(&mut self, term: &Term, bindings: &Bindings) {
-        let condition = self.convert(term, bindings);
-        self.conditions
-            .extend(condition.filter(|condition| condition.reads().next().is_some()));
+        // A claim about constants alone can tell instances or nodes apart.
+        let may_be_constant = matches!(
+            term.kind,
+            TermKind::Exists(..) | TermKind::ForAll(..) | TermKind::Call(..)
+        );
+        let is_useful =
+            |condition: &Expression| may_be_constant || condition.reads().next().is_some();
+        let condition = self.convert(term, bindings).filter(is_useful);
+        self.excerpts.conditions.extend(condition);
+    }
+
+    fn record_quantities(&mut self, operands: &[Term], bindings: &Bindings) {
+        for operand in operands {
+            let quantity = self.convert(operand, bindings);
+            let known = &mut self.excerpts.quantities;
+            known.extend(quantity.filter(|quantity| !known.contains(quantity)));
+        }
     }
 
     fn visit(&mut self, term: &Term, bindings: &Bindings) {
@@ -151,6 +173,11 @@ impl Reader<'_> {
         match &term.kind {
             TermKind::Call(id, arguments) => {
                 let definition = &self.spec.definitions[id.0 as usize];
+                if matches!(definition.body.kind, TermKind::Builtin(B::And, _))
+                    && !arguments.is_empty()
+                {
+                    self.record(term, bindings);
+                }
                 self.expand(definition, arguments, bindings, |this, body, inner| {
                     this.visit(body, inner);
                     Some(())
@@ -162,6 +189,9 @@ impl Reader<'_> {
             }
             TermKind::Exists(binders, body) | TermKind::ForAll(binders, body) => {
                 self.record(term, bindings);
+                binders
+                    .iter()
+                    .for_each(|binder| self.visit(&binder.set, bindings));
                 self.visit_under(binders, body, bindings);
             }
             kind => {
@@ -180,6 +210,20 @@ impl Reader<'_> {
                 ) = kind
                 {
                     self.record(term, bindings);
+                }
+                if let TermKind::Builtin(
+                    B::Less
+                    | B::LessOrEqual
+                    | B::Greater
+                    | B::GreaterOrEqual
+                    | B::Add
+                    | B::Subtract
+                    | B::Multiply
+                    | B::Interval,
+                    operands,
+                ) = kind
+                {
+                    self.record_quantities(operands, bindings);
                 }
                 term.each_child(|child| self.visit(child, bindings));
             }

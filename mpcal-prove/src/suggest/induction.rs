@@ -6,15 +6,17 @@
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
-use mpcal_eval::spec::{Spec, Term};
+use mpcal_eval::spec::{Builtin, Spec, Term};
+use mpcal_values::Value;
 
 use super::cube::Cube;
 use super::expression::{Constants, Expression, State};
 use super::separation::separate;
-use super::table::Table;
+use super::table::{Literal, Table};
 use super::{samples, Obstacle};
 use crate::engine::explorer::{Explorer, Query, Reply, Target};
 use crate::engine::{Engine, Settings, Witness};
@@ -29,6 +31,11 @@ const FIRST_BOUND: usize = 2;
 const LAST_BOUND: usize = 4;
 /// The number of states that are sampled after a counterexample that no candidate excludes.
 const EXTRA_SAMPLES: usize = 150;
+/// The number of states that are sampled in a counterexample's instance, until there are `MAX_SAMPLES` in all.
+const INSTANCE_SAMPLES: usize = 300;
+const MAX_SAMPLES: usize = 7_500;
+/// The numbers that a walk in such an instance can always choose.
+const SAMPLED_NUMBERS: Range<i64> = 0..8;
 /// The number of attempts to replace a lemma, and the least number of lemmas that must go with it.
 const MAX_REPLACEMENTS: usize = 3;
 const MIN_SAVING: usize = 5;
@@ -64,13 +71,19 @@ pub(super) fn strengthen(task: Task<'_>, samples: Table<'_>) -> Result<Vec<Expre
         supports: BTreeMap::new(),
         bounds: BTreeMap::new(),
         undecided: BTreeSet::new(),
+        instances: BTreeMap::new(),
+        lower_bounds: Vec::new(),
     };
 
     loop {
         while let Some(target) = search.next_target() {
             task.check_limits()?;
+            let sample_count = search.samples.state_count;
             if let Some(witness) = search.advance(target) {
                 search.abandon(target, &witness)?;
+            }
+            if search.samples.state_count > sample_count {
+                search.drop_refuted();
             }
         }
         if search.bounds.is_empty() {
@@ -107,10 +120,14 @@ struct Search<'s> {
     bounds: BTreeMap<Target, usize>,
     /// The targets that are left to the final proof, because bounded queries say no more about them.
     undecided: BTreeSet<Target>,
+    /// The constant definitions of each instance that needs no more samples.
+    instances: BTreeMap<Vec<Value>, Constants>,
+    /// The candidates that are kept although no core has them.
+    lower_bounds: Vec<usize>,
 }
 
 impl Search<'_> {
-    fn invariants(&self) -> std::ops::Range<usize> {
+    fn invariants(&self) -> Range<usize> {
         0..self.task.problem.spec.invariants.len()
     }
 
@@ -121,9 +138,13 @@ impl Search<'_> {
 
     fn targets_without(&self, omitted: Option<usize>) -> Vec<Target> {
         let checks = self.task.problem.has_checks_to_prove().then_some(None);
+        let kept = self
+            .lower_bounds
+            .iter()
+            .filter(|lemma| self.candidates.contains_key(lemma));
         let mut targets: Vec<_> = checks
             .into_iter()
-            .chain(self.invariants().map(Some))
+            .chain(self.invariants().chain(kept.copied()).map(Some))
             .collect();
 
         let mut cursor = 0;
@@ -197,27 +218,80 @@ impl Search<'_> {
     /// Returns a core with a minimal set of lemmas that no other target needs yet.
     fn shrink(&mut self, query: Query, mut core: BTreeSet<usize>) -> BTreeSet<usize> {
         let needed = self.needed();
-        for lemma in (&core - &needed).iter().rev() {
+
+        // Long lemmas go first, because they are the most likely to be false.
+        let mut untested = Vec::from_iter(&core - &needed);
+        untested.sort_by_cached_key(|lemma| {
+            self.candidates[lemma].lemma(self.samples.vocabulary).size()
+        });
+
+        // A solver's core can be far from minimal, so each success doubles the number of lemmas that are left out.
+        let mut count = 1;
+        while !untested.is_empty() && self.task.check_limits().is_ok() {
+            let omitted = &untested[untested.len().saturating_sub(count)..];
             let mut others = &core | &needed;
-            if others.remove(lemma) && self.task.check_limits().is_ok() {
-                if let Reply::Holds(smaller) = self.explorer.ask(query, &others) {
-                    core = smaller;
-                }
+            others.retain(|lemma| !omitted.contains(lemma));
+
+            if let Reply::Holds(smaller) = self.explorer.ask(query, &others) {
+                core = smaller;
+                untested.retain(|lemma| core.contains(lemma));
+                count *= 2;
+            } else if omitted.len() == 1 {
+                untested.pop();
+            } else {
+                count = 1;
             }
         }
         core
     }
 
     fn instance(&self, witness: &Witness) -> Option<(Instance, Constants)> {
-        let instance = Instance::of_witness(self.task.problem, witness)?;
+        // The numbers of a witness stand for `Nat`. With too few of them, accidents of their order look like laws.
+        let mut widened = witness.clone();
+        widened
+            .state
+            .get_or_insert_default()
+            .extend(SAMPLED_NUMBERS.map(Value::Int));
+
+        let instance = Instance::of_witness(self.task.problem, &widened)?;
         let ids = self.samples.vocabulary.constants.keys().copied().collect();
         let constants = samples::constants(&instance.spec, &ids);
         Some((instance, constants))
     }
 
+    /// Returns states of `spec` from new random walks, or `None` if one violates an invariant.
+    fn walk(&self, spec: &Spec, constants: &Constants, count: usize) -> Option<Vec<State>> {
+        let seed = self
+            .task
+            .settings
+            .seed
+            .wrapping_add(self.samples.state_count as u64);
+        samples::walk(spec, constants, count, seed, self.task.deadline)
+    }
+
+    /// Returns the constant definitions for `witness`. Its instance is sampled, or else the cheapest candidates would
+    /// only say that it is not the configured one.
+    fn visit_instance(&mut self, witness: &Witness) -> Option<Constants> {
+        if let Some(constants) = self.instances.get(&witness.constants) {
+            return Some(constants.clone());
+        }
+
+        let (instance, constants) = self.instance(witness)?;
+        let states = (self.samples.state_count < MAX_SAMPLES)
+            .then(|| self.walk(&instance.spec, &constants, INSTANCE_SAMPLES))
+            .flatten()
+            .unwrap_or_default();
+        states.iter().for_each(|state| self.samples.add(state));
+        if states.len() < INSTANCE_SAMPLES {
+            self.instances
+                .insert(witness.constants.clone(), constants.clone());
+        }
+        Some(constants)
+    }
+
     /// Adds candidates that exclude `witness`. Returns `None` if there are none.
     fn exclude(&mut self, witness: &Witness, relevant: &BTreeSet<usize>) -> Option<()> {
-        let (_, constants) = self.instance(witness)?;
+        let constants = self.visit_instance(witness)?;
         let state = State {
             constants,
             variables: witness.state.clone()?,
@@ -229,34 +303,35 @@ impl Search<'_> {
         cubes.into_iter().try_for_each(|cube| self.add(cube))
     }
 
-    /// Drops `target`, and the other candidates that fail in the states after `witness`.
+    /// Drops `target`, and samples the states after `witness`.
     fn abandon(&mut self, target: Target, witness: &Witness) -> Result<(), Obstacle> {
         let (mut instance, constants) = self.instance(witness).ok_or(Obstacle::NoSamples)?;
-        let walk = |spec: &Spec| {
-            samples::walk(
-                spec,
-                &constants,
-                EXTRA_SAMPLES,
-                self.task.settings.seed,
-                self.task.deadline,
-            )
-        };
 
         // The solver's constants often differ from the configured ones in a way that the assumptions should forbid.
-        let mut states = walk(&instance.spec).ok_or_else(|| Obstacle::violation(&instance))?;
+        let mut states = self
+            .walk(&instance.spec, &constants, EXTRA_SAMPLES)
+            .ok_or_else(|| Obstacle::violation(&instance))?;
         target
             .and_then(|lemma| self.candidates.remove(&lemma))
             .ok_or(Obstacle::Inexpressible)?;
         if let Some(state) = &witness.state {
             samples::start_at(&mut instance.spec, state);
-            states.extend(walk(&instance.spec).unwrap_or_default());
+            states.extend(
+                self.walk(&instance.spec, &constants, EXTRA_SAMPLES)
+                    .unwrap_or_default(),
+            );
         }
 
         states.iter().for_each(|state| self.samples.add(state));
+        self.reopen();
+        Ok(())
+    }
+
+    /// Drops the candidates that fail in a sample.
+    fn drop_refuted(&mut self) {
         self.candidates
             .retain(|_, cube| cube.witness(&self.samples).is_none());
         self.reopen();
-        Ok(())
     }
 
     /// Reopens the targets that rest on a dropped candidate.
@@ -275,6 +350,32 @@ impl Search<'_> {
         self.explorer.lemmas.push(slot.get_or_init(|| lemma.term()));
         self.known.insert(cube);
         Some(())
+    }
+
+    /// Adds the lower bounds of counters. A bounded encoding can infer one that the exact encoding lacks.
+    fn add_lower_bounds(&mut self) {
+        for (index, atom) in self.samples.vocabulary.atoms.iter().enumerate() {
+            let Some([_, Expression::Literal(Value::Int(0))]) =
+                atom.formula.operands_of(Builtin::Less)
+            else {
+                continue;
+            };
+
+            let literal = Literal {
+                atom: index,
+                truth: true,
+                arguments: atom.holes.clone(),
+            };
+            let cube = Cube {
+                literals: vec![literal],
+                distinct: Vec::new(),
+            }
+            .canonical();
+            if !self.known.contains(&cube) && cube.witness(&self.samples).is_none() {
+                self.lower_bounds.push(self.explorer.lemmas.len());
+                self.add(cube);
+            }
+        }
     }
 
     /// Tries to do without each needed candidate.
@@ -365,6 +466,9 @@ impl Search<'_> {
         for target in resisting.iter().map(original) {
             self.bounds.insert(target, self.query(target).bound + 1);
             self.supports.remove(&target);
+        }
+        if self.lower_bounds.is_empty() && self.bounds.values().any(|bound| *bound == LAST_BOUND) {
+            self.add_lower_bounds();
         }
         !resisting.is_empty()
     }

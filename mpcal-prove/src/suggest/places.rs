@@ -1,19 +1,25 @@
 //! The atoms about the parts of the variables, whose types are read off the sampled states.
 
+mod arithmetic;
+
 use std::collections::BTreeSet;
 
 use mpcal_eval::spec::Builtin as B;
 use mpcal_values::Value;
 
 use super::expression::{elements, entry, keys, Expression, Local, Operator, State};
+use super::guards::Excerpts;
 use super::vocabulary::{
-    holes, Part, Sort, Vocabulary, COMPLEX, MAX_HOLES, NO_SORT, PROHIBITIVE, SIMPLE,
+    holes, Costs, Part, Sort, Vocabulary, COMPLEX, MAX_HOLES, NO_SORT, PROHIBITIVE, SIMPLE,
 };
 
 /// The largest number of values for which an integer is treated as an enumeration.
 const MAX_LISTED_NUMBERS: usize = 3;
 /// The largest size of the expression for a place.
 const MAX_PLACE_SIZE: usize = 13;
+
+/// The costs of an existential atom that only serves as a conclusion.
+const EXISTENTIAL: Costs = [2 * SIMPLE[0], 3 * COMPLEX[1]];
 
 type Values = BTreeSet<Value>;
 
@@ -37,15 +43,20 @@ enum Class {
 
 struct Builder<'v> {
     vocabulary: &'v mut Vocabulary,
+    excerpts: &'v Excerpts,
+    /// The places whose values are all integers.
+    numbers: Vec<Place>,
     comparable: Vec<(Class, Place)>,
     /// The guarded atoms that also get quantified forms.
     relations: Vec<(Vec<Expression>, Expression)>,
 }
 
 /// Adds the atoms for the variables of `states`.
-pub(super) fn add_atoms(states: &[State], vocabulary: &mut Vocabulary) {
+pub(super) fn add_atoms(states: &[State], excerpts: &Excerpts, vocabulary: &mut Vocabulary) {
     let mut builder = Builder {
         vocabulary,
+        excerpts,
+        numbers: Vec::new(),
         comparable: Vec::new(),
         relations: Vec::new(),
     };
@@ -62,7 +73,7 @@ pub(super) fn add_atoms(states: &[State], vocabulary: &mut Vocabulary) {
     }
 
     builder.relate_sorts();
-    for (guards, formula) in std::mem::take(&mut builder.relations) {
+    for (guards, formula) in builder.relations.clone() {
         builder.project(&guards, &formula);
     }
 
@@ -75,6 +86,7 @@ pub(super) fn add_atoms(states: &[State], vocabulary: &mut Vocabulary) {
             builder.compare(*class, left, right);
         }
     }
+    builder.add_arithmetic(states);
 }
 
 fn is_number(value: &Value) -> bool {
@@ -97,7 +109,7 @@ impl Place {
 }
 
 impl Builder<'_> {
-    /// Returns a constant or a literal for a scalar.
+    /// Returns a constant or a literal for a scalar or the empty set.
     fn name(&self, value: &Value) -> Option<Expression> {
         let constant = self
             .vocabulary
@@ -110,6 +122,7 @@ impl Builder<'_> {
             Value::Model(_) => constant,
             Value::Str(_) => constant.or(literal),
             Value::Bool(_) | Value::Int(_) => literal,
+            Value::Set(items) if items.is_empty() => Some(Expression::builtin(B::Set, [])),
             Value::Set(_) | Value::Seq(_) | Value::Function(_) => None,
         }
     }
@@ -120,8 +133,18 @@ impl Builder<'_> {
         let sorts = vocabulary
             .constant_sorts()
             .map(|(index, ..)| vec![Part::Sort(index)]);
+        let named: Vec<_> = vocabulary
+            .constant_sorts()
+            .filter(|(.., members)| !members.iter().any(is_number))
+            .map(|(index, ..)| index)
+            .collect();
+        let pairs = named.iter().flat_map(|one| {
+            let later = named.iter().filter(move |other| *other > one);
+            later.map(|other| vec![Part::Sort(*one), Part::Sort(*other)])
+        });
         let bases = sorts
             .chain(vocabulary.unions.iter().cloned())
+            .chain(pairs)
             .chain([Vec::new()]);
 
         let covers = bases.filter_map(|mut parts| {
@@ -227,12 +250,17 @@ impl Builder<'_> {
             }
         }
 
-        let is_identity = matches!(parts[..], [_]);
-        if let Some(least) = place
-            .values
-            .first()
-            .filter(|_| !is_identity && place.values.iter().all(is_number))
-        {
+        if !place.values.iter().all(is_number) {
+            return;
+        }
+        self.numbers.push(place.clone());
+
+        let is_identity = match parts[..] {
+            [Part::Sort(sort)] => self.is_ordered(sort) || !self.is_quantity(place),
+            [Part::Element(..)] => true,
+            _ => false,
+        };
+        if let Some(least) = place.values.first().filter(|_| !is_identity) {
             for builtin in [B::Less, B::Equal] {
                 let formula = place
                     .expression
@@ -262,6 +290,12 @@ impl Builder<'_> {
             for part in &parts {
                 let element = self.vocabulary.representative(part);
                 self.add_relation(place, element.binary(B::In, set));
+                if let Expression::Local(hole) = element {
+                    let lacks_one = self
+                        .vocabulary
+                        .exists(&[hole], &[element.binary(B::NotIn, set)]);
+                    self.vocabulary.add(&place.guards, &lacks_one, EXISTENTIAL);
+                }
             }
             if let [Part::Sort(sort)] = parts[..] {
                 self.comparable.push((Class::Subset(sort), place.clone()));

@@ -21,6 +21,8 @@ const MAX_WALK_LENGTH: usize = 80;
 
 /// The number of steps for each requested state, after which the walks end.
 const STEPS_PER_STATE: usize = 12;
+/// The number of states whose steps even a tiny instance gets.
+const MIN_STATES: usize = 50;
 
 /// Returns the initial predicate, the next-state relation, the invariants and the properties.
 pub(super) fn formulas(spec: &Spec) -> Vec<Term> {
@@ -135,7 +137,7 @@ pub(super) fn walk(
     let mut seen = HashSet::default();
     let mut step_count = 0;
     while seen.len() < count
-        && step_count < count * STEPS_PER_STATE
+        && step_count < count.min(MIN_STATES + 4 * seen.len()) * STEPS_PER_STATE
         && Instant::now() < deadline
         && !is_interrupted()
     {
@@ -198,6 +200,12 @@ fn initial_states(program: &Arc<Program>) -> Vec<Vec<u32>> {
 fn choose_successor(evaluator: &mut Evaluator, weights: &[f64], random: &mut Rng) -> Option<usize> {
     evaluator.compute_successors().ok()?;
 
+    // An action with many choices must not crowd out the others.
+    let mut counts = vec![0.0; weights.len()];
+    for successor in evaluator.successors() {
+        counts[successor.label as usize] += 1.0;
+    }
+
     let mut total = 0.0;
     let mut chosen = None;
     for (index, successor) in evaluator.successors().iter().enumerate() {
@@ -205,7 +213,7 @@ fn choose_successor(evaluator: &mut Evaluator, weights: &[f64], random: &mut Rng
             continue;
         }
 
-        let weight = weights[successor.label as usize];
+        let weight = weights[successor.label as usize] / counts[successor.label as usize];
         total += weight;
         if random.f64() * total < weight {
             chosen = Some(index);

@@ -10,10 +10,12 @@ use super::expression::{Local, State};
 use super::table::{Bits, Literal, Table};
 use super::vocabulary::SIMPLE;
 
-const MAX_LITERALS: usize = 4;
-const MAX_COST: usize = 11;
+const MAX_LITERALS: usize = 5;
+const MAX_COST: usize = 13;
 /// The extra cost of a literal about a variable on which the failed obligation does not depend.
 const IRRELEVANCE_COST: usize = 2;
+/// The extra cost of each local after the second of its sort. Such cubes mostly say that an instance is small.
+const CROWD_COST: usize = 3;
 
 /// The numbers of search nodes and of cubes after which a search ends.
 const MAX_NODES: usize = 300_000;
@@ -147,6 +149,7 @@ impl Search<'_> {
             }
         }
 
+        let crowd_cost = self.crowd_cost(None);
         while let Some(next) = branches.first() {
             if self.node_count > MAX_NODES || self.found.len() >= MAX_FOUND {
                 return;
@@ -164,6 +167,10 @@ impl Search<'_> {
                 continue;
             }
 
+            let Some(rest) = (rest + crowd_cost).checked_sub(self.crowd_cost(Some(next))) else {
+                continue;
+            };
+
             let missed = missed.collect();
             let conflict_count = self.conflicts.len();
             self.chosen.push(next);
@@ -171,6 +178,21 @@ impl Search<'_> {
             self.chosen.pop();
             open.extend(conflict_count..self.conflicts.len());
         }
+    }
+
+    /// Returns the cost of the locals in the chosen literals and in `next`.
+    fn crowd_cost(&self, next: Option<usize>) -> usize {
+        let indices = self.chosen.iter().chain(&next);
+        let mut locals: Vec<_> = indices
+            .flat_map(|index| &self.literals[*index].arguments)
+            .collect();
+        locals.sort_unstable();
+        locals.dedup();
+        CROWD_COST
+            * locals
+                .windows(3)
+                .filter(|run| run[0].sort == run[2].sort)
+                .count()
     }
 
     /// Records the chosen cube if it separates, or else returns a conflict that it misses.

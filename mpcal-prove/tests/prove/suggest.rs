@@ -116,3 +116,74 @@ Safe == closed => warned";
         .unwrap()
         .expect_proved();
 }
+
+/// Asserts that `module` is proved with lemmas, but not after the replacement `bug`.
+#[track_caller]
+fn check_with_twin(module: &str, constants: &str, bug: [&str; 2]) {
+    let prove = |text: &str| try_prove(text, &configuration(constants), &suggesting()).unwrap();
+
+    let report = prove(module);
+    report.expect_proved();
+    assert!(!report.lemmas.is_empty(), "{report}");
+
+    let report = prove(&module.replace(bug[0], bug[1]));
+    assert_eq!(report.verdict, Verdict::NotInductive, "{report}");
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test --all"]
+fn a_counter_is_the_sum_of_others() {
+    let module = r"
+CONSTANT Links
+VARIABLES owed, sent, held
+Init == owed = [l \in Links |-> 0] /\ sent = owed /\ held = owed
+Add(f, l, n) == [f EXCEPT ![l] = @ + n]
+Next == \E l \in Links :
+  \/ owed[l] < 6 /\ owed' = Add(owed, l, 1) /\ sent' = Add(sent, l, 1) /\ UNCHANGED held
+  \/ sent[l] > 0 /\ sent' = Add(sent, l, -1) /\ held' = Add(held, l, 1) /\ UNCHANGED owed
+  \/ held[l] > 0 /\ held' = Add(held, l, -1) /\ owed' = Add(owed, l, -1) /\ UNCHANGED sent
+Safe == \A l \in Links : owed[l] >= 0";
+    check_with_twin(module, "Links = {l1, l2}", ["held, l, 1", "held, l, 2"]);
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test --all"]
+fn a_lemma_covers_the_items_before_a_cursor() {
+    let module = r"
+CONSTANT Start
+ASSUME Start \in Int
+VARIABLES items, cursor, least
+Init == items \in Seq(Nat) /\ cursor = 1 /\ least = Start
+Next == /\ cursor <= Len(items) /\ cursor' = cursor + 1 /\ UNCHANGED items
+        /\ least' = IF items[cursor] < least THEN items[cursor] ELSE least
+Safe == cursor > Len(items) => \A k \in DOMAIN items : least <= items[k]";
+    check_with_twin(module, "Start = 5", ["cursor + 1", "cursor + 2"]);
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test --all"]
+fn a_postcondition_becomes_a_loop_invariant() {
+    let module = r"
+CONSTANT N
+ASSUME N \in Nat
+VARIABLES round, total
+Init == round = 0 /\ total = 0
+Next == round < N /\ round' = round + 1 /\ \E gain \in 0..3 : total' = total + gain
+Safe == total <= 3 * N";
+    check_with_twin(module, "N = 4", ["0..3", "0..4"]);
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test --all"]
+fn a_lemma_finds_a_node_ahead_of_a_token() {
+    let module = r"
+CONSTANT N
+ASSUME N \in Nat
+Nodes == 0..N
+VARIABLES marked, token, found
+Init == marked \in SUBSET Nodes /\ marked # {} /\ token = N /\ found = FALSE
+Next == \E n \in Nodes : /\ token = n /\ token' = n - 1
+                         /\ found' = (found \/ n \in marked) /\ marked' \in {marked, marked \ {n}}
+Safe == token < 0 => found";
+    check_with_twin(module, "N = 3", ["n - 1", "n - 2"]);
+}

@@ -166,7 +166,12 @@ fn suggested_lemmas_settle_part_of_tlaps_bench() {
     options.suggest_time = Some(limit * 3 / 4);
     options.search_time = Options::default().search_time;
 
-    assert_share(&tasks, 4, |task| {
+    let tenths = if limit < Duration::from_secs(120) {
+        5
+    } else {
+        6
+    };
+    assert_share(&tasks, tenths, |task| {
         // A failed evaluation does not refute a theorem of TLA+.
         let report = task.prove(options.clone(), limit);
         let is_refuted =
