@@ -12,7 +12,7 @@ use self::session::{Outcome, Session};
 use super::obligations::Obligation;
 use super::observation::{Assignment, Observer};
 use super::portfolio::Portfolio;
-use super::schedule::Schedule;
+use super::schedule::{Schedule, PROBE};
 use super::{Engine, Settings, Summary, Witness};
 use crate::encode::System;
 use crate::problem::Problem;
@@ -304,20 +304,35 @@ impl Engine<'_> {
     }
 
     /// Returns the targets with an obligation that resists short attempts, without trying those in `skipped`.
-    pub(crate) fn resisting_targets(&mut self, skipped: &BTreeSet<Target>) -> BTreeSet<Target> {
+    /// A doubtful target gets fewer attempts. After `deadline`, one result is enough.
+    pub(crate) fn resisting_targets(
+        &mut self,
+        skipped: &BTreeSet<Target>,
+        is_doubtful: &dyn Fn(Target) -> bool,
+        deadline: Instant,
+    ) -> BTreeSet<Target> {
         let schedule = Schedule::new(self.settings.timeout, self.is_large);
         let mut targets = BTreeSet::new();
         for obligation in self
             .obligations(&mut Summary::default())
             .unwrap_or_default()
         {
+            if !targets.is_empty() && Instant::now() >= deadline {
+                break;
+            }
+
             let target = obligation.lemma;
             if skipped.contains(&target) || targets.contains(&target) || self.is_cached(&obligation)
             {
                 continue;
             }
 
-            let resists = |part| !self.discharge(vec![part], schedule.second).is_empty();
+            let attempts = if is_doubtful(target) {
+                PROBE
+            } else {
+                schedule.second
+            };
+            let resists = |part| !self.discharge(vec![part], attempts).is_empty();
             let is_open = |obligation: &Obligation| obligation.split().any(resists);
             if self
                 .discharge(vec![obligation], schedule.first)

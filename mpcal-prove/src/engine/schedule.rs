@@ -40,6 +40,12 @@ const ROUND: &[Attempt] = &[
     (Query(Form::RICH, Tactic::Enumerative), 1),
 ];
 
+/// The attempts of [`SECOND`] that also end soon on a false claim.
+pub(super) const PROBE: &[Attempt] = &[
+    (Query(Form::FOCUSED, Tactic::Matching), 1),
+    (Query(Form::PAIRWISE, Tactic::Default), 1),
+];
+
 /// The attempts on a claim about one state.
 pub(super) const COROLLARY: &[Attempt] = &[
     (Guided, 1),

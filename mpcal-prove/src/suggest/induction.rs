@@ -460,8 +460,11 @@ impl Search<'_> {
             self.undecided.contains(&target) || self.query(target).bound == LAST_BOUND
         };
         let all = (0..needed.len()).map(Some).chain([None]);
-        let resisting =
-            engine.resisting_targets(&all.filter(|target| is_final(original(target))).collect());
+        let skipped = all.filter(|target| is_final(original(target))).collect();
+
+        // A larger bound refutes a false lemma far sooner than the attempts to prove it give up.
+        let is_doubtful = |target| self.query(original(&target)).bound == FIRST_BOUND;
+        let resisting = engine.resisting_targets(&skipped, &is_doubtful, self.task.deadline);
 
         for target in resisting.iter().map(original) {
             self.bounds.insert(target, self.query(target).bound + 1);
