@@ -172,6 +172,26 @@ Reply == 3
     }
 }
 
+#[test]
+fn a_nested_record_is_named_after_its_field() {
+    let model = r"---- MODULE Nested ----
+\* @edition: 2;
+EXTENDS Integers
+Without(f, S) == [x \in DOMAIN f \ S |-> f[x]]
+(* --mpcal Nested {
+  archetype A()
+  variables folder = [limits |-> [bytes |-> 9], entries |-> [n \in {3, 5} |-> [size |-> n]]];
+  { expunge: folder.entries := Without(folder.entries, {3}); }
+  process (p = 1) == instance A();
+} *)
+====";
+    let compiled = mpcal_build::Config::new().compile_text("Nested.tla", model, None);
+    let rust = compiled.expect("the model compiles").rust;
+    for item in ["pub struct Entry {", "pub struct Limits {"] {
+        assert!(rust.contains(item), "{item}\n{rust}");
+    }
+}
+
 /// Compiles a model of the `modular` example after replacing `change.0` with `change.1` in the seam's module. Returns
 /// the hash of each end of the seam, keyed by the marker trait that requires it.
 fn seam_hashes(model: &str, change: (&str, &str)) -> BTreeMap<String, String> {

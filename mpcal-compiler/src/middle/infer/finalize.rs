@@ -480,6 +480,23 @@ impl<'c, 'm> Finalizer<'c, 'm> {
         }
     }
 
+    /// Names the records that only other records hold. An operator that merely passes them on, such as `Without(f, S)`,
+    /// says nothing about them.
+    fn name_by_field(&self, names: &mut NameCandidates) {
+        let operators = self.cx.input.model.operators.iter();
+        let generic = operators.filter(|operator| {
+            !operator.parameters.is_empty()
+                && !operator
+                    .body
+                    .any(&mut |e| matches!(e.kind, ExprKind::Record(_) | ExprKind::RecordSet(_)))
+        });
+        let poor = generic.map(|operator| operator.name.to_string()).collect();
+
+        for (field, t) in self.records.iter().flat_map(|record| &record.fields) {
+            names.add_field(field, t, &poor);
+        }
+    }
+
     /// Chooses a Rust name for each generated record type and enum. Returns the definitions of the records, of the
     /// enums of strings and model values, and of the enums that represent union types.
     fn into_definitions(mut self) -> (Vec<Record>, Vec<TagEnum>, Vec<KindEnum>) {
@@ -508,6 +525,7 @@ impl<'c, 'm> Finalizer<'c, 'm> {
         }
         if self.cx.solver.uses_graph {
             self.name_by_role(&mut names);
+            self.name_by_field(&mut names);
         }
         for (row, id) in &self.rows {
             if let Some(name) = &self.cx.solver.rows[*row].name {

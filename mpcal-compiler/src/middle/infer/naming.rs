@@ -1,6 +1,6 @@
 //! The names of generated records and enums, which are taken from declarations and from their contents.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::base::symbol::Symbol;
 use crate::ir::types::{KindEnum, Record, Tag, TagEnum, Type};
@@ -182,6 +182,28 @@ impl NameCandidates {
             self.records
                 .entry(*id)
                 .or_insert_with(|| format!("{name}Write"));
+        }
+    }
+
+    /// Proposes the field `name` for the record type that it holds, if nothing but a `poor` candidate names that type.
+    pub(super) fn add_field(&mut self, name: &Symbol, t: &Type, poor: &BTreeSet<String>) {
+        let element = element_type(t);
+        let Type::Record(id) = record_member(element) else {
+            return;
+        };
+
+        if self
+            .records
+            .get(id)
+            .is_none_or(|known| poor.contains(known))
+        {
+            let is_collection = payload_of(element) != payload_of(t);
+            let name = if is_collection {
+                singular(name)
+            } else {
+                name.to_string()
+            };
+            self.records.insert(*id, name);
         }
     }
 
