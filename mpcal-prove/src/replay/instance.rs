@@ -45,9 +45,12 @@ impl Instance {
     /// Returns the configured instance as a sound one, if all that stands against that is a partly tested assumption.
     /// The user claims that these constants satisfy it.
     pub(crate) fn trusting_assumptions(problem: &Problem) -> Option<Self> {
-        let instance =
-            Self::of_samples(problem).filter(|instance| instance.rests_on_assumptions)?;
-        Some(Self {
+        // An assumption is most likely to be false near the constants.
+        let constants = Self::of_samples(problem)?.constants;
+        let values = constants.iter().map(|(_, value)| value.clone()).collect();
+        let instance = Self::new(problem.spec.clone(), constants, values)?;
+
+        instance.rests_on_assumptions.then_some(Self {
             is_sound: true,
             ..instance
         })
