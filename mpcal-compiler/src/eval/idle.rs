@@ -30,6 +30,9 @@ const TURN_COUNT: usize = 64;
 /// The number of requests in a walk. With many more, a step that takes subsets of the stored ones would never end.
 const REQUEST_COUNT: usize = 12;
 
+/// The number of transitions of one process beyond which a walk ends, because the next request could multiply them.
+const MAX_TRANSITIONS: usize = 1_000;
+
 impl Program {
     /// Returns `true` if some process has a parameter that is mapped via `Requests`.
     #[doc(hidden)]
@@ -98,6 +101,10 @@ impl Program {
 
             let is_request = |way: &Transition| self.takes_request(&state.globals, process, way);
             let mut ways = self.run(&state.globals, process).ways;
+            if ways.len() > MAX_TRANSITIONS {
+                return;
+            }
+
             ways.retain(|way| request_count < REQUEST_COUNT || !is_request(way));
             let Some(way) = random.choice(ways) else {
                 blocked_count += 1;
