@@ -271,6 +271,7 @@ fn a_value_that_its_attributes_change_is_refused() {
         assert!(error.contains(expected), "{error}");
     }
     assert!(encode_checked(&Order { boxes: Some(2) }).is_ok());
+    assert!(encode_checked(&Untagged::<Vec<u8>, _>::Second(BTreeSet::<u8>::new())).is_ok());
     assert_round_trip(&Untagged::<u32, u64>::Second(1 << 40));
 }
 

@@ -223,7 +223,13 @@ impl<'h> Serializer for &'h mut Hasher {
 
     fn collect_seq<I: IntoIterator<Item: Serialize>>(self, elements: I) -> Result<(), Error> {
         // A list that reads back as a set has lost its order, which the sum of its elements would not show.
-        let kind = if is_set::<I>() { Kind::Set } else { Kind::Seq };
+        let elements = elements.into_iter();
+        let has_order = elements.size_hint().0 > 1;
+        let kind = if has_order && is_set::<I>() {
+            Kind::Set
+        } else {
+            Kind::Seq
+        };
         let mut sequence = self.begin(kind).unordered();
         for element in elements {
             ser::SerializeSeq::serialize_element(&mut sequence, &element)?;
