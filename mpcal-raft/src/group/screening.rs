@@ -155,7 +155,7 @@ impl Group {
             self.warn(&if is_empty {
                 format!("the leader still counts on the deleted replica of node {id}: remove the node, and add it again")
             } else {
-                format!("node {leader} still leads the former cluster of node {id}, so two clusters accept commands: stop one")
+                format!("node {leader} still leads the former cluster of node {id}, so two clusters may accept commands: stop one")
             });
         });
     }

@@ -72,7 +72,7 @@ impl<'g> RollCall<'g> {
         (!silent.is_empty() && silent.len() >= present.len()).then(|| {
             Error::Invalid(format!(
                 "the change needs a majority of the resulting voters {voters:?}, but the nodes {silent:?} have not \
-                 answered: start them with no data of another cluster, or remove them first"
+                 answered: start them, check that they belong to this cluster, or remove them first"
             ))
         })
     }

@@ -179,6 +179,8 @@ async fn a_recovered_node_reports_that_its_former_cluster_runs() {
         .await
         .unwrap();
 
+    // With only one subscriber, another test's thread could cache the warning as disabled.
+    let _other = tracing::Dispatch::new(tracing::subscriber::NoSubscriber::default());
     let log = cluster.directory(3).with_extension("log");
     let subscriber = tracing_subscriber::fmt().with_writer(fs::File::create(&log).unwrap());
     let _logging = tracing::subscriber::set_default(subscriber.finish());
