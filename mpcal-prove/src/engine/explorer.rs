@@ -245,6 +245,11 @@ impl<'p> Explorer<'p> {
             constants: values(&constants)?,
             state: state.and_then(|layouts| values(layouts)),
         };
+
+        // The search takes a witness without a state for a failure of the initial predicate.
+        if witness.state.is_none() && !query.is_initial {
+            return None;
+        }
         Some(Reply::Fails(
             witness,
             variables_in(system, violations[violated]),
