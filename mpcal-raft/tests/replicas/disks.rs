@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::Path;
+use std::time::Duration;
 
 use mpcal_raft::{Config, Error, Node, Replica};
 
@@ -89,7 +90,7 @@ async fn peers_recognize_an_old_copy() {
     let two = cluster.start(2).await;
     for _ in 0..10 {
         append(&one, 1).await;
-        tokio::time::sleep(std::time::Duration::from_millis(50)).await;
+        tokio::time::sleep(Duration::from_millis(50)).await;
     }
     stop([one, two]).await;
 
