@@ -129,7 +129,7 @@ mod model {
         /// `Initial == [queue |-> <<>>, running |-> <<>>, token |-> 0, accepted |-> 0, finished |-> 0]`, scheduler.tla:19
         pub fn initial(&self) -> StateRead {
             StateRead {
-                queue: rt::Seq::<Record3>::new(),
+                queue: rt::Seq::<Job>::new(),
                 running: rt::Function::<i64, Grant>::new(),
                 token: 0,
                 accepted: 0,
@@ -197,7 +197,7 @@ mod model {
             Ok(StateRead {
                 queue: rt::append(
                     s.queue,
-                    &Record3 {
+                    &Job {
                         id: rt::add(s.accepted, 1)?,
                         payload: payload.clone(),
                     },
@@ -345,12 +345,12 @@ mod model {
     #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
     #[derive(rt::Serialize, rt::Deserialize)]
     #[serde(crate = "rt::serde")]
-    pub struct Record3 {
-        #[serde(deserialize_with = "rt::field_of::<Record3, _, _>")]
+    pub struct Job {
+        #[serde(deserialize_with = "rt::field_of::<Job, _, _>")]
         pub id: i64,
         pub payload: Payloads,
     }
-    rt::record!(Record3 { id = "id", payload = "payload" });
+    rt::record!(Job { id = "id", payload = "payload" });
 
     /// A record `[job, token]`.
     #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -358,7 +358,7 @@ mod model {
     #[serde(crate = "rt::serde")]
     pub struct Grant {
         #[serde(deserialize_with = "rt::field_of::<Grant, _, _>")]
-        pub job: Record3,
+        pub job: Job,
         pub token: i64,
     }
     rt::record!(Grant { job = "job", token = "token" });
@@ -371,7 +371,7 @@ mod model {
         #[serde(deserialize_with = "rt::field_of::<StateRead, _, _>")]
         pub accepted: i64,
         pub finished: i64,
-        pub queue: rt::Seq<Record3>,
+        pub queue: rt::Seq<Job>,
         pub running: rt::Function<i64, Grant>,
         pub token: i64,
     }
