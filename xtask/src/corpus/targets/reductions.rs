@@ -6,6 +6,7 @@ use std::path::Path;
 use anyhow::{ensure, Context, Result};
 
 use super::model::{read_lossy, Model};
+use super::patch;
 use super::ratios::Ratios;
 use super::session::{print_list, Row, Session};
 use crate::repository::{copy_libraries, root};
@@ -45,18 +46,14 @@ fn enlarge(session: &Session<'_>, name: &str, constants: &[(&str, u32)]) -> Resu
     copy_libraries(&copy.directory.join(&copy.module))?;
 
     let path = copy.directory.join(&copy.configuration);
-    let mut lines: Vec<String> = read_lossy(&path)?.lines().map(str::to_owned).collect();
-    lines.retain(|line| !line.starts_with("PROPERT"));
+    let original = read_lossy(&path)?;
+    let lines = original.split_inclusive('\n');
+    let mut configuration = lines.filter(|line| !line.starts_with("PROPERT")).collect();
     for (constant, value) in constants {
-        let assignment = format!(" {constant} = ");
-        let found = lines
-            .iter_mut()
-            .find_map(|line| Some((line.find(&assignment)?, line)));
-        let (start, line) = found.with_context(|| format!("{name} has no constant {constant}"))?;
-        line.replace_range(start + assignment.len().., &value.to_string());
+        patch::set_constant(&mut configuration, constant, &value.to_string());
     }
 
-    fs::write(path, lines.join("\n"))?;
+    fs::write(path, configuration)?;
     Ok(copy)
 }
 
