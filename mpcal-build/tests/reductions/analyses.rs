@@ -130,6 +130,21 @@ fn a_sum_can_overflow_in_another_order() {
 }
 
 #[test]
+fn only_a_reordered_sum_gets_a_caution() {
+    for (claim, is_reordered) in [
+        ("Sum(Marks, P) = 1", true),
+        ("Marks[x] + Marks[y] = 1", false),
+    ] {
+        let output = Report::of(&pair(claim), "--reduce").output;
+        assert_eq!(
+            output.contains("may miss an overflow"),
+            is_reordered,
+            "{output}"
+        );
+    }
+}
+
+#[test]
 fn an_early_witness_does_not_hide_an_error() {
     expect_violated(
         pair,

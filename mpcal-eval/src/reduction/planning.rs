@@ -69,6 +69,13 @@ impl Planner<'_> {
             return None;
         }
 
+        // The search only notices a partial sum that is large in the order that it evaluates.
+        self.findings.extend(symmetry.sum.map(|sum| Finding {
+            kind: FindingKind::Caution,
+            message: "if this sum has huge terms that cancel, the search may miss an overflow in another order".to_owned(),
+            location: Some(sum),
+        }));
+
         self.findings.sort_by_key(|finding| finding.kind);
         self.findings
             .iter()
