@@ -67,7 +67,7 @@ impl Encoding {
     }
 }
 
-/// Encodes one of this crate's own types, without reading it back.
+/// Encodes `value` as plain MessagePack, without reading it back.
 pub(crate) fn encode<T: Serialize>(value: &T) -> io::Result<Encoded> {
     encode_as(value, Encoding::Plain)
 }

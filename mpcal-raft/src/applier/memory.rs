@@ -48,6 +48,23 @@ impl<S: StateMachine> MemoryBackend<S> {
         }
     }
 
+    /// Refuses a type that cannot be decoded at all, and warns if a snapshot would change its default value.
+    fn check_initial_state(group: &Group) -> Result<()> {
+        let initial = S::default();
+        let Err(reason) = encode_state(&initial) else {
+            return Ok(());
+        };
+
+        // Release 0.1.3 ran every type that decodes, so refusing one of those would strand its data.
+        if !codec::encode(&initial).is_ok_and(|bytes| codec::decode::<S>(&bytes).is_ok()) {
+            return Err(Error::Invalid(format!("the state {reason}")));
+        }
+        group.warn(&format!(
+            "the log may grow without a snapshot, because the default state {reason}"
+        ));
+        Ok(())
+    }
+
     /// Returns the ledger, the state and the size of the snapshot at `index`.
     fn read(group: &Group, index: i64) -> Result<(Ledger, S, u64)> {
         if index == 0 {
@@ -121,9 +138,7 @@ impl<S: StateMachine> Backend for MemoryBackend<S> {
     }
 
     fn load(&mut self, group: &Group, index: i64) -> Result<(Ledger, u64)> {
-        // A type that can never have a snapshot is better refused before it has data.
-        encode_state(&S::default())
-            .map_err(|reason| Error::Invalid(format!("the state {reason}")))?;
+        Self::check_initial_state(group)?;
 
         let (ledger, state, length) = Self::read(group, index)?;
         self.state.replace(Some(state));

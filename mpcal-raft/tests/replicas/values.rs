@@ -77,3 +77,55 @@ async fn a_value_that_would_change_is_reported_and_stops_no_replica() {
     let replica = start(&cluster, 1).await;
     assert_eq!(replica.read(|shelf| shelf.0).await, Ok(grams));
 }
+
+#[tokio::test]
+async fn a_default_state_that_would_change_starts_and_keeps_its_data() {
+    #[derive(Serialize, Deserialize)]
+    struct Scale(Amount);
+
+    impl Default for Scale {
+        fn default() -> Self {
+            Self(Amount::Grams(0))
+        }
+    }
+
+    impl StateMachine for Scale {
+        type Command = u64;
+        type Output = ();
+
+        fn apply(&mut self, grams: u64) {
+            self.0 = Amount::Grams(grams);
+        }
+    }
+
+    let cluster = Cluster::new(1);
+    let replica = Replica::<Scale>::start(cluster.config(1)).await.unwrap();
+    replica.propose(500).await.unwrap();
+    assert_fails(replica.snapshot().await, "would be read back as another");
+
+    stop([replica]).await;
+    let replica = Replica::<Scale>::start(cluster.config(1)).await.unwrap();
+    assert_eq!(replica.read(|scale| scale.0).await, Ok(Amount::Grams(500)));
+}
+
+#[tokio::test]
+async fn a_state_that_cannot_be_decoded_is_refused() {
+    #[derive(Default, Serialize, Deserialize)]
+    struct Tally {
+        #[serde(skip_serializing)]
+        count: u64,
+    }
+
+    impl StateMachine for Tally {
+        type Command = ();
+        type Output = ();
+
+        fn apply(&mut self, (): ()) {
+            self.count += 1;
+        }
+    }
+
+    let cluster = Cluster::new(1);
+    let started = Replica::<Tally>::start(cluster.config(1)).await;
+    assert_fails(started.map(drop), "missing field `count`");
+}
