@@ -145,6 +145,20 @@ fn only_a_reordered_sum_gets_a_caution() {
 }
 
 #[test]
+fn only_a_history_that_counts_gets_a_caution() {
+    for (initial, next, counts) in [
+        ("0", "h + 1", true),
+        ("[n |-> 0]", "[h EXCEPT !.n = @ - 1]", true),
+        ("<<>>", "Append(h, 1)", false),
+    ] {
+        let body = format!("VARIABLE h\nSpec == h = {initial} /\\ [][h' = {next}]_h");
+        let output = Report::of(&project(&body, ""), "--reduce").output;
+        assert!(output.contains("ignoring `h`"), "{output}");
+        assert_eq!(output.contains("eventual overflow"), counts, "{output}");
+    }
+}
+
+#[test]
 fn an_early_witness_does_not_hide_an_error() {
     expect_violated(
         pair,

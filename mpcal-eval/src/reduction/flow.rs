@@ -29,6 +29,8 @@ pub(super) struct Usage {
     pub(super) is_observed: bool,
     /// The sign of each constant that a step adds, and `None` for any other change.
     pub(super) changes: BTreeSet<Option<i64>>,
+    /// `true` if an addition to the variable, or to a part of it, is assumed not to overflow.
+    pub(super) is_incremented: bool,
 }
 
 /// An assignment to the program counter. `None` stands for any process or label.

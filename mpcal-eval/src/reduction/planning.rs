@@ -181,6 +181,12 @@ impl Planner<'_> {
                     FindingKind::History,
                     format!("ignoring `{name}`, which no later step and no property reads"),
                 );
+                if usage.is_incremented {
+                    self.report(
+                        FindingKind::Caution,
+                        format!("if `{name}` counts without a bound, the search misses its eventual overflow"),
+                    );
+                }
                 found[variable] = Some(mask);
             } else if dead_count < MAX_TRACKED {
                 let Some((mask, labels)) =

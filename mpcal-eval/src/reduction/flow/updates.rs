@@ -66,7 +66,7 @@ impl Walker<'_> {
             return self.read(term, path);
         };
         self.locate(&part, path);
-        self.read_skeleton(&part, 0, true, path);
+        self.accumulate(&part, term, path);
         self.read(operands[1], path);
     }
 
@@ -76,6 +76,12 @@ impl Walker<'_> {
         if !part.keys.is_empty() {
             self.read_skeleton(part, 0, false, path);
         }
+    }
+
+    /// Records that the accumulation `term` depends only on the kind of `part`.
+    fn accumulate(&mut self, part: &Part, term: NodeId, path: &Path) {
+        self.flow.variables[part.variable].is_incremented |= self.graph.increment(term).is_some();
+        self.read_skeleton(part, 0, true, path);
     }
 
     /// Records a read of the skeleton that reaches `levels` below `part`.
@@ -164,7 +170,7 @@ impl Walker<'_> {
                 self.flow.variables[variable]
                     .changes
                     .insert(step.map(|(_, step)| step.signum()));
-                self.read_skeleton(&target.part, 0, true, path);
+                self.accumulate(&target.part, value, path);
                 self.read(addition, path);
                 self.update(target, old, path);
                 BTreeSet::new()
