@@ -1,5 +1,5 @@
 //! `cargo xtask pictures`: draws the SVG pictures in the README, which show a counterexample in a terminal, a
-//! sequence diagram, and the throughput and latencies of raftkv.
+//! sequence diagram, and the throughput of raftkv.
 
 mod throughput;
 
@@ -9,17 +9,12 @@ use std::fs;
 use anyhow::{ensure, Context, Result};
 use clap::ValueEnum;
 
-use crate::cluster::{Cluster, Placement, System};
-use crate::repository::{built, cargo, command, root, run, target_directory};
+use crate::repository::{built, cargo, command, root, run};
 
 /// The directory of the pictures, relative to the repository root.
 const DIRECTORY: &str = "docs/pictures";
 /// A model with a lost-update bug, which provides the counterexample.
 const LOST_UPDATE_MODEL: &str = "tests/fixtures/book/torn/counter.tla";
-/// The number of concurrent clients in the latency benchmark.
-const CLIENTS: u32 = 50;
-/// The duration of the latency benchmark, in seconds.
-const SECONDS: u32 = 10;
 
 /// A picture in the README.
 #[derive(Clone, Copy, ValueEnum)]
@@ -30,8 +25,6 @@ pub(crate) enum Picture {
     Diagram,
     /// The throughput of raftkv and etcd, from the `compare-etcd` table in raftkv's manual
     Throughput,
-    /// The latency of puts to raftkv, measured on this machine
-    Latencies,
 }
 
 /// Redraws the pictures in `only`, or all pictures if it is empty.
@@ -46,7 +39,6 @@ pub(crate) fn redraw(only: &[Picture]) -> Result<()> {
         Picture::Counterexample => counterexample(),
         Picture::Diagram => crate::page::draw_diagram(&root().join(DIRECTORY).join("diagram.svg")),
         Picture::Throughput => throughput(),
-        Picture::Latencies => latencies(),
     })
 }
 
@@ -87,16 +79,6 @@ fn counterexample() -> Result<()> {
         terminal(&lines),
     )?;
     Ok(())
-}
-
-fn latencies() -> Result<()> {
-    run(&mut cargo("build --release --package raftkv"))?;
-    let plot = format!("{DIRECTORY}/latencies.svg");
-    Cluster::start(System::Raftkv, &target_directory().join("release/raftkv"))?.bench(
-        Placement::Spread,
-        &format!("--clients {CLIENTS} --duration {SECONDS} --plot {plot}"),
-    )?;
-    run(command("git", "status --short").arg(DIRECTORY))
 }
 
 /// Renders lines as an SVG terminal window, with colours for the command, the violation and the step headings.
