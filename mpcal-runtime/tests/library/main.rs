@@ -26,6 +26,7 @@ mod serializability;
 mod shortages;
 #[cfg(feature = "signatures")]
 mod signed;
+mod starvation;
 mod stepper;
 mod versions;
 mod wakeups;

@@ -86,6 +86,7 @@ mod outbox;
 mod payload;
 mod peer;
 pub(in crate::resource) mod persistence;
+mod read_budget;
 mod routes;
 mod schema;
 mod senders;

@@ -24,6 +24,7 @@ use super::inbox::SUPERSEDED;
 use super::inflow::Inflow;
 use super::outbox::{Outbox, SendStatus, Target};
 use super::peer::Peer;
+use super::read_budget::ReadBudget;
 use super::schema::Translator;
 use super::session::ReceiverSession;
 use super::transport::{Reader, Writer};
@@ -55,12 +56,6 @@ const LARGE_READ: usize = 1 << 16;
 /// The size of the read buffer in bytes while traffic is light.
 const SMALL_READ: usize = 1 << 13;
 
-/// The maximum number of frames to read before yielding to other tasks.
-const FRAMES_PER_POLL: usize = 256;
-
-/// The number of bytes to read before yielding, so that messages are still in the CPU cache when they are consumed.
-const BYTES_PER_POLL: usize = 1 << 17;
-
 /// The number of heartbeats that a peer may miss before it is considered dead.
 pub(super) const MISSED_HEARTBEATS: u32 = 3;
 
@@ -89,6 +84,7 @@ pub(super) struct Connection<'n> {
     /// The number of bytes that the most recent poll read from the socket. A large count grows the read buffer, and a
     /// small count shrinks it.
     bytes_read: usize,
+    read_budget: ReadBudget,
     /// The number of bytes that were in the read buffer when the heartbeat timer last fired.
     ///
     /// A change in this number shows that the peer is alive, even while a large frame is still arriving.
@@ -238,6 +234,7 @@ impl<'n> Connection<'n> {
             heartbeat_timer: sleep(endpoint.config.heartbeat),
             waker: None,
             bytes_read: 0,
+            read_budget: ReadBudget::default(),
             partial_bytes: 0,
             wrote: false,
             received: true,
@@ -317,15 +314,16 @@ impl<'n> Connection<'n> {
         }
     }
 
-    /// Reads and handles the frames that have arrived on the socket. Stops after `FRAMES_PER_POLL` frames or
-    /// `BYTES_PER_POLL` bytes, so that other tasks can run.
+    /// Reads and handles the frames that have arrived on the socket. Stops at the [`ReadBudget`].
     fn read(&mut self, cx: &mut Context<'_>) -> io::Result<()> {
         let before = std::mem::take(&mut self.bytes_read);
         if before < LARGE_READ / 4 {
             self.shrink_read_buffer();
         }
-        for _ in 0..FRAMES_PER_POLL {
-            if self.bytes_read >= BYTES_PER_POLL {
+
+        let (max_frames, max_bytes) = self.read_budget.renew();
+        for _ in 0..max_frames {
+            if self.bytes_read >= max_bytes {
                 break;
             }
             if self.bytes_read.max(before) >= LARGE_READ / 4 {
@@ -341,6 +339,8 @@ impl<'n> Connection<'n> {
                 }
             }
         }
+
+        self.read_budget.exhaust();
         cx.waker().wake_by_ref();
         Ok(())
     }
