@@ -177,6 +177,8 @@ struct History<S: StateMachine> {
     clock: Duration,
     /// The nodes that have completed a read at the final version since this set was cleared.
     readers: BTreeSet<u64>,
+    /// The first version of the group that a client has seen.
+    first_version: Option<u32>,
 }
 
 impl<S: StateMachine> History<S> {
@@ -225,6 +227,7 @@ fn run<P: StateMachine + Clone, S: StateMachine + Clone>(
         calls: Vec::new(),
         clock: Duration::ZERO,
         readers: BTreeSet::new(),
+        first_version: None,
     }));
     let mut simulation = Simulation::new(seed);
     simulation.observe(CommonLog::default());
@@ -266,6 +269,23 @@ async fn node<P: StateMachine + Clone, S: StateMachine>(
     program: Arc<Program<P, S>>,
     history: Arc<Mutex<History<S>>>,
 ) -> Result<()> {
+    let result = serve(id, &program, &history).await;
+
+    // A new group adopts the version of its first proposal, which may come from a node that was upgraded early. An
+    // outdated founder then stops by design, and has to wait for its upgrade.
+    let is_outdated_founder =
+        P::VERSION < S::VERSION && history.lock().first_version != Some(P::VERSION);
+    if is_outdated_founder && matches!(result, Err(Error::Incompatible(_))) {
+        return std::future::pending().await;
+    }
+    result
+}
+
+async fn serve<P: StateMachine + Clone, S: StateMachine>(
+    id: u64,
+    program: &Program<P, S>,
+    history: &Mutex<History<S>>,
+) -> Result<()> {
     let founders = NODES.map(|id| (id, format!("10.0.0.{id}:7000")));
     let config = Config::member(id, "data", founders)
         .snapshot_after(1024)
@@ -275,8 +295,8 @@ async fn node<P: StateMachine + Clone, S: StateMachine>(
     tokio::select! {
         biased;
         reason = replica.stopped() => Err(reason),
-        result = client(id, &replica, &program, &history) => result,
-        result = client(id, &replica, &program, &history) => result,
+        result = client(id, &replica, program, history) => result,
+        result = client(id, &replica, program, history) => result,
     }
 }
 
@@ -311,8 +331,12 @@ async fn client<P: StateMachine + Clone, S: StateMachine>(
             None => history.lock().calls[position].input = None,
         }
 
-        if is_read && replica.status().version == Some(S::VERSION) {
-            history.lock().readers.insert(id);
+        if let Some(version) = replica.status().version {
+            let mut history = history.lock();
+            history.first_version.get_or_insert(version);
+            if is_read && version == S::VERSION {
+                history.readers.insert(id);
+            }
         }
         if let Some(divergence) = replica.status().divergence {
             return Err(Error::Failed(divergence));

@@ -10,9 +10,9 @@ use crate::cluster::{assert_fails, stop, Cluster, LIMIT};
 use crate::simulated::{Order, Stock};
 use crate::size;
 
-/// The successor of [`Stock`], in which a command has a new name.
+/// The successor of [`Stock`], in which a command has a new name and claims to need the version `SELL`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-struct NewStock<const VERSION: u32>(Stock);
+struct NewStock<const VERSION: u32, const SELL: u32 = VERSION>(Stock);
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 enum NewOrder {
@@ -21,7 +21,7 @@ enum NewOrder {
     Sell(u64),
 }
 
-impl<const VERSION: u32> StateMachine for NewStock<VERSION> {
+impl<const VERSION: u32, const SELL: u32> StateMachine for NewStock<VERSION, SELL> {
     type Command = NewOrder;
     type Output = Option<u64>;
 
@@ -30,7 +30,7 @@ impl<const VERSION: u32> StateMachine for NewStock<VERSION> {
     fn command_version(order: &NewOrder) -> u32 {
         match order {
             NewOrder::Deliver(_) => 0,
-            NewOrder::Sell(_) => VERSION,
+            NewOrder::Sell(_) => SELL,
         }
     }
 
@@ -42,9 +42,9 @@ impl<const VERSION: u32> StateMachine for NewStock<VERSION> {
     }
 }
 
-fn simulate<const VERSION: u32>(seed_count: u64) {
-    check_upgrade::<Stock, NewStock<VERSION>>(
-        1..=seed_count,
+fn simulate<const VERSION: u32, const SELL: u32>(seeds: impl IntoIterator<Item = u64>) {
+    check_upgrade::<Stock, NewStock<VERSION, SELL>>(
+        seeds,
         |random| [Order::Deliver, Order::Take][random as usize % 2](random % 1001),
         |random| [NewOrder::Deliver, NewOrder::Sell][random as usize % 2](random % 1001),
     );
@@ -52,13 +52,24 @@ fn simulate<const VERSION: u32>(seed_count: u64) {
 
 #[test]
 fn a_rename_is_rolled_out_under_faults() {
-    simulate::<1>(size("MPCAL_SIMULATIONS", 2, 100));
+    simulate::<1, 1>(1..=size("MPCAL_SIMULATIONS", 2, 100));
+}
+
+#[test]
+fn an_upgrade_before_the_first_command_is_no_failure() {
+    simulate::<1, 1>([59]);
 }
 
 #[test]
 #[should_panic(expected = "unknown variant `Sell`")]
 fn a_forgotten_version_is_reported() {
-    simulate::<0>(20);
+    simulate::<0, 0>(1..=20);
+}
+
+#[test]
+#[should_panic(expected = "unknown variant `Sell`")]
+fn a_wrong_command_version_is_reported() {
+    simulate::<1, 0>(1..=20);
 }
 
 async fn start_new(cluster: &Cluster, id: u64) -> Replica<NewStock<1>> {
