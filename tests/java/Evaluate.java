@@ -1,6 +1,8 @@
 import java.io.ByteArrayOutputStream;
 import java.io.File;
 import java.io.PrintStream;
+import java.lang.management.ManagementFactory;
+import java.lang.management.ThreadMXBean;
 import java.nio.file.Files;
 import java.util.ArrayDeque;
 import java.util.Arrays;
@@ -38,14 +40,16 @@ import util.UniqueString;
  *
  * Evaluate.java DIR: the states of every module with a specification; if it has an algorithm, after pcal.trans, in
  * place. A line each, with the name and either "=", how many there are and a sum over them, which equal sets of states
- * have in common, or "!" and what is wrong. "limit" stands for too many. The configuration has the name of the module,
- * or is all.cfg.
+ * have in common, or "!" and what is wrong. "limit" stands for too many, or for a timeout. The configuration has the
+ * name of the module, or is all.cfg.
  *
  * Run from source: java -cp tla2tools.jar Evaluate.java ...
  */
 public class Evaluate {
     /** Modules with more states are left to others. */
     private static final int MOST = 20_000;
+    /** The CPU time for one module. A step with many choices can take very long to reach few distinct states. */
+    private static final long MAX_NANOSECONDS = 30_000_000_000L;
 
     public static void main(String[] arguments) throws Exception {
         PrintStream out = System.out;
@@ -131,8 +135,10 @@ public class Evaluate {
         Set<String> seen = new HashSet<>();
         ArrayDeque<TLCState> open = new ArrayDeque<>();
         add(tool.getInitStates(), seen, open);
+        ThreadMXBean clock = ManagementFactory.getThreadMXBean();
+        long deadline = clock.getCurrentThreadCpuTime() + MAX_NANOSECONDS;
         while (!open.isEmpty()) {
-            if (seen.size() > MOST) {
+            if (seen.size() > MOST || clock.getCurrentThreadCpuTime() > deadline) {
                 return "! limit";
             }
             TLCState state = open.poll();
