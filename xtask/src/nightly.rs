@@ -24,6 +24,14 @@ const NIGHTLY: &str = "MPCAL_NIGHTLY";
 /// The further variables of the full-size suite.
 const FULL_SIZE: [(&str, &str); 2] = [("ALL_NAMES", "1"), ("SEEDS", "700")];
 
+/// The parts that each run the integration test of their name. Together they take too long to repeat as one part.
+const LONG_TESTS: [Part; 4] = [
+    Part::Compiler,
+    Part::Checker,
+    Part::Replicas,
+    Part::Simulated,
+];
+
 /// The cargo arguments that select the slow tests outside `mpcal-tests`, which are ignored and in a module `slow`.
 const SLOW: &str = "--test crates -- --ignored slow::";
 
@@ -116,8 +124,16 @@ pub(crate) struct Nightly {
 /// A part of the nightly run.
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum Part {
-    /// The test suite at full size
+    /// The test suite at full size, except for the doctests and the next four parts
     Suite,
+    /// The cross-crate tests of the compiler at full size
+    Compiler,
+    /// The cross-crate tests of the checker at full size
+    Checker,
+    /// The clusters of mpcal-raft at full size
+    Replicas,
+    /// The simulations of raftkv at full size
+    Simulated,
     /// The slow tests that build crates
     Crates,
     /// The examples of earlier releases
@@ -255,7 +271,10 @@ impl Run {
     fn part(&mut self, part: Part) -> Result<()> {
         ensure!(self.seconds_left() > 0, OutOfTime);
         match part {
-            Part::Suite => self.finish(Self::tests("")?.envs(FULL_SIZE)),
+            Part::Suite => self.suite(),
+            Part::Compiler | Part::Checker | Part::Replicas | Part::Simulated => {
+                self.finish(Self::tests("--test")?.arg(part.name()).envs(FULL_SIZE))
+            }
             Part::Crates => self.finish(&Self::tests(SLOW)?),
             Part::Frozen => compat::run_examples(),
             Part::Upgrades => {
@@ -280,6 +299,17 @@ impl Run {
             }
             Part::Rounds => self.rounds(),
         }
+    }
+
+    fn suite(&self) -> Result<()> {
+        let mut names = test::integration_tests()?;
+        for part in LONG_TESTS {
+            names.remove(&part.name());
+        }
+
+        let mut tests = Self::tests("--lib --bins")?;
+        tests.args(names.iter().map(|name| format!("--test={name}")));
+        self.finish(tests.envs(FULL_SIZE))
     }
 
     /// Runs the prover's tests. The random models and the mutants each get at most a quarter of the remaining time.

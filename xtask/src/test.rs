@@ -17,6 +17,7 @@ use anyhow::{ensure, Context, Result};
 
 use self::build::{Build, TestExecutable};
 use self::jobs::Job;
+pub(crate) use self::targets::integration_tests;
 use self::targets::Tiers;
 use self::totals::Totals;
 use crate::repository::{command, suite_cargo};

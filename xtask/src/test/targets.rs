@@ -36,6 +36,7 @@ pub(super) struct Target {
     pub(super) name: String,
     /// The root source file, relative to the repository.
     pub(super) source: String,
+    is_integration_test: bool,
 }
 
 /// All test targets. The second tier is whatever the first does not name, so a new target cannot be forgotten.
@@ -65,6 +66,7 @@ impl Tiers {
                     .context("a target has a name")?
                     .to_owned(),
                 source: source(target).context("a target has a source file")?,
+                is_integration_test: target["kind"][0] == "test",
             });
         }
         second.sort_by(|a, b| a.source.cmp(&b.source));
@@ -92,6 +94,16 @@ impl Tiers {
             Vec::from_iter(directories).join(", ")
         )
     }
+}
+
+/// Returns the names of all integration tests in the workspace.
+pub(crate) fn integration_tests() -> Result<BTreeSet<String>> {
+    let Tiers { first, second } = Tiers::read()?;
+    let targets = first.into_iter().chain(second);
+    Ok(targets
+        .filter(|target| target.is_integration_test)
+        .map(|target| target.name)
+        .collect())
 }
 
 /// Returns the root source file of a target in cargo's JSON, relative to the repository.
