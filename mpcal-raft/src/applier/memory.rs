@@ -138,7 +138,9 @@ impl<S: StateMachine> Backend for MemoryBackend<S> {
     }
 
     fn load(&mut self, group: &Group, index: i64) -> Result<(Ledger, u64)> {
-        Self::check_initial_state(group)?;
+        if index == 0 {
+            Self::check_initial_state(group)?;
+        }
 
         let (ledger, state, length) = Self::read(group, index)?;
         self.state.replace(Some(state));
