@@ -76,7 +76,7 @@ pub fn check<S>(
 /// # Panics
 /// Panics like `check`, and if one version cannot read what the other has written. The usual causes are a forgotten
 /// [`VERSION`](StateMachine::VERSION), `alias` or `default`, and a [`command_version`](StateMachine::command_version)
-/// that is too low.
+/// that is too low. Use several seeds, because some upgrade the nodes before the old version has applied a command.
 #[track_caller]
 pub fn check_upgrade<Old, New>(
     seeds: impl IntoIterator<Item = u64>,
@@ -177,7 +177,7 @@ struct History<S: StateMachine> {
     clock: Duration,
     /// The nodes that have completed a read at the final version since this set was cleared.
     readers: BTreeSet<u64>,
-    /// The first version of the group that a client has seen.
+    /// The first version of the group that a node has seen.
     first_version: Option<u32>,
 }
 
@@ -292,12 +292,18 @@ async fn serve<P: StateMachine + Clone, S: StateMachine>(
         .request_timeout(Duration::from_secs(3600));
     let replica = Replica::<P>::start(config).await?;
 
-    tokio::select! {
+    let result = tokio::select! {
         biased;
         reason = replica.stopped() => Err(reason),
         result = client(id, &replica, program, history) => result,
         result = client(id, &replica, program, history) => result,
+    };
+
+    // The very first call can fail, before a client has seen the version.
+    if let Some(version) = replica.status().version {
+        history.lock().first_version.get_or_insert(version);
     }
+    result
 }
 
 async fn client<P: StateMachine + Clone, S: StateMachine>(
