@@ -1,6 +1,6 @@
 //! `cargo xtask nightly`: the checks that are too slow for CI.
 //!
-//! First the whole suite runs at full size. Then the randomized tests run in rounds, each with the next seed and with
+//! First the test executables run at full size. Then the randomized tests run in rounds, each with the next seed and with
 //! larger workloads, until the time limit. Each part's result is stored by commit, so a later run resumes with the
 //! parts that are still due.
 
@@ -66,11 +66,14 @@ const WORKLOADS: [(&str, &str); 10] = [
 ];
 
 /// The cargo arguments that select the randomized tests.
-const RANDOMIZED: [&str; 4] = [
+const RANDOMIZED: [&str; 7] = [
     "--lib --bins",
     "--test library -- accounts:: schema_edits:: serializability:: wakeups::",
     "--test simulated --test etcd",
-    "--test runtime --test checker --test replicas -- crashes:: members:: outbox:: durable:: reduced:: simulated:: raftkv::random_walks",
+    "--test runtime --test checker -- crashes:: members:: outbox:: durable:: simulated::",
+    "--test checker -- reduced::",
+    "--test checker -- raftkv::random_walks",
+    "--test replicas -- congestion:: members:: simulated:: upgrades::",
 ];
 
 /// The distance between the first seeds of two rounds, which exceeds the number of seeds that any test uses in one.

@@ -52,7 +52,8 @@ fn simulate<const VERSION: u32, const SELL: u32>(seeds: impl IntoIterator<Item =
 
 #[test]
 fn a_rename_is_rolled_out_under_faults() {
-    simulate::<1, 1>(1..=size("MPCAL_SIMULATIONS", 2, 100));
+    let first = size("MPCAL_SEED", 1, 1);
+    simulate::<1, 1>(first..first + size("MPCAL_SIMULATIONS", 2, 100));
 }
 
 #[test]
