@@ -14,7 +14,7 @@ use crate::host::now;
 const BATCH_FRAMES: usize = 256;
 const BATCH_BYTES: usize = 1 << 17;
 
-/// The waiting time that earns one more batch.
+/// A turn reads one batch for each such time that it has waited, and at least one.
 const WAIT_PER_BATCH: Duration = Duration::from_millis(2);
 const MAX_BATCHES: usize = 64;
 
