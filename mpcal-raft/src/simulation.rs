@@ -76,7 +76,10 @@ pub fn check<S>(
 /// # Panics
 /// Panics like `check`, and if one version cannot read what the other has written. The usual causes are a forgotten
 /// [`VERSION`](StateMachine::VERSION), `alias` or `default`, and a [`command_version`](StateMachine::command_version)
-/// that is too low. Use several seeds, because some upgrade the nodes before the old version has applied a command.
+/// that is too low.
+///
+/// A few seeds upgrade a node before the group's first command, so that the group never has the old version. Panics if
+/// all `seeds` do, because no upgrade has been tested then.
 #[track_caller]
 pub fn check_upgrade<Old, New>(
     seeds: impl IntoIterator<Item = u64>,
@@ -117,10 +120,17 @@ where
     let dispatcher = tracing::dispatcher::get_default(Clone::clone);
     let _quiet = tracing::dispatcher::set_default(&dispatcher);
 
+    let mut has_run_first_version = false;
     for seed in seeds {
-        run(seed, first, upgrade)
-            .and_then(|calls| replay::<S>(&calls).and_then(|()| verify::<S>(&calls)))
-            .map_err(|reason| format!("the simulation failed with seed {seed}: {reason}"))?;
+        let failure = |reason: String| format!("the simulation failed with seed {seed}: {reason}");
+        let history = run(seed, first, upgrade).map_err(failure)?;
+        replay::<S>(&history.calls).map_err(failure)?;
+        verify::<S>(&history.calls).map_err(failure)?;
+        has_run_first_version |= history.first_version == Some(P::VERSION);
+    }
+
+    if upgrade.is_some() && !has_run_first_version {
+        return Err("no seed has started the group at the old version: use more seeds".to_owned());
     }
     Ok(())
 }
@@ -179,9 +189,21 @@ struct History<S: StateMachine> {
     readers: BTreeSet<u64>,
     /// The first version of the group that a node has seen.
     first_version: Option<u32>,
+    /// The error of the first old node that stopped while the group's version was unknown or new.
+    outdated_founder: Option<Error>,
 }
 
 impl<S: StateMachine> History<S> {
+    fn new() -> Self {
+        Self {
+            calls: Vec::new(),
+            clock: Duration::ZERO,
+            readers: BTreeSet::new(),
+            first_version: None,
+            outdated_founder: None,
+        }
+    }
+
     fn tick(&mut self) -> Duration {
         self.clock += Duration::from_nanos(1);
         self.clock
@@ -222,13 +244,8 @@ fn run<P: StateMachine + Clone, S: StateMachine + Clone>(
     seed: u64,
     first: &Arc<Program<P, S>>,
     upgrade: Option<&Arc<Program<S, S>>>,
-) -> Result<Vec<Call<S>>, String> {
-    let history = Arc::new(Mutex::new(History {
-        calls: Vec::new(),
-        clock: Duration::ZERO,
-        readers: BTreeSet::new(),
-        first_version: None,
-    }));
+) -> Result<History<S>, String> {
+    let history = Arc::new(Mutex::new(History::new()));
     let mut simulation = Simulation::new(seed);
     simulation.observe(CommonLog::default());
     for id in NODES {
@@ -258,9 +275,16 @@ fn run<P: StateMachine + Clone, S: StateMachine + Clone>(
 
     run.outcome.map_err(|failure| failure.to_string())?;
 
-    let mut calls = std::mem::take(&mut history.lock().calls);
-    calls.retain(|call| call.input.is_some() || call.returned.is_some());
-    Ok(calls)
+    let mut history = std::mem::replace(&mut *history.lock(), History::new());
+    history
+        .calls
+        .retain(|call| call.input.is_some() || call.returned.is_some());
+
+    // An old node may only stop in a group that has never had its version.
+    match &history.outdated_founder {
+        Some(error) if history.first_version == Some(P::VERSION) => Err(error.to_string()),
+        Some(_) | None => Ok(history),
+    }
 }
 
 /// Runs one incarnation of a node, with two clients that crash together with it.
@@ -275,10 +299,13 @@ async fn node<P: StateMachine + Clone, S: StateMachine>(
     // outdated founder then stops by design, and has to wait for its upgrade.
     let is_outdated_founder =
         P::VERSION < S::VERSION && history.lock().first_version != Some(P::VERSION);
-    if is_outdated_founder && matches!(result, Err(Error::Incompatible(_))) {
-        return std::future::pending().await;
+    match result {
+        Err(error @ Error::Incompatible(_)) if is_outdated_founder => {
+            history.lock().outdated_founder.get_or_insert(error);
+            std::future::pending().await
+        }
+        result => result,
     }
-    result
 }
 
 async fn serve<P: StateMachine + Clone, S: StateMachine>(
