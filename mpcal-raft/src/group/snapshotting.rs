@@ -73,10 +73,9 @@ impl Group {
         let previous = std::mem::replace(&mut *self.snapshots.error.lock(), failure.clone());
 
         if let Some(failure) = failure.filter(|failure| Some(failure) != previous.as_ref()) {
-            tracing::warn!(
-                group = self.name,
+            self.warn(&format!(
                 "a snapshot has failed, and will be tried again: {failure}"
-            );
+            ));
         }
     }
 }
