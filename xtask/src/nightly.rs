@@ -111,7 +111,7 @@ pub(crate) struct Nightly {
     #[arg(long)]
     seed: Option<u64>,
     /// The time limit for all tests
-    #[arg(long, default_value_t = 240)]
+    #[arg(long, default_value_t = 480)]
     minutes: u32,
     /// List the results for this commit and the parts that are due, and run nothing
     #[arg(long)]

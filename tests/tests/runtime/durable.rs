@@ -696,7 +696,7 @@ fn killed_process_loses_no_acknowledged_write() {
     let rounds = env_number("CRASHES").unwrap_or(40);
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("wal");
-    let mut numbers = RandomSource::new(7);
+    let mut numbers = RandomSource::new(env_number("SEED").unwrap_or(7));
     let mut answered = 0i64;
     let mut sent = 0i64;
     for round in 0..rounds {

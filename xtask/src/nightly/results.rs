@@ -69,6 +69,9 @@ impl Results {
     }
 
     pub(super) fn record(&mut self, part: &str, outcome: Outcome) -> Result<()> {
+        // Another run may have recorded other parts since this one began.
+        self.outcomes
+            .extend(Self::load(self.file.clone())?.outcomes);
         self.outcomes.insert(part.to_owned(), outcome);
         let Some(file) = &self.file else {
             return Ok(());
@@ -95,8 +98,9 @@ mod tests {
             seconds: 1,
         };
         let mut results = Results::load(Some(file.clone())).unwrap();
+        let mut concurrent = Results::load(Some(file.clone())).unwrap();
         results.record("suite", outcome(true)).unwrap();
-        results.record("proofs", outcome(false)).unwrap();
+        concurrent.record("proofs", outcome(false)).unwrap();
 
         let results = Results::load(Some(file.clone())).unwrap();
         fs::remove_file(file).unwrap();
