@@ -108,6 +108,19 @@ async fn a_default_state_that_would_change_starts_and_keeps_its_data() {
     assert_eq!(replica.read(|scale| scale.0).await, Ok(Amount::Grams(500)));
 }
 
+#[test]
+fn snapshot_warnings_are_printed_without_a_subscriber() {
+    let output = std::process::Command::new(std::env::current_exe().unwrap())
+        .arg("a_default_state_that_would_change_starts_and_keeps_its_data")
+        .output()
+        .unwrap();
+
+    let printed = String::from_utf8(output.stderr).unwrap();
+    for warning in ["because the default state", "a snapshot has failed"] {
+        assert!(printed.contains(warning), "{printed}");
+    }
+}
+
 #[tokio::test]
 async fn a_state_that_cannot_be_decoded_is_refused() {
     #[derive(Default, Serialize, Deserialize)]
