@@ -73,7 +73,8 @@ async fn resource_counts(shards: usize) -> [usize; 2] {
 async fn threads_and_descriptors_do_not_grow_with_the_shards() {
     // Other tests would add to the counts, so each measurement has a process of its own.
     if let Ok(shards) = std::env::var("MEASURED_SHARDS") {
-        return eprint!("{:?}", resource_counts(shards.parse().unwrap()).await);
+        let counts = resource_counts(shards.parse().unwrap()).await;
+        return println!("\n{counts:?}");
     }
 
     let many = if std::env::var_os("MPCAL_NIGHTLY").is_some() {
@@ -85,8 +86,10 @@ async fn threads_and_descriptors_do_not_grow_with_the_shards() {
         let mut test = Command::new(std::env::current_exe().unwrap());
         test.args(["shards::threads_and_descriptors", "--nocapture"]);
         let output = test.env("MEASURED_SHARDS", shards).output().unwrap();
-        serde_json::from_slice::<[usize; 2]>(&output.stderr)
-            .unwrap_or_else(|_| panic!("{output:?}"))
+        String::from_utf8_lossy(&output.stdout)
+            .lines()
+            .find_map(|line| serde_json::from_str::<[usize; 2]>(line).ok())
+            .unwrap_or_else(|| panic!("{output:?}"))
     });
 
     println!("threads and descriptors: {few:?} with two shards, {many:?} with many");
