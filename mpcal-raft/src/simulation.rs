@@ -76,10 +76,7 @@ pub fn check<S>(
 /// # Panics
 /// Panics like `check`, and if one version cannot read what the other has written. The usual causes are a forgotten
 /// [`VERSION`](StateMachine::VERSION), `alias` or `default`, and a [`command_version`](StateMachine::command_version)
-/// that is too low.
-///
-/// A few seeds upgrade a node before the group's first command, so that the group never has the old version. Panics if
-/// all `seeds` do, because no upgrade has been tested then.
+/// that is too low. Use several seeds, because each upgrades the nodes at other moments.
 #[track_caller]
 pub fn check_upgrade<Old, New>(
     seeds: impl IntoIterator<Item = u64>,
@@ -120,17 +117,10 @@ where
     let dispatcher = tracing::dispatcher::get_default(Clone::clone);
     let _quiet = tracing::dispatcher::set_default(&dispatcher);
 
-    let mut has_run_first_version = false;
     for seed in seeds {
-        let failure = |reason: String| format!("the simulation failed with seed {seed}: {reason}");
-        let history = run(seed, first, upgrade).map_err(failure)?;
-        replay::<S>(&history.calls).map_err(failure)?;
-        verify::<S>(&history.calls).map_err(failure)?;
-        has_run_first_version |= history.first_version == Some(P::VERSION);
-    }
-
-    if upgrade.is_some() && !has_run_first_version {
-        return Err("no seed has started the group at the old version: use more seeds".to_owned());
+        run(seed, first, upgrade)
+            .and_then(|calls| replay::<S>(&calls).and_then(|()| verify::<S>(&calls)))
+            .map_err(|reason| format!("the simulation failed with seed {seed}: {reason}"))?;
     }
     Ok(())
 }
@@ -187,23 +177,11 @@ struct History<S: StateMachine> {
     clock: Duration,
     /// The nodes that have completed a read at the final version since this set was cleared.
     readers: BTreeSet<u64>,
-    /// The first version of the group that a node has seen.
-    first_version: Option<u32>,
-    /// The error of the first old node that stopped while the group's version was unknown or new.
-    outdated_founder: Option<Error>,
+    /// `true` once a node has seen that the group has a version.
+    is_founded: bool,
 }
 
 impl<S: StateMachine> History<S> {
-    fn new() -> Self {
-        Self {
-            calls: Vec::new(),
-            clock: Duration::ZERO,
-            readers: BTreeSet::new(),
-            first_version: None,
-            outdated_founder: None,
-        }
-    }
-
     fn tick(&mut self) -> Duration {
         self.clock += Duration::from_nanos(1);
         self.clock
@@ -244,8 +222,13 @@ fn run<P: StateMachine + Clone, S: StateMachine + Clone>(
     seed: u64,
     first: &Arc<Program<P, S>>,
     upgrade: Option<&Arc<Program<S, S>>>,
-) -> Result<History<S>, String> {
-    let history = Arc::new(Mutex::new(History::new()));
+) -> Result<Vec<Call<S>>, String> {
+    let history = Arc::new(Mutex::new(History {
+        calls: Vec::new(),
+        clock: Duration::ZERO,
+        readers: BTreeSet::new(),
+        is_founded: false,
+    }));
     let mut simulation = Simulation::new(seed);
     simulation.observe(CommonLog::default());
     for id in NODES {
@@ -256,7 +239,9 @@ fn run<P: StateMachine + Clone, S: StateMachine + Clone>(
 
         if let Some(program) = upgrade.cloned() {
             let calls = history.clone();
-            simulation.upgrade(name, move || node(id, program.clone(), calls.clone()));
+            simulation.upgrade(name, move || {
+                upgraded_node::<P, S>(id, program.clone(), calls.clone())
+            });
         }
     }
 
@@ -275,16 +260,17 @@ fn run<P: StateMachine + Clone, S: StateMachine + Clone>(
 
     run.outcome.map_err(|failure| failure.to_string())?;
 
-    let mut history = std::mem::replace(&mut *history.lock(), History::new());
-    history
-        .calls
-        .retain(|call| call.input.is_some() || call.returned.is_some());
+    let mut calls = std::mem::take(&mut history.lock().calls);
+    calls.retain(|call| call.input.is_some() || call.returned.is_some());
+    Ok(calls)
+}
 
-    // An old node may only stop in a group that has never had its version.
-    match &history.outdated_founder {
-        Some(error) if history.first_version == Some(P::VERSION) => Err(error.to_string()),
-        Some(_) | None => Ok(history),
-    }
+async fn start<P: StateMachine>(id: u64) -> Result<Replica<P>> {
+    let founders = NODES.map(|id| (id, format!("10.0.0.{id}:7000")));
+    let config = Config::member(id, "data", founders)
+        .snapshot_after(1024)
+        .request_timeout(Duration::from_secs(3600));
+    Replica::start(config).await
 }
 
 /// Runs one incarnation of a node, with two clients that crash together with it.
@@ -293,44 +279,38 @@ async fn node<P: StateMachine + Clone, S: StateMachine>(
     program: Arc<Program<P, S>>,
     history: Arc<Mutex<History<S>>>,
 ) -> Result<()> {
-    let result = serve(id, &program, &history).await;
+    let replica = start::<P>(id).await?;
 
-    // A new group adopts the version of its first proposal, which may come from a node that was upgraded early. An
-    // outdated founder then stops by design, and has to wait for its upgrade.
-    let is_outdated_founder =
-        P::VERSION < S::VERSION && history.lock().first_version != Some(P::VERSION);
-    match result {
-        Err(error @ Error::Incompatible(_)) if is_outdated_founder => {
-            history.lock().outdated_founder.get_or_insert(error);
-            std::future::pending().await
-        }
-        result => result,
+    tokio::select! {
+        biased;
+        reason = replica.stopped() => Err(reason),
+        result = client(id, &replica, &program, &history) => result,
+        result = client(id, &replica, &program, &history) => result,
     }
 }
 
-async fn serve<P: StateMachine + Clone, S: StateMachine>(
+/// Runs one incarnation of an upgraded node, which keeps the `Old` program until the group has a version.
+///
+/// A group adopts the version of its first proposal. If that came from the new program, the run would test no upgrade,
+/// and the old founders would stop by design.
+async fn upgraded_node<Old: StateMachine, New: StateMachine + Clone>(
     id: u64,
-    program: &Program<P, S>,
-    history: &Mutex<History<S>>,
+    program: Arc<Program<New, New>>,
+    history: Arc<Mutex<History<New>>>,
 ) -> Result<()> {
-    let founders = NODES.map(|id| (id, format!("10.0.0.{id}:7000")));
-    let config = Config::member(id, "data", founders)
-        .snapshot_after(1024)
-        .request_timeout(Duration::from_secs(3600));
-    let replica = Replica::<P>::start(config).await?;
+    if !history.lock().is_founded {
+        let replica = start::<Old>(id).await?;
+        while replica.status().version.is_none() {
+            if let Ok(reason) = host::timeout(MAX_PAUSE / 8, replica.stopped()).await {
+                return Err(reason);
+            }
+        }
 
-    let result = tokio::select! {
-        biased;
-        reason = replica.stopped() => Err(reason),
-        result = client(id, &replica, program, history) => result,
-        result = client(id, &replica, program, history) => result,
-    };
-
-    // The very first call can fail, before a client has seen the version.
-    if let Some(version) = replica.status().version {
-        history.lock().first_version.get_or_insert(version);
+        history.lock().is_founded = true;
+        replica.node().shutdown().await?;
     }
-    result
+
+    node(id, program, history).await
 }
 
 async fn client<P: StateMachine + Clone, S: StateMachine>(
@@ -366,7 +346,7 @@ async fn client<P: StateMachine + Clone, S: StateMachine>(
 
         if let Some(version) = replica.status().version {
             let mut history = history.lock();
-            history.first_version.get_or_insert(version);
+            history.is_founded = true;
             if is_read && version == S::VERSION {
                 history.readers.insert(id);
             }

@@ -58,12 +58,6 @@ fn a_rename_is_rolled_out_under_faults() {
 
 #[test]
 fn an_upgrade_before_the_first_command_is_no_failure() {
-    simulate::<1, 1>([59, 1]);
-}
-
-#[test]
-#[should_panic(expected = "no seed has started the group at the old version")]
-fn seeds_that_test_no_upgrade_are_reported() {
     simulate::<1, 1>([59]);
 }
 
