@@ -51,6 +51,7 @@ impl<'a> Snapshotter<'a> {
     pub(super) async fn run(mut self) -> Result<()> {
         let group = &self.applier.group;
         let snapshots = &group.snapshots;
+        let mut previous = Ok(());
         loop {
             if group.is_snapshot_due() {
                 let _ = host::timeout(group.settings.election_timeout, snapshots.woken()).await;
@@ -72,6 +73,13 @@ impl<'a> Snapshotter<'a> {
             if is_requested || (is_due && !compaction::is_log_needed(group)) {
                 result = self.take_snapshot(is_requested).await;
                 group.report_snapshot(&result);
+
+                if let Some(error) = result.as_ref().err().filter(|_| result != previous) {
+                    group.print_unless_logged(&format!(
+                        "the log keeps growing, because a snapshot has failed: {error}"
+                    ));
+                }
+                previous.clone_from(&result);
             }
             if result.is_err() {
                 self.retry_at = self.retry_time(started_at);

@@ -73,9 +73,10 @@ impl Group {
         let previous = std::mem::replace(&mut *self.snapshots.error.lock(), failure.clone());
 
         if let Some(failure) = failure.filter(|failure| Some(failure) != previous.as_ref()) {
-            self.warn(&format!(
+            tracing::warn!(
+                group = self.name,
                 "a snapshot has failed, and will be tried again: {failure}"
-            ));
+            );
         }
     }
 }
