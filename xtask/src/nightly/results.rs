@@ -78,7 +78,7 @@ impl Results {
         };
 
         // Renaming keeps the earlier results if the run is interrupted here.
-        let temporary = file.with_extension("new");
+        let temporary = file.with_extension(format!("{part}.new"));
         fs::create_dir_all(file.with_file_name(""))?;
         fs::write(&temporary, serde_json::to_vec_pretty(&self.outcomes)?)?;
         Ok(fs::rename(temporary, file)?)
