@@ -76,7 +76,7 @@ pub fn check<S>(
 /// # Panics
 /// Panics like `check`, and if one version cannot read what the other has written. The usual causes are a forgotten
 /// [`VERSION`](StateMachine::VERSION), `alias` or `default`, and a [`command_version`](StateMachine::command_version)
-/// that is too low. Use several seeds, because each upgrades the nodes at other moments.
+/// that is too low. Use several seeds, because some upgrade the nodes before the old version has applied a command.
 #[track_caller]
 pub fn check_upgrade<Old, New>(
     seeds: impl IntoIterator<Item = u64>,
