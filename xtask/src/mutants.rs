@@ -66,7 +66,7 @@ impl Mutants {
                 Some(limit) if is_switched(mutant) => {
                     trial::switched(executable(mutant), mutant, limit)
                 }
-                Some(limit) => trial::rebuilt(mutant, limit),
+                Some(limit) => trial::rebuilt(executable(mutant), mutant, limit),
                 None => Ok(MutantOutcome::BrokenTest),
             }
         })
@@ -104,12 +104,20 @@ impl Mutants {
 fn build(mutants: &[&Mutant]) -> Result<BTreeMap<String, Executable>> {
     let mut executables = BTreeMap::new();
     for mutant in mutants {
-        if let Entry::Vacant(entry) = executables.entry(mutant.found_by.target.clone()) {
-            println!("building {}", entry.key());
-            let executable = Executable::build(entry.key())?.with_context(|| {
-                format!("the build failed: if a mutant is the cause, correct it in {LIST} or set `rebuild = true`")
-            })?;
-            entry.insert(executable);
+        let executable = match executables.entry(mutant.found_by.target.clone()) {
+            Entry::Occupied(entry) => entry.into_mut(),
+            Entry::Vacant(entry) => {
+                println!("building {}", entry.key());
+                let executable = Executable::build(entry.key())?.with_context(|| {
+                    format!("the build failed: if a mutant is the cause, correct it in {LIST} or set `rebuild = true`")
+                })?;
+                entry.insert(executable)
+            }
+        };
+
+        // A simulation's failing seed is repeated without the mutant, which must not take another build.
+        if mutant.seeds.is_some() {
+            executable.preserve()?;
         }
     }
     Ok(executables)

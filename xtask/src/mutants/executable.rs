@@ -1,5 +1,6 @@
 //! Test executables that are built from the copy of the sources.
 
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
@@ -50,6 +51,16 @@ impl Executable {
             program: message["executable"].as_str()?.into(),
             directory: manifest.parent()?.to_owned(),
         })
+    }
+
+    /// Switches to a copy of the program, which later builds do not overwrite.
+    pub(super) fn preserve(&mut self) -> Result<()> {
+        let copy = self.program.with_extension("original");
+        if copy != self.program {
+            fs::copy(&self.program, &copy)?;
+            self.program = copy;
+        }
+        Ok(())
     }
 
     /// Returns a command that runs the tests at full size, and kills them after `limit`.
