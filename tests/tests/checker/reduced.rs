@@ -67,6 +67,9 @@ Served == <>(\A s \in Server : served[s] = 2)
 const HEAD: &str =
     "SPECIFICATION Spec\nCONSTANTS Client = {c1, c2} defaultInitValue = defaultInitValue\n";
 
+/// The size from which a random model is skipped, because TLC might reach its time limit before a violation.
+const MAX_RANDOM_STATES: u64 = 100_000;
+
 /// Writes `config` to `one.cfg` and runs `verify` on one thread. Returns `true` if it found no error, and its report.
 fn verify(directory: &Path, file: &str, config: &str) -> (bool, Value) {
     fs::write(directory.join("one.cfg"), config).expect("the file can be written");
@@ -109,6 +112,20 @@ fn check_with_both(tools: &Tools, directory: &Path, file: &str, config: &str) ->
         assert_eq!(ours, states, "{config}: {report}\n{printed}");
     }
     (holds, holds_in_tlc)
+}
+
+/// Returns `true` if the search ends within [`MAX_RANDOM_STATES`] states.
+fn is_small(directory: &Path, file: &str, config: &str) -> bool {
+    fs::write(directory.join("size.cfg"), config).expect("the file can be written");
+    let output =
+        mpcal_build("verify --allow-deadlock --threads 1 --message-format json --config size.cfg")
+            .arg(format!("--max-states={MAX_RANDOM_STATES}"))
+            .arg(file)
+            .run_in(directory);
+
+    let report: Value = serde_json::from_slice(&output.stdout)
+        .unwrap_or_else(|e| panic!("{config}: {e}: {}", text(&output)));
+    report["distinct"].as_u64().expect("a report has a count") < MAX_RANDOM_STATES
 }
 
 fn translate(directory: &Path, file: &str, model: &str) {
@@ -193,6 +210,8 @@ fn constraints_on_random_models_match_tlc() {
         .ok()
         .and_then(|n| n.parse().ok())
         .unwrap_or(scale(1, 4));
+
+    let mut compared_count = 0;
     for seed in first..first + count {
         let mut numbers = RandomSource::new(seed);
         let name = format!("cut{seed}");
@@ -215,9 +234,19 @@ fn constraints_on_random_models_match_tlc() {
         let config =
             "SPECIFICATION Spec\nCONSTANT defaultInitValue = defaultInitValue\nCONSTRAINT C\nACTION_CONSTRAINT A\n";
         for more in ["", "INVARIANT I\n"] {
-            let (holds, holds_in_tlc) =
-                check_with_both(&tools, directory.path(), &file, &format!("{config}{more}"));
+            let config = format!("{config}{more}");
+            if !is_small(directory.path(), &file, &config) {
+                println!("seed {seed} is too large with\n{config}");
+                continue;
+            }
+
+            let (holds, holds_in_tlc) = check_with_both(&tools, directory.path(), &file, &config);
             assert_eq!(holds, holds_in_tlc, "seed {seed}: {constrained}");
+            compared_count += 1;
         }
     }
+    assert!(
+        compared_count >= count,
+        "only {compared_count} searches of {count} models were compared"
+    );
 }
