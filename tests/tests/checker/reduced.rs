@@ -67,14 +67,15 @@ Served == <>(\A s \in Server : served[s] = 2)
 const HEAD: &str =
     "SPECIFICATION Spec\nCONSTANTS Client = {c1, c2} defaultInitValue = defaultInitValue\n";
 
-/// The size from which a random model is skipped, because TLC might reach its time limit before a violation.
-const MAX_RANDOM_STATES: u64 = 100_000;
+/// The limit of each search, since a random model can have any size.
+const MAX_STATES: u64 = 1_000_000;
 
 /// Writes `config` to `one.cfg` and runs `verify` on one thread. Returns `true` if it found no error, and its report.
 fn verify(directory: &Path, file: &str, config: &str) -> (bool, Value) {
     fs::write(directory.join("one.cfg"), config).expect("the file can be written");
     let output =
         mpcal_build("verify --allow-deadlock --threads 1 --message-format json --config one.cfg")
+            .arg(format!("--max-states={MAX_STATES}"))
             .arg(file)
             .run_in(directory);
     let report: Value = serde_json::from_slice(&output.stdout)
@@ -82,28 +83,36 @@ fn verify(directory: &Path, file: &str, config: &str) -> (bool, Value) {
     (output.status.success(), report)
 }
 
-/// Checks a model with `verify` and with TLC, on one thread each. Returns a flag for each, in that order, that is
-/// `true` if it found no error.
+/// Checks a model with `verify` and with TLC, on one thread each. Returns whether it holds, or `None` if either
+/// checker stopped at its limit.
 ///
 /// Asserts that both have the same state count and depth or, if there is an error, counterexamples of the same length.
-fn check_with_both(tools: &Tools, directory: &Path, file: &str, config: &str) -> (bool, bool) {
+fn check_with_both(tools: &Tools, directory: &Path, file: &str, config: &str) -> Option<bool> {
     let (holds, report) = verify(directory, file, config);
+    let ours = ["distinct", "depth"].map(|count| report[count].as_u64().unwrap_or_default());
+
     let printed = tools.explore(directory, file, "one.cfg", 1, 60);
     let holds_in_tlc = printed.contains("No error has been found");
-    if holds && holds_in_tlc {
-        let ours = ["distinct", "depth"].map(|count| report[count].as_u64().unwrap_or_default());
-        let (_, distinct, depth) = sizes(&printed).expect("TLC counts states");
 
-        // TLC also reports success at its time limit. Its counts are then lower bounds.
-        if printed.contains(" 0 states left on queue") {
-            assert_eq!(ours, [distinct, depth], "{config}: {report}\n{printed}");
-        } else {
+    // Both checkers also report success at their limits. Their counts are then lower bounds.
+    let is_partial = holds && report["complete"] != true;
+    let is_partial_in_tlc = holds_in_tlc && !printed.contains(" 0 states left on queue");
+    if holds && holds_in_tlc {
+        let (_, distinct, depth) = sizes(&printed).expect("TLC counts states");
+        for (ours, tlc) in ours.into_iter().zip([distinct, depth]) {
+            assert!(is_partial || ours >= tlc, "{config}: {report}\n{printed}");
             assert!(
-                ours[0] >= distinct && ours[1] >= depth,
+                is_partial_in_tlc || ours <= tlc,
                 "{config}: {report}\n{printed}"
             );
         }
-    } else {
+    }
+    if is_partial || is_partial_in_tlc {
+        return None;
+    }
+
+    assert_eq!(holds, holds_in_tlc, "{config}: {report}\n{printed}");
+    if !holds {
         let states = printed
             .lines()
             .filter(|line| line.starts_with("State "))
@@ -111,21 +120,7 @@ fn check_with_both(tools: &Tools, directory: &Path, file: &str, config: &str) ->
         let ours = report["behaviour"].as_array().map_or(0, Vec::len);
         assert_eq!(ours, states, "{config}: {report}\n{printed}");
     }
-    (holds, holds_in_tlc)
-}
-
-/// Returns `true` if the search ends within [`MAX_RANDOM_STATES`] states.
-fn is_small(directory: &Path, file: &str, config: &str) -> bool {
-    fs::write(directory.join("size.cfg"), config).expect("the file can be written");
-    let output =
-        mpcal_build("verify --allow-deadlock --threads 1 --message-format json --config size.cfg")
-            .arg(format!("--max-states={MAX_RANDOM_STATES}"))
-            .arg(file)
-            .run_in(directory);
-
-    let report: Value = serde_json::from_slice(&output.stdout)
-        .unwrap_or_else(|e| panic!("{config}: {e}: {}", text(&output)));
-    report["distinct"].as_u64().expect("a report has a count") < MAX_RANDOM_STATES
+    Some(holds)
 }
 
 fn translate(directory: &Path, file: &str, model: &str) {
@@ -168,8 +163,8 @@ fn reductions_match_tlc() {
         let config = format!("{HEAD}CONSTANT Server = {servers}\n{settings}\n");
         // The sample for TLC is the view and the last case, which combines the other three reductions.
         if is_sampled(index + 1, 6) {
-            let verdicts = check_with_both(&tools, directory.path(), "reduced.tla", &config);
-            assert_eq!(verdicts, (holds, holds), "{settings}");
+            let verdict = check_with_both(&tools, directory.path(), "reduced.tla", &config);
+            assert_eq!(verdict, Some(holds), "{settings}");
         } else {
             assert_eq!(
                 verify(directory.path(), "reduced.tla", &config).0,
@@ -211,7 +206,7 @@ fn constraints_on_random_models_match_tlc() {
         .and_then(|n| n.parse().ok())
         .unwrap_or(scale(1, 4));
 
-    let mut compared_count = 0;
+    let mut verdict_count = 0;
     for seed in first..first + count {
         let mut numbers = RandomSource::new(seed);
         let name = format!("cut{seed}");
@@ -234,19 +229,13 @@ fn constraints_on_random_models_match_tlc() {
         let config =
             "SPECIFICATION Spec\nCONSTANT defaultInitValue = defaultInitValue\nCONSTRAINT C\nACTION_CONSTRAINT A\n";
         for more in ["", "INVARIANT I\n"] {
-            let config = format!("{config}{more}");
-            if !is_small(directory.path(), &file, &config) {
-                println!("seed {seed} is too large with\n{config}");
-                continue;
-            }
-
-            let (holds, holds_in_tlc) = check_with_both(&tools, directory.path(), &file, &config);
-            assert_eq!(holds, holds_in_tlc, "seed {seed}: {constrained}");
-            compared_count += 1;
+            let verdict =
+                check_with_both(&tools, directory.path(), &file, &format!("{config}{more}"));
+            verdict_count += u64::from(verdict.is_some());
         }
     }
     assert!(
-        compared_count >= count,
-        "only {compared_count} searches of {count} models were compared"
+        verdict_count >= count,
+        "more than half of the searches reached a limit"
     );
 }

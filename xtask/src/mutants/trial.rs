@@ -81,14 +81,15 @@ pub(super) fn rebuilt(
         return Ok(MutantOutcome::DoesNotCompile);
     };
 
-    let seed_count = run.seeds_to_confirm(mutant);
-    if seed_count.is_some() && !run_without(original, mutant, seed_count, limit)?.is_success {
-        return Ok(MutantOutcome::BrokenTest);
-    }
-
-    // The baseline may have run hours ago, under another load.
-    let has_timed_out = run.duration >= limit;
-    if has_timed_out && !build_and_run("baseline")?.is_some_and(|run| run.is_success) {
+    let is_confirmed = match run.seeds_to_confirm(mutant) {
+        Some(seed_count) => run_without(original, mutant, Some(seed_count), limit)?.is_success,
+        // A timeout may be due to load, since the baseline may have run hours ago.
+        None if run.duration >= limit => {
+            build_and_run("baseline")?.is_some_and(|run| run.is_success)
+        }
+        None => true,
+    };
+    if !is_confirmed {
         return Ok(MutantOutcome::BrokenTest);
     }
     Ok(run.outcome(mutant))
