@@ -7,6 +7,7 @@
 mod results;
 
 use std::fmt;
+use std::num::NonZeroU64;
 use std::process::Command;
 use std::time::{Duration, Instant, SystemTime};
 
@@ -113,6 +114,9 @@ pub(crate) struct Nightly {
     /// The time limit for all tests
     #[arg(long, default_value_t = 480)]
     minutes: u32,
+    /// The number of rounds after which the part `rounds` ends [default: as many as the time limit allows]
+    #[arg(long, value_name = "COUNT")]
+    max_rounds: Option<NonZeroU64>,
     /// List the results for this commit and the parts that are due, and run nothing
     #[arg(long)]
     due: bool,
@@ -175,6 +179,7 @@ impl Part {
 struct Run {
     deadline: Instant,
     first_seed: u64,
+    max_rounds: u64,
 }
 
 impl Nightly {
@@ -222,6 +227,7 @@ impl Nightly {
             let mut run = Run {
                 deadline,
                 first_seed: seed.unwrap_or(clock.as_secs()),
+                max_rounds: self.max_rounds.map_or(u64::MAX, NonZeroU64::get),
             };
 
             println!("== {name}");
@@ -350,11 +356,11 @@ impl Run {
         Ok(())
     }
 
-    /// Runs rounds until the deadline or the first failure. Leaves the last round's seed in `first_seed`, so that a
-    /// resumed run starts with the round that failed.
+    /// Runs rounds until the deadline, `max_rounds` or the first failure. Leaves the last round's seed in `first_seed`,
+    /// so that a resumed run starts with the round that failed.
     fn rounds(&mut self) -> Result<()> {
         let initial_seed = self.first_seed;
-        for round in 0.. {
+        for round in 0..self.max_rounds {
             let seed = initial_seed.wrapping_add(round * SEEDS_PER_ROUND);
             self.first_seed = seed;
             let repeat = format!("to repeat this round: cargo xtask nightly rounds --seed {seed}");
@@ -381,7 +387,7 @@ impl Run {
                 }
             }
         }
-        unreachable!("the deadline ends the rounds")
+        Ok(())
     }
 }
 
