@@ -1,5 +1,7 @@
 //! Tests of delta encoding, and of crash safety at each step of a compaction.
 
+use std::collections::BTreeMap;
+use std::ffi::OsString;
 use std::fs;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicI64, AtomicUsize};
@@ -333,6 +335,25 @@ impl TestResources {
     }
 }
 
+/// Reads the files in `directory` until two reads agree.
+///
+/// A read that overlaps a write can return any mix of old and new bytes, whereas a crash tears only between sectors.
+fn stable_files(directory: &Path) -> BTreeMap<OsString, Vec<u8>> {
+    let read = || -> BTreeMap<_, _> {
+        let files = fs::read_dir(directory).unwrap().map(Result::unwrap);
+        files
+            .map(|file| (file.file_name(), fs::read(file.path()).unwrap()))
+            .collect()
+    };
+
+    loop {
+        let files = read();
+        if files == read() {
+            return files;
+        }
+    }
+}
+
 /// Simulates crashes during compaction by copying the log's files between the compaction's file operations. Each copy
 /// must contain every critical section that had been flushed when the copy was made.
 #[tokio::test]
@@ -343,7 +364,9 @@ async fn a_crash_at_any_step_of_a_compaction_loses_nothing() {
     fs::create_dir_all(path.parent().unwrap()).unwrap();
     let answered = Arc::new(AtomicI64::new(0));
     let steps = Arc::new(AtomicUsize::new(0));
+    let is_copying = Arc::new(AtomicBool::new(false));
     let observer = {
+        let is_copying = is_copying.clone();
         let log = path.parent().unwrap().to_owned();
         let copies = copies.clone();
         let answered = answered.clone();
@@ -353,8 +376,13 @@ async fn a_crash_at_any_step_of_a_compaction_loses_nothing() {
             let answered = answered.load(Ordering::SeqCst);
             let copy = copies.join(format!("{step}-{answered}"));
             fs::create_dir_all(&copy).unwrap();
-            for file in fs::read_dir(&log).unwrap().map(|f| f.unwrap()) {
-                fs::copy(file.path(), copy.join(file.file_name())).unwrap();
+
+            is_copying.store(true, Ordering::SeqCst);
+            let files = stable_files(&log);
+            is_copying.store(false, Ordering::SeqCst);
+
+            for (name, content) in files {
+                fs::write(copy.join(name), content).unwrap();
             }
         }
     };
@@ -366,6 +394,11 @@ async fn a_crash_at_any_step_of_a_compaction_loses_nothing() {
     let mut values = TestResources::of(&wal).unwrap();
     let mut last = 0;
     while last < 100 || steps.load(Ordering::SeqCst) < 30 {
+        // Without a pause in the commits, two reads might never agree.
+        while is_copying.load(Ordering::SeqCst) {
+            std::thread::yield_now();
+        }
+
         last += 1;
         values.step(last).await;
         if last % 7 == 0 {
