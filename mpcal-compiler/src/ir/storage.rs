@@ -6,6 +6,7 @@
 
 pub(crate) mod claims;
 pub(crate) mod crash;
+pub(crate) mod termination;
 pub(crate) mod uses;
 
 use self::uses::Access;

@@ -1,0 +1,79 @@
+//! The reachability of `Done` in a process that runs on a node.
+
+use super::{Backing, ProcessStorage};
+use crate::ir::normal::{Block, End, Jump, Normal, Section, Step};
+use crate::ir::resolved::{ExprKind, Standard};
+
+/// Returns a section that is reachable from the start of a process, and that can jump to `Done`.
+pub(crate) fn last_section<'n>(
+    normal: &'n Normal,
+    storage: &ProcessStorage<'_>,
+) -> Option<&'n Section> {
+    let archetype = &normal.archetypes[storage.process.archetype.index()];
+    let mut visited = Vec::new();
+    let mut pending = vec![(archetype, archetype.sections.first()?)];
+    while let Some((body, section)) = pending.pop() {
+        if visited.iter().any(|known| std::ptr::eq(*known, section)) {
+            continue;
+        }
+        visited.push(section);
+
+        for end in possible_ends(&section.block, storage) {
+            if let End::Call(procedure, ..) = end {
+                let callee = &normal.procedures[procedure.index()];
+                pending.extend(callee.sections.first().map(|first| (callee, first)));
+            }
+
+            let (End::Goto(jump) | End::Call(_, _, Some(jump))) = end else {
+                continue;
+            };
+            if *jump == Jump::Done {
+                return Some(section);
+            }
+            let next = body
+                .sections
+                .iter()
+                .find(|next| *jump == Jump::Label(next.label));
+            pending.extend(next.map(|next| (body, next)));
+        }
+    }
+    None
+}
+
+/// Returns the jumps, calls and returns of `block` that a node can reach.
+fn possible_ends<'b>(block: &'b Block, storage: &ProcessStorage<'_>) -> Vec<&'b End> {
+    if always_blocks(&block.steps, storage) {
+        return Vec::new();
+    }
+
+    match &block.end {
+        End::If(condition, then, _) if matches!(condition.kind, ExprKind::Bool(true)) => {
+            possible_ends(then, storage)
+        }
+        End::If(..) | End::Either(_) => {
+            let arms = block.end.blocks().into_iter();
+            arms.flat_map(|arm| possible_ends(arm, storage)).collect()
+        }
+        End::Goto(_) | End::Return | End::Call(..) => vec![&block.end],
+    }
+}
+
+/// Returns `true` if `steps` await `FALSE`, or a `Crash`, which never fires on a node.
+fn always_blocks(steps: &[Step], storage: &ProcessStorage<'_>) -> bool {
+    let mut crashes = Vec::new();
+    steps.iter().any(|step| {
+        if let Step::Read {
+            bound, parameter, ..
+        } = step
+        {
+            let backing = storage.parameter(*parameter).map(|stored| stored.backing);
+            crashes.extend((backing == Some(Backing::Standard(Standard::Crash))).then_some(*bound));
+        }
+
+        let Step::Await(guard) = step else {
+            return false;
+        };
+        matches!(guard.kind, ExprKind::Bool(false))
+            || matches!(guard.kind, ExprKind::Bound(answer) if crashes.contains(&answer))
+    })
+}
