@@ -110,6 +110,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use mpcal_values::steps::Cause;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -434,9 +435,11 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
 
     /// Waits until every outbox has reached `goal`.
     pub(crate) async fn reach(&self, goal: DrainGoal) {
+        let mut waits = Vec::new();
         for endpoint in self.endpoints() {
-            endpoint.inner.routes.reach(goal).await;
+            waits.push(async move { endpoint.inner.routes.reach(goal).await });
         }
+        join_all(waits).await;
     }
 
     /// Queues a message for a mailbox on another node, from outside a critical section. The message does not wait for

@@ -52,8 +52,9 @@ macro_rules! simulation {
     }};
 }
 
-#[test]
-fn a_reliable_message_arrives_before_its_sender_exits() {
+/// Asserts that the reader gets both messages of a writer that finishes during the partition. `earlier_fault` starts
+/// between the first message and the partition.
+fn assert_delivered(earlier_fault: Option<Fault>) {
     let (sender, results) = unbounded_channel();
     let deployment = post::deployment().serve_writer(|writer| async move {
         writer.requests()?.send(1).await;
@@ -74,12 +75,23 @@ fn a_reliable_message_arrives_before_its_sender_exits() {
         }
     });
 
-    let status = partition(
-        simulation!(deployment, ["writer-ann", "reader"]),
-        "writer-ann",
-        results,
-    );
+    let mut simulation = simulation!(deployment, ["writer-ann", "reader"]);
+    if let Some(fault) = earlier_fault {
+        simulation.fault(SECOND / 2, fault);
+    }
+
+    let status = partition(simulation, "writer-ann", results);
     assert!(status.contains("blocked at idle"), "{status}");
+}
+
+#[test]
+fn a_reliable_message_arrives_before_its_sender_exits() {
+    assert_delivered(None);
+}
+
+#[test]
+fn a_sender_waits_for_a_receiver_that_has_restarted_behind_the_partition() {
+    assert_delivered(Some(Fault::Kill("reader".into(), SECOND)));
 }
 
 #[test]

@@ -9,6 +9,7 @@ use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 
+use futures_util::future::join_all;
 use parking_lot::{Mutex, RwLock};
 use tokio::task::JoinSet;
 
@@ -161,13 +162,19 @@ impl<K: Data> Routes<K> {
 
     /// Waits until every outbox has reached `goal` or has left the address book.
     pub(super) async fn reach(&self, goal: DrainGoal) {
-        for (index, outbox) in self.outboxes() {
-            tokio::select! {
-                biased;
-                () = outbox.reach(goal) => {}
-                () = self.peers.removed(&index) => {}
-            }
-        }
+        // Each receipt or refusal can take a second, and all outboxes share the caller's time limit.
+        let waits = self
+            .outboxes()
+            .into_iter()
+            .map(|(index, outbox)| async move {
+                // A removed peer comes first: `reach` discards a refusal, which no link would renew.
+                tokio::select! {
+                    biased;
+                    () = self.peers.removed(&index) => {}
+                    () = outbox.reach(goal) => {}
+                }
+            });
+        join_all(waits).await;
     }
 
     /// Opens an outbox for each new remote mailbox in `book`. Returns the first error, after trying all of them.

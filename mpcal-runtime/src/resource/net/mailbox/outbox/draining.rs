@@ -29,6 +29,11 @@ impl Outbox {
             return reached().await;
         }
 
+        // An earlier receipt or refusal is stale if the receiver has since restarted behind a partition. The model
+        // checker explores a loss only if the receiver is down at some time after the sender has finished.
+        self.arrived.store(0, Ordering::SeqCst);
+        self.is_refused.store(false, Ordering::SeqCst);
+
         // A receiver acknowledges only the messages that it consumes. Its handshake reports those that have arrived.
         let mut delay = RECEIPT_DELAY;
         while host::timeout(delay, reached()).await.is_err() {
