@@ -144,7 +144,10 @@ fn variables(worker: &impl Worker, state: &[u32]) -> BTreeMap<String, Value> {
 #[test]
 fn the_interpreter_and_the_translation_have_the_same_crashes() {
     let with_link = |link| MESSAGES.replace("LossyLink(ref losses)", link);
-    let (reliable, durable) = (with_link("ReliableLink"), with_link("DurableLink"));
+    let durable = with_link("DurableLink");
+
+    // Only the translation loses the messages of a sender that has exited.
+    let reliable = with_link("ReliableLink").replace(":= 2;", ":= 2; idle: await FALSE;");
     let cache = r"\* @contract
       \*   crash: resets;
       mapping macro Cache { read { yield $variable; } write { yield $value; } }

@@ -3,6 +3,7 @@
 mod additions;
 mod agreement;
 mod duplicates;
+mod exits;
 mod library;
 #[cfg(feature = "cluster")]
 mod placement;

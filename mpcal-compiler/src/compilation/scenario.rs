@@ -119,6 +119,7 @@ impl Compilation {
                 is_unbounded: self.scenario.unbounded_except.is_some(),
                 variables,
                 storage,
+                normal,
                 nodes,
             }),
         ))

@@ -114,6 +114,34 @@ fn crashes_are_unlimited_and_may_share_a_node() {
 
 #[test]
 #[ignore = "needs z3: cargo xtask test --all"]
+fn a_crash_can_lose_the_messages_of_a_finished_sender() {
+    let body = |claim: &str| {
+        format!(
+            r"(* --mpcal M {{
+                import InTransit, ReliableLink;
+                archetype Sender(ref net[_]) {{ send: net[2] := 1; }}
+                \* @durable
+                archetype Receiver(ref net[_]) variables n = 0; {{ receive: n := net[self]; }}
+                variables net = [p \in {{2}} |-> <<>>];
+                process (s = 1) == instance Sender(ref net[_]) mapping net[_] via ReliableLink;
+                process (r = 2) == instance Receiver(ref net[_]) mapping net[_] via ReliableLink;
+              }} *)
+              \* BEGIN PLUSCAL TRANSLATION
+              \* END PLUSCAL TRANSLATION
+              Inv == {claim}"
+        )
+    };
+
+    let is_kept = body(r#"pc[1] = "Done" => pc[2] = "Done" \/ 1 \in DOMAIN net[2]"#);
+    assert_contains(&check(&is_kept, "@crashes: 1;", False), "NodeCrash({2})");
+
+    let is_intact =
+        body(r"n >= 0 /\ \A m \in InTransit(net[2]) \cup InTransit(netUnacked) : m = 1");
+    check(&is_intact, "@crashes: 1;", Proved);
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn a_removed_capacity_must_have_a_value() {
     let links = r"v = [i \in {1} |-> <<>>]";
     for (capacity, expected) in [("<<2>>[self]", Proved), ("<<2>>[self + 1]", False)] {

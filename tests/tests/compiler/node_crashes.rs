@@ -27,6 +27,7 @@ fn tlc_finds_the_same_states_with_crashes() {
         ("messages", "INVARIANT Ordered", "tlc"),
         ("reliable", "", "tlc --pluscal"),
         ("resources", "PROPERTY Trusted Ends", "tlc --pluscal"),
+        ("suspicion", "", "tlc"),
     ] {
         fs::write(
             directory.path().join(format!("{model}.cfg")),

@@ -26,6 +26,7 @@ use crate::base::diagnostic::Diagnostics;
 use crate::base::fresh_name::fresh_name;
 use crate::base::source::MappedText;
 use crate::base::symbol::Symbol;
+use crate::ir::normal::Normal;
 use crate::ir::resolved::{Argument, Initial, VariableId};
 use crate::ir::scenario::CrashVariables;
 use crate::ir::storage::ProcessStorage;
@@ -40,6 +41,8 @@ pub(crate) struct Crashes<'m> {
     pub(crate) is_unbounded: bool,
     pub(crate) variables: CrashVariables,
     pub(crate) storage: Vec<ProcessStorage<'m>>,
+    /// The normal form that `storage` describes.
+    pub(crate) normal: &'m Normal,
     /// The printed ids of each node's processes, or `None` for the default layout.
     pub(crate) nodes: Option<&'m [Vec<String>]>,
 }
@@ -287,6 +290,13 @@ impl Entries {
         self.bindings
             .iter()
             .rfold(set, |inner, binding| union_over(&inner, binding))
+    }
+
+    /// Returns the formula that `condition` holds for some entry.
+    fn any(&self, condition: String) -> String {
+        self.bindings.iter().rfold(condition, |inner, binding| {
+            hang(&format!("\\E {binding} :"), &inner)
+        })
     }
 
     /// Returns the tuple of `prefix` and the indices.

@@ -1,4 +1,7 @@
 //! The messages that a crash loses or repeats.
+//!
+//! Unlike the translation, a crashing receiver keeps the reliable messages of a sender that has exited. A run that has
+//! lost them still matches: they stay unread, and the sender's restart can lose them before it sends more.
 
 use std::collections::BTreeSet;
 

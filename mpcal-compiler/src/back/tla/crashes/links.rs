@@ -1,13 +1,15 @@
 //! The effect of a crash on a link: the messages that it loses, and those that it repeats.
 //!
 //! The action chooses one number, `arrived`, for each queue with exactly one end on the node. That many messages had
-//! reached the receiver's node or, if a reliable receiver crashes, had been acknowledged.
+//! reached the receiver's node or, if a reliable receiver crashes, had been acknowledged. For a reliable link, it also
+//! chooses the finished senders that have `exited`, and so cannot send their unread messages again.
 
-use super::{function, union_over, CrashPrinter, Entries};
+use super::{function, union, union_over, CrashPrinter, Entries};
 use crate::back::pluscal::pretty::{conditional, group, hang, FILL};
 use crate::back::tla::formula::TlaFormula;
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::VariableId;
+use crate::ir::storage::termination::last_section;
 
 /// The text of a crash's choice for one link.
 struct Cuts {
@@ -66,7 +68,91 @@ impl CrashPrinter<'_> {
         if let Some(table) = self.crashes.variables.unacknowledged.get(&global) {
             cuts = self.repeat_messages(link, self.variable(*table), &inboxes, &cuts);
         }
-        self.choose_cuts(link, &inboxes, &cuts);
+
+        let finished = self.finished_senders(global, &inboxes, &is_receiver);
+        let update = match finished.filter(|_| is_reliable) {
+            None => self.choose_cuts(link, &inboxes, &cuts),
+            // A sender that exits in the middle of a retransmission reports the loss, so it is all or nothing here.
+            Some(finished) => {
+                let exited = self.name("exited");
+                let is_lost = format!("self \\in {exited} /\\ {is_receiver}");
+                cuts.kept = conditional(&[(is_lost.as_str(), "<<>>")], &cuts.kept);
+
+                let choice = format!("\\E {exited} \\in SUBSET {finished} :");
+                let update = self.choose_cuts(link, &inboxes, &cuts);
+                TlaFormula::Scoped(choice.into(), Box::new(update))
+            }
+        };
+        self.updates.push((link, update));
+    }
+
+    /// Lets the reliable link `global` lose the messages of senders that have exited while the node was down.
+    ///
+    /// The crash cannot cover this if a sender finishes only because its failure detector suspects the node.
+    pub(super) fn lose_exited_senders(&mut self, global: VariableId, index_count: usize) {
+        let link = self.variable(global);
+        let inboxes = self.entries(&link, index_count);
+        let inbox = &inboxes.entry;
+        let is_receiver = self.is_stored(&inboxes.key(&format!("\"{link}\"")));
+        let Some(finished) = self.finished_senders(global, &inboxes, &is_receiver) else {
+            return;
+        };
+
+        let exited = self.name("exited");
+        let remaining = function(
+            &format!("self \\in (DOMAIN {inbox}) \\ {exited}"),
+            &format!("{inbox}[self]"),
+        );
+        let value = inboxes.map(conditional(&[(is_receiver, remaining)], inbox));
+        let update = TlaFormula::plain(hang(&format!("{link}' ="), &value));
+
+        let choice = format!("\\E {exited} \\in SUBSET {finished} :");
+        self.updates
+            .push((link, TlaFormula::Scoped(choice.into(), Box::new(update))));
+    }
+
+    /// Returns the set of the processes on finished nodes whose messages are unread on the crashing node, or `None` if
+    /// no sender on the link `global` can terminate.
+    fn finished_senders(
+        &self,
+        global: VariableId,
+        inboxes: &Entries,
+        is_receiver: &str,
+    ) -> Option<String> {
+        let senders = self.instances.iter().filter(|instance| {
+            let mut parameters = instance.storage.parameters.iter();
+            parameters.any(|parameter| parameter.global == Some(global) && parameter.is_written())
+        });
+        let ids: Vec<_> = senders
+            .filter(|sender| last_section(self.crashes.normal, sender.storage).is_some())
+            .map(|sender| sender.ids.clone())
+            .collect();
+        if ids.is_empty() {
+            return None;
+        }
+
+        let [node, other, peer, layout] =
+            ["node", "other", "peer", "NodeLayout"].map(|wanted| self.name(wanted));
+
+        // A proof lets single processes exit, which avoids a set of sets.
+        let has_finished = if self.crashes.is_unbounded {
+            "pc[self] = \"Done\"".to_owned()
+        } else {
+            hang(
+                &format!("\\E {other} \\in {layout} :"),
+                &format!("self \\in {other} /\\ \\A {peer} \\in {other} : pc[{peer}] = \"Done\""),
+            )
+        };
+
+        // Without this condition, every other finished sender would double the number of equal successors.
+        let has_unread = inboxes.any(format!(
+            "{is_receiver} /\\ self \\in DOMAIN {}",
+            inboxes.entry
+        ));
+
+        let binding = format!("self \\in {} \\ {node} :", union(ids));
+        let condition = group(format!("({has_unread}){FILL}/\\ ({has_finished})"));
+        Some(format!("{{{}}}", hang(&binding, &condition)))
     }
 
     /// Returns `losses` with the messages that other nodes send again, and removes the node's queues from `table`.
@@ -115,7 +201,8 @@ impl CrashPrinter<'_> {
         }
     }
 
-    fn choose_cuts(&mut self, link: Symbol, inboxes: &Entries, cuts: &Cuts) {
+    /// Returns the update of `link` for any choice of `cuts`.
+    fn choose_cuts(&self, link: Symbol, inboxes: &Entries, cuts: &Cuts) -> TlaFormula {
         let [queues, arrived, kept] = ["queues", "arrived", "Kept"].map(|wanted| self.name(wanted));
         let Cuts {
             length, senders, ..
@@ -138,9 +225,6 @@ impl CrashPrinter<'_> {
         let choice = format!("\\E {arrived} \\in {{{choices}}} :");
         let update = TlaFormula::Scoped(choice.into(), Box::new(update));
         let definition = format!("LET {queues} == {} IN", cuts.queues);
-        self.updates.push((
-            link,
-            TlaFormula::Scoped(definition.into(), Box::new(update)),
-        ));
+        TlaFormula::Scoped(definition.into(), Box::new(update))
     }
 }

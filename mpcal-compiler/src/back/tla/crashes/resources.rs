@@ -253,6 +253,16 @@ impl CrashPrinter<'_> {
         }
         self.assign(rejoining, &format!("{rejoining} \\ {node}"));
 
+        for &global in &self.translator.lowered.model.globals {
+            if let Some(CrashEffect::CutQueues {
+                index_count,
+                is_reliable: true,
+            }) = CrashEffect::of(&self.crashes.storage, global)
+            {
+                self.lose_exited_senders(global, index_count);
+            }
+        }
+
         let comment = "The failure detectors hear from a restarted node.";
         Some(self.finish_action(comment, "NodeRejoin", format!("{suspected} # {{}}")))
     }
