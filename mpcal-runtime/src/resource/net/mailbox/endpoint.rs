@@ -97,12 +97,6 @@ impl Endpoint {
             let before = peer.progress();
             if let Err(error) = self.connect_once(link, first_address, send_guard).await {
                 peer.connection_lost();
-                if error.kind() == io::ErrorKind::ConnectionRefused {
-                    peer.outboxes
-                        .iter()
-                        .for_each(|(_, outbox)| outbox.record_refusal());
-                }
-
                 tracing::debug!(address = %peer.address, %error, "cannot connect to a mailbox peer");
                 self.warn(&error, &peer.address, true);
                 first_address = first_address.wrapping_add(1);
@@ -138,7 +132,17 @@ impl Endpoint {
             .await
             .map_err(too_slow)??;
         let connecting = peer.address.connect_resolved(sockets, first_address);
-        let (stream, to) = timeout(limit.saturating_sub(host::now() - start), connecting).await??;
+        let connected = timeout(limit.saturating_sub(host::now() - start), connecting).await?;
+
+        // Only a closed port can mean that the peer has exited. A rejected handshake has the same error kind.
+        let (stream, to) = connected.inspect_err(|error| {
+            if error.kind() == io::ErrorKind::ConnectionRefused {
+                for (_, outbox) in &peer.outboxes {
+                    outbox.record_refusal();
+                }
+            }
+        })?;
+
         let limit = stream.handshake_limit(limit);
         let traffic = Arc::new(Traffic::default());
         let served = async {

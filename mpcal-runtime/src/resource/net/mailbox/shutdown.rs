@@ -47,3 +47,47 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
         unsettled
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+    use std::time::Duration;
+
+    use tokio::net::TcpListener;
+
+    use super::super::{DrainGoal, MailboxConfig};
+    use super::*;
+
+    #[tokio::test]
+    async fn a_rejected_handshake_is_not_an_exit() {
+        // The port stays open while the receiver restarts.
+        let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        port.set_nonblocking(true).unwrap();
+        let start_receiver = |delivery| {
+            let listener = TcpListener::from_std(port.try_clone().unwrap()).unwrap();
+            let config = MailboxConfig {
+                delivery,
+                ..MailboxConfig::default()
+            };
+            Mailboxes::<i64, i64>::open(Some(listener), [1], &BTreeMap::new(), &config).unwrap()
+        };
+
+        let receiver = start_receiver(Delivery::Reliable);
+        let book = BTreeMap::from([(1, port.local_addr().unwrap())]);
+        let config = MailboxConfig::default();
+        let sender = Mailboxes::<i64, i64>::open(None::<TcpListener>, [0], &book, &config).unwrap();
+        assert!(sender.try_send(&1, &7));
+        sender.reach(DrainGoal::HandedOver).await;
+
+        drop(receiver);
+        let misconfigured = start_receiver(Delivery::Relaxed);
+        let handed_over = sender.reach(DrainGoal::HandedOver);
+        let wait = host::timeout(Duration::from_secs(2), handed_over).await;
+        assert!(wait.is_err(), "the sender stopped waiting");
+        assert_eq!(sender.unconfirmed(), [1]);
+
+        drop(misconfigured);
+        let corrected = start_receiver(Delivery::Reliable);
+        assert_eq!(corrected.receive(&1).await, 7);
+    }
+}
