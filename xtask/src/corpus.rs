@@ -20,7 +20,7 @@ use serde_json::Value;
 
 use self::inputs::Inputs;
 use self::targets::Step;
-use crate::repository::{entries, root, suite_cargo};
+use crate::repository::{copy_environment, entries, root, suite_cargo};
 
 /// The interval between progress reports on the running tests.
 const REPORT_INTERVAL: Duration = Duration::from_secs(30);
@@ -176,6 +176,10 @@ fn build(marked: &CorpusTests, inputs: &Inputs) -> Result<Vec<Test>> {
             missing.remove(function);
             let mut command = Command::new(program);
             command.args(["--ignored", "--exact", "--nocapture", name]);
+
+            // A test that runs cargo with other profile settings would build the workspace a second time.
+            copy_environment(&build, &mut command);
+
             // An inherited `TLA_LIBRARY` would shadow the modules that other tests provide themselves.
             command
                 .env_remove(inputs::LIBRARY)
