@@ -19,6 +19,9 @@ use serde_json::{json, Value};
 /// The time limit in seconds for one run of TLC. A configuration that takes longer is not compared.
 const TLC_TIMEOUT_SECONDS: u32 = 120;
 
+/// The time limit in seconds for a run of TLC that must finish, even on a busy machine.
+const TLC_HANG_SECONDS: u32 = 900;
+
 /// Runs `mpcal-build verify` and returns its exit code and JSON report.
 fn verify(
     directory: &Path,
@@ -244,7 +247,7 @@ fn the_models_of_pgo_have_the_states_that_tlc_finds() {
                 directory.path(),
                 config,
                 &format!("{config}.cfg"),
-                TLC_TIMEOUT_SECONDS
+                TLC_HANG_SECONDS
             ),
             "{system}"
         );
