@@ -219,7 +219,7 @@ impl NodeCore {
             .push(Box::new(unconfirmed));
     }
 
-    /// Reports the reliable messages that the node's exit may lose, for a receiver that has not started or does not answer.
+    /// Reports the reliable messages that the node's exit may lose, for a receiver that cannot be reached.
     pub(super) fn check_unconfirmed(&self) -> Result<()> {
         let resources = self.resources.lock();
         let inboxes: BTreeSet<_> = resources
@@ -232,7 +232,7 @@ impl NodeCore {
         if !inboxes.is_empty() {
             self.plan.refuse_or_warn(format!(
                 "the node `{}` has finished, and its reliable messages to {} may be lost: start their receivers within \
-                 `peer_wait` ({:?}), raise that limit, or use `DurableLink`",
+                 `peer_wait` ({:?}), raise that limit, correct any failed handshake in the log, or use `DurableLink`",
                 self.spec().name,
                 list(inboxes),
                 self.cluster.settings.peer_wait

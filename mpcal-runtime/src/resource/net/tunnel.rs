@@ -114,10 +114,19 @@ async fn connect(
     };
     warnings.warn_unless_down("the shards' connection", &node, true, &error);
 
+    // A finished sender takes a refusal for its receiver's exit, so a rejected handshake needs another kind. Unlike a
+    // closed port, it comes with a reason.
+    let kind = match error.kind() {
+        io::ErrorKind::ConnectionRefused if error.get_ref().is_some() => {
+            io::ErrorKind::PermissionDenied
+        }
+        kind => kind,
+    };
+
     // The failure stands for a while, so that each stream's retry does not cause an attempt.
     let refusals = async {
         while let Some(request) = requests.recv().await {
-            let _ = request.reply.send(Err(error.kind().into()));
+            let _ = request.reply.send(Err(kind.into()));
         }
     };
     let _ = host::timeout(config.reconnect_after, refusals).await;
@@ -127,7 +136,35 @@ async fn connect(
 mod tests {
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
+    use super::super::secret::Secret;
     use super::*;
+
+    async fn start_node(epoch: u64) -> (Address, Arc<Tunnels>) {
+        let any_port: Address = "127.0.0.1:0".parse().unwrap();
+        let listener = any_port.listen().await.unwrap();
+        let address = Address::from(listener.local_addr().unwrap());
+        let config = MailboxConfig {
+            secret: Some(Secret::new("sesame").with_epoch(epoch)),
+            ..MailboxConfig::default()
+        };
+        let tunnels = Tunnels::new(&Channels::new(listener), Arc::default(), &config);
+        (address, tunnels)
+    }
+
+    #[tokio::test]
+    async fn only_a_closed_port_refuses_a_stream() {
+        let (_, sender) = start_node(1).await;
+        let (rotated, _receiver) = start_node(2).await;
+        let rejection = sender.dial(rotated, "inbox".into()).await.err().unwrap();
+        assert_eq!(rejection.kind(), io::ErrorKind::PermissionDenied);
+
+        // The socket reserves a port without listening on it.
+        let socket = tokio::net::TcpSocket::new_v4().unwrap();
+        socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
+        let closed = Address::from(socket.local_addr().unwrap());
+        let refusal = sender.dial(closed, "inbox".into()).await.err().unwrap();
+        assert_eq!(refusal.kind(), io::ErrorKind::ConnectionRefused);
+    }
 
     #[tokio::test]
     async fn a_stream_that_is_not_read_delays_no_other() {

@@ -68,7 +68,7 @@ pub(super) struct Outbox {
     has_connected: AtomicBool,
     /// The sequence number of the last message that the receiver had in its latest handshake.
     arrived: AtomicU64,
-    /// `true` if the receiver has refused a connection since that handshake.
+    /// `true` if the receiver's port has refused a connection since that handshake.
     is_refused: AtomicBool,
     /// The tasks that wait for a [`DrainGoal`].
     empty: Waiters,

@@ -77,7 +77,9 @@ mod tests {
         let config = MailboxConfig::default();
         let sender = Mailboxes::<i64, i64>::open(None::<TcpListener>, [0], &book, &config).unwrap();
         assert!(sender.try_send(&1, &7));
-        sender.reach(DrainGoal::HandedOver).await;
+        let limit = Duration::from_secs(60);
+        let handed_over = sender.reach(DrainGoal::HandedOver);
+        assert!(host::timeout(limit, handed_over).await.is_ok());
 
         drop(receiver);
         let misconfigured = start_receiver(Delivery::Relaxed);
@@ -88,6 +90,7 @@ mod tests {
 
         drop(misconfigured);
         let corrected = start_receiver(Delivery::Reliable);
-        assert_eq!(corrected.receive(&1).await, 7);
+        let message = host::timeout(limit, corrected.receive(&1)).await;
+        assert_eq!(message.ok(), Some(7));
     }
 }

@@ -44,7 +44,8 @@ impl Outbox {
         }
     }
 
-    /// Returns `true` if the outbox has reliable messages for a receiver that has never connected or does not answer.
+    /// Returns `true` if the outbox has reliable messages for a receiver that has never connected, does not answer
+    /// or fails the handshake.
     ///
     /// A receiver that has connected and then closed its port does not count: a crash looks like a normal exit, after
     /// which unread messages are no fault.
