@@ -26,7 +26,7 @@
 mod model {
     use ::mpcal_runtime::generated as rt;
 
-    const _: () = rt::assert_version("0.1.4");
+    const _: () = rt::assert_version("0.1.5");
 
     /// The hash that identifies this model. A node rejects peers whose hash differs.
     pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0xed2a_7940_bbcb_e2d8);
