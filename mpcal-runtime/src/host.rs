@@ -56,10 +56,10 @@ pub use self::network::{Accept, Address, AddressError, Channels, Duplex, Listene
 pub(crate) use self::network::{
     Dial, HandshakeStage, Members, PendingHandshakes, Warnings, RESOLVE_INTERVAL,
 };
-pub(crate) use self::os::create_private_file;
 #[doc(hidden)]
 pub use self::os::raise_open_file_limit;
 use self::os::Os;
+pub(crate) use self::os::{create_private_file, on_each_tick};
 pub(crate) use crate::base::warning::log_warning;
 
 /// A boxed future that can be sent to another thread.

@@ -9,7 +9,8 @@
 //! archetypes that read them, and on to the cells and messages that those archetypes write.
 //!
 //! **Failure.** If an fsync fails, output that waits for it is never released, and the next use of a durable resource
-//! stops the node. A compaction that lacks space or file descriptors is only postponed.
+//! stops the node. The same happens within a second if a file of the log is deleted or replaced. A compaction that lacks
+//! space or file descriptors is only postponed.
 //!
 //! **Schemas.** The log stores the schema of each resource. If a type has changed, a stored value is converted by field
 //! and variant name, [migrated](Wal::migrate) or refused.
@@ -30,6 +31,7 @@ mod import;
 mod log_file;
 mod opaque_sets;
 mod pause;
+mod presence;
 mod read;
 mod record;
 mod recovery;
@@ -147,6 +149,11 @@ trait CompactingStorage: Storage {
         Ok(())
     }
 
+    /// Fails if the appended records are no longer where recovery would look for them.
+    fn check_presence(&self) -> io::Result<()> {
+        Ok(())
+    }
+
     /// Starts a compaction if one was requested or enough records have accumulated. Everything appended so far must
     /// have been flushed.
     fn compact(&mut self, log: &Arc<WalInner>) -> io::Result<()> {
@@ -261,6 +268,8 @@ struct WalInner {
     has_refused: AtomicBool,
     /// `true` while the log is [paused](Wal::set_paused). It changes only under the lock of `pending`.
     is_paused: AtomicBool,
+    /// `true` if the writer thread is to check that the log's files are still in place.
+    is_check_due: AtomicBool,
     /// The length in bytes of the torn tail that was discarded when the log was opened.
     torn: u64,
     /// The random value that seeds every record checksum of this log.
@@ -391,6 +400,7 @@ impl Wal {
                 record: inner.flushed(),
             })
         });
+        inner.watch_files()?;
         Ok(Self::start(inner, log))
     }
 
@@ -661,6 +671,7 @@ impl WalInner {
             deferred: DeferredQueue::default(),
             has_refused: AtomicBool::new(false),
             is_paused: AtomicBool::new(false),
+            is_check_due: AtomicBool::new(false),
             torn: found.torn,
             nonce,
             max_waiting: max_waiting.max(1),

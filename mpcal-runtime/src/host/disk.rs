@@ -38,6 +38,15 @@ pub trait DiskFile: Read + Write + Seek + Debug + Send {
     /// # Errors
     /// Fails if the length cannot be determined.
     fn length(&self) -> io::Result<u64>;
+
+    /// Returns the file's device and inode numbers, or `None` if the disk has none.
+    ///
+    /// # Errors
+    /// Fails if the file's metadata cannot be read.
+    #[doc(hidden)]
+    fn id(&self) -> io::Result<Option<(u64, u64)>> {
+        Ok(None)
+    }
 }
 
 /// A node's file system. Every method may block.

@@ -6,6 +6,7 @@ mod deletion;
 mod files;
 mod open_files;
 mod resolver;
+mod ticker;
 
 use std::io;
 use std::net::SocketAddr;
@@ -23,6 +24,7 @@ pub(crate) use self::files::create_private_file;
 use self::files::FileSystem;
 pub use self::open_files::raise_open_file_limit;
 pub(super) use self::resolver::resolve;
+pub(crate) use self::ticker::on_each_tick;
 use super::network::configure_tcp;
 use super::{Boxed, DatagramSocket, Disk, Host, Listener, Stream};
 

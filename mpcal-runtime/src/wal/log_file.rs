@@ -10,6 +10,7 @@ use tokio::sync::oneshot::{self, error::TryRecvError};
 
 use super::compact::compact;
 use super::files::{is_shortage, ActiveSegment, LogFiles, OpenedLog};
+use super::presence::Presence;
 use super::record::{FileHeader, FILE_HEADER_LEN};
 use super::watermark::WatermarkFile;
 use super::{BoxedFuture, CompactingStorage, Storage, WalConfig, WalInner};
@@ -48,6 +49,7 @@ pub(super) struct LogFile {
     /// The test hook that is called before each step of a compaction.
     observer: Observer,
     pub(super) watermark: Option<WatermarkFile>,
+    presence: Presence,
     _lock: Box<dyn Send>,
 }
 
@@ -62,6 +64,7 @@ impl LogFile {
     ) -> Self {
         let OpenedLog {
             active,
+            active_path,
             snapshot_length,
             bytes_since_snapshot,
             ..
@@ -70,6 +73,7 @@ impl LogFile {
         let allocated_length = active.length;
         let compaction_threshold = compact_at.max(snapshot_length);
         Self {
+            presence: Presence::new(&files, active_path == files.first()),
             files,
             active,
             allocated_length,
@@ -113,6 +117,7 @@ impl LogFile {
             header,
             FILE_HEADER_LEN as u64 + snapshot_length,
         )?;
+        self.presence.start_file(true);
         (
             self.allocated_length,
             self.bytes_since_snapshot,
@@ -136,6 +141,7 @@ impl LogFile {
             &self.files.segment_path(number),
             FileHeader { number, ..header },
         )?;
+        self.presence.start_file(false);
         self.allocated_length = self.active.length;
         Ok(header)
     }
@@ -238,6 +244,7 @@ impl Storage for LogFile {
                 io::Error::other(error)
             });
         }
+        self.presence.record_append(bytes);
         self.active.length += bytes.len() as u64;
         self.bytes_since_snapshot += bytes.len() as u64;
         let ahead = PREALLOCATED_BYTES.min(self.compact_at);
@@ -276,6 +283,10 @@ impl CompactingStorage for LogFile {
         self.watermark
             .as_mut()
             .map_or(Ok(()), |file| file.advance(&self.active.header, position))
+    }
+
+    fn check_presence(&self) -> io::Result<()> {
+        self.presence.check(&self.active)
     }
 
     fn compact(&mut self, inner: &Arc<WalInner>) -> io::Result<()> {

@@ -136,6 +136,12 @@ impl WalInner {
         let writer = self.writer.lock().take();
         if let Some(mut writer) = writer {
             writer.storage.join_compaction().await;
+
+            // The caller of `close` is about to report that all records are on disk.
+            if !self.failed.load(Ordering::Acquire) && host::is_os() {
+                let checked = writer.storage.check_presence();
+                checked.unwrap_or_else(|error| self.fail(&error));
+            }
         }
         self.ended.store(true, Ordering::Release);
         self.progress.notify_waiters();
@@ -147,6 +153,7 @@ impl WalInner {
     /// Returns `None` once the log has failed, or is closed and fully written.
     async fn next_batch(&self) -> Option<(WalWriter, u64)> {
         loop {
+            self.check_presence_if_due();
             {
                 let (mut pending, mut slot) = (self.pending.lock(), self.writer.lock());
                 let is_idle = pending.bytes.is_empty() || self.is_paused();
@@ -160,6 +167,21 @@ impl WalInner {
                 }
             }
             self.work.notified().await;
+        }
+    }
+
+    /// Fails the log if a check of its files is due and finds a loss. If another thread is writing, it wakes this one
+    /// afterwards.
+    fn check_presence_if_due(&self) {
+        if !self.is_check_due.load(Ordering::Acquire) || self.failed.load(Ordering::Acquire) {
+            return;
+        }
+
+        let writer = self.writer.lock().take();
+        if let Some(writer) = writer {
+            self.is_check_due.store(false, Ordering::Release);
+            let checked = writer.storage.check_presence();
+            self.finish_write(writer, checked);
         }
     }
 
@@ -194,7 +216,8 @@ impl WalInner {
         );
         // Wake the writer thread again: it could not act on a notification while this thread held the writer.
         let pending = self.pending.lock();
-        if !pending.bytes.is_empty() || pending.closed || self.failed.load(Ordering::Acquire) {
+        let has_ended = pending.closed || self.failed.load(Ordering::Acquire);
+        if !pending.bytes.is_empty() || has_ended || self.is_check_due.load(Ordering::Acquire) {
             drop(pending);
             self.work.notify_one();
         }

@@ -27,6 +27,14 @@ impl DiskFile for File {
     fn length(&self) -> io::Result<u64> {
         Ok(self.metadata()?.len())
     }
+
+    #[cfg(unix)]
+    fn id(&self) -> io::Result<Option<(u64, u64)>> {
+        use std::os::unix::fs::MetadataExt;
+
+        let metadata = self.metadata()?;
+        Ok(Some((metadata.dev(), metadata.ino())))
+    }
 }
 
 impl Disk for FileSystem {

@@ -1,0 +1,226 @@
+//! The check that an open log is still on disk.
+//!
+//! Writes and fsyncs keep succeeding on a file that was deleted or replaced, so the log would acknowledge records that no
+//! restart can read. The writer therefore looks its files up by name twice a second, and when it closes.
+
+use std::io::{self, Read, SeekFrom};
+use std::path::Path;
+use std::sync::atomic::Ordering;
+use std::sync::Arc;
+
+use super::files::{ActiveSegment, LogFiles};
+use super::record::{FileHeader, FILE_HEADER_LEN};
+use super::WalInner;
+use crate::host::{self, Access};
+
+/// The number of bytes at the end of the log that are read back. They cover the header of a flush marker.
+const TAIL_LEN: usize = 32;
+
+/// The expected location and end of a log's files.
+pub(super) struct Presence {
+    files: LogFiles,
+    /// `true` while records are appended to the first file instead of a segment.
+    is_first_active: bool,
+    /// The last bytes that were appended to the active file.
+    tail: Vec<u8>,
+}
+
+impl Presence {
+    pub(super) fn new(files: &LogFiles, is_first_active: bool) -> Self {
+        // The program may change its working directory later.
+        let absolute = std::path::absolute(files.first()).ok();
+        let path = absolute.filter(|_| host::is_os());
+        Self {
+            files: LogFiles::new(path.as_deref().unwrap_or(files.first())),
+            is_first_active,
+            tail: Vec::new(),
+        }
+    }
+
+    /// Notes that records go to a new file from now on.
+    pub(super) fn start_file(&mut self, is_first: bool) {
+        self.is_first_active = is_first;
+        self.tail.clear();
+    }
+
+    /// Notes that `bytes` were appended to the active file.
+    pub(super) fn record_append(&mut self, bytes: &[u8]) {
+        if !bytes.is_empty() {
+            let start = bytes.len().saturating_sub(TAIL_LEN);
+            self.tail.clear();
+            self.tail.extend(&bytes[start..]);
+        }
+    }
+
+    /// Fails if recovery would not find the records that have been appended to `active`.
+    pub(super) fn check(&self, active: &ActiveSegment) -> io::Result<()> {
+        if self.is_first_active {
+            return require(self.files.first(), |path| self.is_active(path, active));
+        }
+
+        let segment = self.files.segment_path(active.header.number);
+        require(&segment, |path| self.is_active(path, active))?;
+        require(self.files.first(), |_| self.leads_to(&active.header))
+    }
+
+    /// Returns `true` if `path` names the open file `active`, and that has not been overwritten.
+    fn is_active(&self, path: &Path, active: &ActiveSegment) -> io::Result<bool> {
+        let mut file = self.files.disk.open(path, Access::Read)?;
+        if file.id()? != active.file.id()? || file.length()? < active.length {
+            return Ok(false);
+        }
+
+        let mut tail = vec![0; self.tail.len()];
+        file.seek(SeekFrom::Start(active.length - tail.len() as u64))?;
+        file.read_exact(&mut tail)?;
+        Ok(tail == self.tail)
+    }
+
+    /// Returns `true` if the first file belongs to this log, and all segments between it and `active` exist.
+    fn leads_to(&self, active: &FileHeader) -> io::Result<bool> {
+        let Some(first) = self.first_header()? else {
+            return Ok(false);
+        };
+        if first.nonce != active.nonce {
+            return Ok(false);
+        }
+
+        for number in first.number + 1..active.number {
+            if !self.files.disk.exists(&self.files.segment_path(number))? {
+                // A compaction replaces the first file before it removes a segment.
+                let current = self.first_header()?;
+                return Ok(current.is_some_and(|current| current.number > first.number));
+            }
+        }
+        Ok(true)
+    }
+
+    /// Returns the header of the first file, or `None` if that file is truncated or no log.
+    fn first_header(&self) -> io::Result<Option<FileHeader>> {
+        let mut file = self.files.disk.open(self.files.first(), Access::Read)?;
+        let mut bytes = Vec::new();
+        let mut start = file.by_ref().take(FILE_HEADER_LEN as u64);
+        start.read_to_end(&mut bytes)?;
+
+        let length = file.length()?;
+        let header = FileHeader::read(&bytes).ok();
+        Ok(header.filter(|header| header.snapshot_length < length))
+    }
+}
+
+/// Fails if the file at `path` is missing, or if `is_intact` returns `false` for it.
+fn require(path: &Path, is_intact: impl FnOnce(&Path) -> io::Result<bool>) -> io::Result<()> {
+    let problem = match is_intact(path) {
+        Ok(true) => return Ok(()),
+        Ok(false) => "replaced or damaged",
+        Err(error) if error.kind() == io::ErrorKind::NotFound => "deleted or moved",
+        // A lack of file descriptors, for example, is no evidence of a loss.
+        Err(_) => return Ok(()),
+    };
+
+    let message = format!(
+        "{} was {problem} while the log was open, so acknowledged records may be lost: put the log's latest files \
+         back, or restore a backup",
+        path.display()
+    );
+    Err(io::Error::new(io::ErrorKind::NotFound, message))
+}
+
+impl WalInner {
+    /// Makes the writer thread check the log's files periodically. A simulated disk has no such timer.
+    pub(super) fn watch_files(self: &Arc<Self>) -> io::Result<()> {
+        if !host::is_os() {
+            return Ok(());
+        }
+
+        let log = Arc::downgrade(self);
+        host::on_each_tick(move || {
+            let log = log.upgrade();
+            let Some(log) = log.filter(|log| log.usable.load(Ordering::Acquire)) else {
+                return false;
+            };
+            log.is_check_due.store(true, Ordering::Release);
+            log.work.notify_one();
+            true
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::time::Duration;
+
+    use super::*;
+    use crate::wal::{Entry, Wal, WalConfig};
+
+    async fn write(wal: &Wal, value: i64) {
+        wal.append(&[Entry::whole(&"x".into(), &value)]);
+        wal.sync().await.unwrap();
+    }
+
+    /// Applies `mistake` to a log's directory and an older copy of it, and returns the error of the idle log.
+    async fn failure_after(is_compacted: bool, mistake: fn(&Path, &Path)) -> String {
+        let root = tempfile::tempdir().unwrap();
+        let [live, old] = ["live", "old"].map(|name| root.path().join(name));
+        fs::create_dir(&live).unwrap();
+        let wal = Wal::open_with_watermark(live.join("n.wal"), &WalConfig::default()).unwrap();
+        write(&wal, 1).await;
+        copy(&live, &old);
+        if is_compacted {
+            wal.compact().await.unwrap();
+            wal.compact().await.unwrap();
+        }
+        write(&wal, 2).await;
+
+        mistake(&live, &old);
+        let failure = host::timeout(Duration::from_secs(30), wal.failure());
+        failure.await.expect("the log fails").to_string()
+    }
+
+    fn copy(from: &Path, to: &Path) {
+        fs::create_dir_all(to).unwrap();
+        for file in fs::read_dir(from).unwrap() {
+            let name = file.unwrap().file_name();
+            fs::copy(from.join(&name), to.join(&name)).unwrap();
+        }
+    }
+
+    #[tokio::test]
+    async fn an_idle_log_notices_that_its_files_are_gone() {
+        let delete = |live: &Path, _: &Path| fs::remove_file(live.join("n.wal")).unwrap();
+        let delete_segment =
+            |live: &Path, _: &Path| fs::remove_file(live.join("n.wal.segment2")).unwrap();
+        let overwrite = |live: &Path, old: &Path| copy(old, live);
+        let replace_by_equal_copy = |live: &Path, old: &Path| {
+            copy(live, old);
+            fs::rename(old.join("n.wal"), live.join("n.wal")).unwrap();
+        };
+
+        let errors = tokio::join!(
+            failure_after(false, delete),
+            failure_after(true, delete),
+            failure_after(true, delete_segment),
+            failure_after(false, overwrite),
+            failure_after(true, overwrite),
+            failure_after(false, replace_by_equal_copy),
+        );
+        for error in [errors.0, errors.1, errors.2] {
+            assert!(error.contains("was deleted or moved"), "{error}");
+        }
+        for error in [errors.3, errors.4, errors.5] {
+            assert!(error.contains("was replaced or damaged"), "{error}");
+        }
+    }
+
+    #[tokio::test]
+    async fn closing_a_deleted_log_fails() {
+        let directory = tempfile::tempdir().unwrap();
+        let wal = Wal::open(directory.path().join("n.wal"), &WalConfig::default()).unwrap();
+        write(&wal, 1).await;
+
+        fs::remove_file(directory.path().join("n.wal")).unwrap();
+        let error = wal.close().await.unwrap_err().to_string();
+        assert!(error.contains("n.wal was deleted"), "{error}");
+    }
+}
