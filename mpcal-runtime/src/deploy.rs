@@ -66,7 +66,7 @@ use tracing::Instrument;
 #[cfg(feature = "deploy")]
 #[doc(hidden)]
 pub use self::cluster::file::outline::ClusterOutline;
-pub use self::cluster::{Cluster, NodeSpec, ResourceSettings, Settings};
+pub use self::cluster::{Cluster, LostData, NodeSpec, ResourceSettings, Settings};
 pub use self::embedded::seam;
 use self::embedded::EmbeddedModel;
 pub use self::error::{BoxError, Error, Result};

@@ -79,6 +79,12 @@ pub struct Settings {
     /// The names of stored values that a starting node deletes if it does not use them. A name covers its parts in all
     /// shards: `sold` covers `sold[1]`. From edition 2 on, any other unused value keeps the node from starting.
     pub discard: Vec<String>,
+    /// The reaction of a node that returns without its log. With `None`, the default, the node continues, but it and its
+    /// peers warn at every start until the operator [accepts the loss](Self::accept_loss).
+    pub lost_data: Option<LostData>,
+    /// The ids of the losses of data that the operator accepts, as given in a node's error or warning. That node then runs
+    /// with the state that it has. An id covers no later loss.
+    pub accept_loss: Vec<String>,
     /// `true` if a node accepts peers that run another version of the model, for a rolling upgrade. Default: `false`.
     pub accept_other_versions: bool,
     /// The number of independent instances of the model that run on the nodes, up to 16,384. They share each node's
@@ -95,6 +101,18 @@ pub struct Settings {
     /// The settings of single resources. A key is the name of a parameter or variable, or the `NAME` of a
     /// `bind_NAME` method. Links and leases are configured by variable only, because all their ends must agree.
     pub resources: BTreeMap<String, ResourceSettings>,
+}
+
+/// The reaction of a node that returns without its log. A node with an old copy of its log always stops.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum LostData {
+    /// The node fails, and its peers refuse it, until the operator restores its log or
+    /// [accepts the loss](Settings::accept_loss).
+    Stop,
+    /// The node warns once, and continues from its initial values. Check the model with `verify --lost-disks` first.
+    Continue,
 }
 
 /// The settings of one resource. A field that is `None` has its default.
@@ -129,6 +147,8 @@ impl Default for Settings {
             peer_wait: Duration::from_secs(60),
             set_aside: Vec::new(),
             discard: Vec::new(),
+            lost_data: None,
+            accept_loss: Vec::new(),
             accept_other_versions: false,
             shards: 1,
             max_members: 256,

@@ -15,7 +15,7 @@ use serde_json::Value as Json;
 use toml::Spanned;
 use toml_writer::{ToTomlKey, ToTomlValue, TomlWrite, WriteTomlValue};
 
-use super::{Cluster, NodeSpec, ResourceSettings, Settings};
+use super::{Cluster, LostData, NodeSpec, ResourceSettings, Settings};
 use crate::deploy::error::{list, Error, Result};
 use crate::deploy::plan::{Fault, Site};
 use crate::deploy::wiring::{ConstantSource, Wiring};
@@ -37,6 +37,7 @@ struct Document {
     accept_other_versions: bool,
     #[serde(default)]
     discard: Vec<String>,
+    lost_data: Option<LostData>,
     shards: Option<usize>,
     max_members: Option<u16>,
     #[serde(default)]
@@ -253,6 +254,7 @@ impl Document {
         settings.peer_wait = self.peer_wait.unwrap_or(settings.peer_wait);
         settings.accept_other_versions = self.accept_other_versions;
         settings.discard.clone_from(&self.discard);
+        settings.lost_data = self.lost_data;
         settings.shards = self.shards.unwrap_or(settings.shards);
         settings.max_members = self.max_members.map_or(settings.max_members, usize::from);
         if let Some(table) = self.mailboxes.take() {
@@ -362,7 +364,7 @@ pub(in crate::deploy) fn print<M: Wiring>(cluster: &Cluster<M::Constants>) -> Re
     let mut constants = PrintedConstants(String::new());
     M::constants(&mut constants, Some(&cluster.constants))?;
     let mut text = format!(
-        "# A cluster of `{}`. All nodes read the same file.\n\n[constants]\n{}",
+        "# A cluster of `{}`. All nodes read the same file.\n\nlost_data = \"stop\"\n\n[constants]\n{}",
         M::NAME,
         constants.0
     );
