@@ -30,11 +30,11 @@ mod aliasing;
 mod cluster;
 mod embedded;
 mod error;
+mod identity;
 #[cfg(feature = "deploy")]
 mod json;
 mod library;
 mod links;
-mod lost_logs;
 mod membership;
 mod node;
 mod orphans;
@@ -713,6 +713,7 @@ fn open_node<'a>(
         .map(|constants| Membership::attach(&core, constants))
         .transpose()?;
 
+    identity::guard(&core, &channels)?;
     core.create_embedded();
     core.create_shards()?;
 
@@ -747,6 +748,7 @@ async fn launch(
     core.store_replicated()?;
     let obsolete = core.check_orphans()?;
     core.set_log_paused(false);
+    identity::establish(&core).await?;
 
     if let Some(wal) = core.opened_wal() {
         wal.discard(&obsolete).await?;
@@ -756,8 +758,6 @@ async fn launch(
         let task = membership.enter(&core).await?;
         tasks.services.spawn(host::task(task.in_current_span()));
     }
-
-    lost_logs::watch(&core)?;
 
     tasks.has_started = true;
     launches

@@ -54,7 +54,8 @@ pub use self::disk::{disk, Access, Disk, DiskFile};
 use self::inspection::{Inspection, LogPosition, StepEffects};
 pub use self::network::{Accept, Address, AddressError, Channels, Duplex, Listener, Stream};
 pub(crate) use self::network::{
-    Dial, HandshakeStage, Members, PendingHandshakes, Warnings, RESOLVE_INTERVAL,
+    Admission, Dial, Gate, HandshakeStage, Members, PeerPosition, PendingHandshakes, Warnings,
+    RESOLVE_INTERVAL,
 };
 #[doc(hidden)]
 pub use self::os::raise_open_file_limit;

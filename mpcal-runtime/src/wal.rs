@@ -272,6 +272,8 @@ struct WalInner {
     is_check_due: AtomicBool,
     /// The length in bytes of the torn tail that was discarded when the log was opened.
     torn: u64,
+    /// The position of the last record that the log had when it was opened.
+    recovered: u64,
     /// The random value that seeds every record checksum of this log.
     nonce: u64,
     max_waiting: usize,
@@ -300,8 +302,11 @@ struct WriteBuffer {
 }
 
 impl Wal {
-    /// The name under which a generated node stores the identities of logs, which are no state of the program.
+    /// The name under which a generated node stores the identities of members' logs, which are no state of the program.
     pub(crate) const IDENTITIES: &'static str = "mpcal.disks";
+
+    /// The same for the logs of fixed nodes.
+    pub(crate) const NODES: &'static str = "mpcal.nodes";
 
     /// Opens the log at `path`, or creates an empty one. The log's other files are placed in the same directory.
     ///
@@ -457,8 +462,24 @@ impl Wal {
     #[must_use]
     pub fn unclaimed(&self) -> Vec<String> {
         let mut names = self.0.catalog.unclaimed();
-        names.retain(|name| name != Self::IDENTITIES);
+        names.retain(|name| name != Self::IDENTITIES && name != Self::NODES);
         names
+    }
+
+    /// Returns `true` if the log has a value called `name`, whether it is open or not.
+    pub(crate) fn holds(&self, name: &str) -> bool {
+        self.is_claimed(name) || self.0.catalog.unclaimed().iter().any(|held| held == name)
+    }
+
+    /// Returns the position of the last record that the log had when it was opened.
+    pub(crate) fn recovered(&self) -> u64 {
+        self.0.recovered
+    }
+
+    /// Fails the log for `reason`, as a failed fsync does.
+    pub(crate) fn halt(&self, reason: String) {
+        self.0.fail(&io::Error::other(reason));
+        self.0.work.notify_one();
     }
 
     /// Returns `true` if an open resource owns `name`.
@@ -673,6 +694,7 @@ impl WalInner {
             is_paused: AtomicBool::new(false),
             is_check_due: AtomicBool::new(false),
             torn: found.torn,
+            recovered: found.last,
             nonce,
             max_waiting: max_waiting.max(1),
         }

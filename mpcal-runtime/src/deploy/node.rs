@@ -14,6 +14,7 @@ use tokio::task::JoinSet;
 
 use super::cluster::{AnyCluster, NodeSpec, ResourceSettings};
 use super::error::{list, BoxError, Error, Result};
+use super::identity::{self, Gatekeeper};
 use super::links::DurableLink;
 use super::membership::Directory;
 use super::plan::{Placement, Plan};
@@ -90,6 +91,8 @@ pub(super) struct NodeResources {
     pub(super) failure_notes: String,
     /// The functions that update an address book, given the address of each process.
     pub(super) address_books: Vec<AddressUpdate>,
+    /// The gate of the port, if this is one of several fixed nodes. Only the outermost model of shard 0 has it.
+    pub(super) gatekeeper: Option<Arc<Gatekeeper>>,
     /// The members of open sets, or `None` if the model has no such set.
     pub(super) directory: Option<Arc<Directory>>,
     /// The cores of the embedded models, in the order of the plan.
@@ -158,6 +161,9 @@ impl NodeCore {
         let path = self.log_path();
         let opened = host::disk().create_directory(self.data());
         self.check_foreign_logs()?;
+        if !host::disk().exists(&path).unwrap_or(true) {
+            identity::check_owner(self.data(), &self.spec().name)?;
+        }
         let opened =
             opened.and_then(|()| Wal::open_with_watermark(&path, &self.cluster.settings.log));
         let wal = opened.map_err(|error| Error::of_log(error, &path))?;

@@ -11,7 +11,7 @@ use std::process::ExitCode;
 
 use futures_util::future::LocalBoxFuture;
 
-use self::arguments::{Command, Join};
+use self::arguments::{Command, Join, Remedies};
 use super::cluster::{file, Cluster};
 use super::error::{list, Error, Result};
 use super::node::NodeHandle;
@@ -31,6 +31,7 @@ impl<M: Wiring> Deployment<M> {
     /// | `--cluster FILE [--node NAME] [--data DIR]` | runs one node |
     /// | `--join ADDRESS --id ID [--cluster FILE] [--data DIR]` | runs a [new member](Self::discover) of an open set |
     /// | `… --set-aside ID,…` | also [sets durable messages aside](super::Settings::set_aside) |
+    /// | `… --accept-loss ID,…` | also [accepts a loss of data](super::Settings::accept_loss) |
     ///
     /// The function starts a tokio runtime, and logs to standard error as `RUST_LOG` says. Ctrl-C and `SIGTERM` shut
     /// the node down gracefully, and `SIGHUP` makes it read the peers from the cluster file again. Requests and replies
@@ -68,26 +69,26 @@ impl<M: Wiring> Deployment<M> {
                 self.check(&cluster)?;
                 print(&file::print::<M>(&cluster)?)
             }
-            Command::All { data, set_aside } => {
+            Command::All { data, remedies } => {
                 // Declared first, so that the directory is removed after the runtime has stopped.
                 let scratch = ScratchDirectory::new()?;
                 let data = data.as_deref().unwrap_or(&scratch.0);
-                block_on(Box::pin(self.run_all(data, set_aside)))
+                block_on(Box::pin(self.run_all(data, remedies)))
             }
             Command::Node {
                 cluster,
                 node,
                 data,
-                set_aside,
-            } => block_on(Box::pin(self.run_one(&cluster, node, data, set_aside))),
+                remedies,
+            } => block_on(Box::pin(self.run_one(&cluster, node, data, remedies))),
             Command::Join(join) => block_on(Box::pin(self.run_member(join))),
         }
     }
 
-    async fn run_all(&self, data: &Path, set_aside: Vec<String>) -> Result<()> {
+    async fn run_all(&self, data: &Path, remedies: Remedies) -> Result<()> {
         let status_requests = status::listen();
         let mut cluster = self.loopback(0)?.data(data);
-        cluster.settings.set_aside = set_aside;
+        remedies.apply(&mut cluster.settings);
 
         let console = Console::default();
         let mut running = self.start_all_with(&cluster, Some(&console)).await?;
@@ -107,7 +108,7 @@ impl<M: Wiring> Deployment<M> {
         path: &Path,
         name: Option<String>,
         data: Option<PathBuf>,
-        set_aside: Vec<String>,
+        remedies: Remedies,
     ) -> Result<()> {
         // From here on, signals no longer kill the process, which may spend a while on recovery.
         let mut shutdown = Box::pin(process::shutdown_signal());
@@ -115,7 +116,7 @@ impl<M: Wiring> Deployment<M> {
         let status_requests = status::listen();
 
         let mut cluster = self.load(path)?;
-        cluster.settings.set_aside = set_aside;
+        remedies.apply(&mut cluster.settings);
         let name = name.map_or_else(|| own_name(&cluster), Ok)?;
         let position = cluster.position(&name)?;
         let spec = &mut cluster.nodes[position];

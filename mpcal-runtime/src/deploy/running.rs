@@ -281,6 +281,11 @@ impl Tasks {
     /// Closes the log, which releases the last replies, and lets the services end.
     fn close(&mut self, outcome: Result<Counters>) -> BoxFuture<'_, Result<Counters>> {
         Box::pin(async move {
+            let gatekeeper = self.core.resources.lock().gatekeeper.clone();
+            if let Some(gatekeeper) = gatekeeper {
+                gatekeeper.store_positions();
+            }
+
             let closed = self.node.run_until(ready(())).await;
             self.core.stop.stop();
             let served = host::timeout(SERVICE_GRACE, join_services(&mut self.services)).await;
@@ -430,8 +435,12 @@ impl<C: Any + Send + Sync> NodeHandle<C> {
         }
         core.update_addresses(&addresses(&cluster.nodes, &placement));
 
-        if let Some(directory) = &core.resources.lock().directory {
-            let fixed = core.plan.fixed_nodes(&cluster.nodes, &placement);
+        let fixed = core.plan.fixed_nodes(&cluster.nodes, &placement);
+        let resources = core.resources.lock();
+        if let Some(gatekeeper) = &resources.gatekeeper {
+            gatekeeper.set_nodes(fixed.clone());
+        }
+        if let Some(directory) = &resources.directory {
             directory.set_fixed_nodes(fixed);
         }
         Ok(())

@@ -3,6 +3,7 @@
 mod address;
 mod channels;
 mod dialer;
+mod gate;
 mod members;
 mod pending;
 mod warnings;
@@ -23,6 +24,7 @@ pub use self::address::{Address, AddressError};
 use self::channels::ChannelListener;
 pub use self::channels::Channels;
 pub(crate) use self::dialer::Dial;
+pub(crate) use self::gate::{Admission, Gate, PeerPosition};
 pub(crate) use self::members::Members;
 pub(crate) use self::pending::{HandshakeStage, PendingHandshakes};
 pub(crate) use self::warnings::Warnings;
@@ -105,6 +107,14 @@ impl Listener {
     pub(crate) fn channel_name(&self) -> Option<Arc<str>> {
         match &self.0 {
             ListenerKind::Channel(listener) => Some(listener.name.clone()),
+            ListenerKind::Tcp(_) | ListenerKind::Other(_) => None,
+        }
+    }
+
+    /// Returns the gate of the port, if this is the listener of a channel and the port has one.
+    pub(crate) fn gate(&self) -> Option<Arc<dyn Gate>> {
+        match &self.0 {
+            ListenerKind::Channel(listener) => listener.gate(),
             ListenerKind::Tcp(_) | ListenerKind::Other(_) => None,
         }
     }

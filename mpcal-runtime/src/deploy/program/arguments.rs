@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use lexopt::Arg::{Long, Short};
 use lexopt::Parser;
 
+use crate::deploy::cluster::Settings;
 use crate::deploy::error::{Error, Result};
 use crate::host::Address;
 
@@ -18,11 +19,12 @@ Usage:
   PROGRAM --join ADDRESS --id ID [--data DIR]        Run a new member of an open set
 
 Options:
-  --node NAME       The node to run [default: $MPCAL_NODE, or the host name]
-  --data DIR        The directory of the logs [default: as in FILE, `data` for --join, or else a temporary one]
-  --base-port PORT  The port of the first node [default: 7000]
-  --set-aside IDS   Move the durable messages with these comma-separated ids to files
-  -h, --help        Print this help
+  --node NAME        The node to run [default: $MPCAL_NODE, or the host name]
+  --data DIR         The directory of the logs [default: as in FILE, `data` for --join, or else a temporary one]
+  --base-port PORT   The port of the first node [default: 7000]
+  --set-aside IDS    Move the durable messages with these comma-separated ids to files
+  --accept-loss IDS  Continue without the lost data to which a node's error gives this id
+  -h, --help         Print this help
 
 Options of --join:
   --cluster FILE     A cluster file with the secret or TLS; it needs no nodes
@@ -37,7 +39,7 @@ pub(super) enum Command {
     Help,
     All {
         data: Option<PathBuf>,
-        set_aside: Vec<String>,
+        remedies: Remedies,
     },
     PrintCluster {
         base_port: u16,
@@ -46,9 +48,23 @@ pub(super) enum Command {
         cluster: PathBuf,
         node: Option<String>,
         data: Option<PathBuf>,
-        set_aside: Vec<String>,
+        remedies: Remedies,
     },
     Join(Join),
+}
+
+/// The flags with which an operator lets a failed node continue.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct Remedies {
+    set_aside: Vec<String>,
+    accept_loss: Vec<String>,
+}
+
+impl Remedies {
+    pub(super) fn apply(self, settings: &mut Settings) {
+        settings.set_aside = self.set_aside;
+        settings.accept_loss = self.accept_loss;
+    }
 }
 
 /// The arguments of `--join`.
@@ -86,8 +102,8 @@ impl Flags {
                 Short('h') | Long("help") => return Ok(None),
                 Long(name @ "print-cluster") => (name.to_owned(), OsString::new()),
                 Long(
-                    name @ ("cluster" | "node" | "data" | "base-port" | "set-aside" | "join" | "id"
-                    | "process" | "address"),
+                    name @ ("cluster" | "node" | "data" | "base-port" | "set-aside" | "accept-loss"
+                    | "join" | "id" | "process" | "address"),
                 ) => {
                     let name = name.to_owned();
                     match parser.value() {
@@ -126,10 +142,13 @@ impl Flags {
             return Ok(Command::Join(join));
         }
 
-        let set_aside = message_ids(self.take("set-aside"))?;
+        let remedies = Remedies {
+            set_aside: ids(self.take("set-aside"), "a message id")?,
+            accept_loss: ids(self.take("accept-loss"), "the id of a loss")?,
+        };
         let Some(cluster) = self.take("cluster").map(PathBuf::from) else {
             self.reject_rest("on its own")?;
-            return Ok(Command::All { data, set_aside });
+            return Ok(Command::All { data, remedies });
         };
 
         let node = self.take_text("node");
@@ -138,7 +157,7 @@ impl Flags {
             cluster,
             node,
             data,
-            set_aside,
+            remedies,
         })
     }
 
@@ -175,8 +194,8 @@ fn port(text: OsString) -> Result<u16, String> {
     }
 }
 
-/// Parses the value of `--set-aside`.
-fn message_ids(list: Option<OsString>) -> Result<Vec<String>, String> {
+/// Parses a comma-separated list of ids. `kind` describes one of them.
+fn ids(list: Option<OsString>, kind: &str) -> Result<Vec<String>, String> {
     let Some(list) = list else {
         return Ok(Vec::new());
     };
@@ -184,7 +203,7 @@ fn message_ids(list: Option<OsString>) -> Result<Vec<String>, String> {
     {
         true => Ok(id.to_ascii_lowercase()),
         false => Err(format!(
-            "{id:?} is not a message id: copy the 16 hexadecimal digits from the node's error"
+            "{id:?} is not {kind}: copy the 16 hexadecimal digits from the node's error"
         )),
     };
     list.to_string_lossy().split(',').map(parse).collect()
@@ -205,7 +224,7 @@ mod tests {
             parse(""),
             Ok(Command::All {
                 data: None,
-                set_aside: Vec::new()
+                remedies: Remedies::default()
             })
         );
         assert_eq!(
@@ -216,7 +235,7 @@ mod tests {
             cluster: "c.toml".into(),
             node: Some("a".to_owned()),
             data: Some("d=1".into()),
-            set_aside: Vec::new(),
+            remedies: Remedies::default(),
         };
         assert_eq!(parse("--node a --cluster c.toml --data d=1"), Ok(node));
     }
@@ -228,7 +247,7 @@ mod tests {
                 parse(line),
                 Ok(Command::All {
                     data: Some("-h".into()),
-                    set_aside: Vec::new()
+                    remedies: Remedies::default()
                 })
             );
         }

@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use super::Membership;
 use crate::deploy::error::{list, BoxError, Error, Result};
+use crate::deploy::identity;
 use crate::deploy::node::{BindContext, NodeCore, Target};
 use crate::deploy::plan::Plan;
 use crate::deploy::stored::fill;
@@ -174,8 +175,15 @@ impl NodeCore {
             return Ok(());
         };
 
-        // All sets must vote before the node waits for any, because a peer may be waiting for another of them.
+        // A vote from an old copy of the log could undo a decision, so the node's identity comes first.
         let mut stored = BTreeSet::from_iter(wal.unclaimed());
+        let is_stored =
+            |(core, target): &(Arc<Self>, Target)| stored.contains(&core.stored_set_name(target));
+        if candidates.iter().any(is_stored) {
+            identity::establish(self).await?;
+        }
+
+        // All sets must vote before the node waits for any, because a peer may be waiting for another of them.
         let mut sets = Vec::new();
         for (core, target) in candidates {
             let Some(name) = stored.take(&core.stored_set_name(&target)) else {
@@ -221,7 +229,7 @@ impl NodeCore {
         for core in self.with_descendants() {
             let members = Vec::from_iter(core.resources.lock().replicated.values().cloned());
             if !core.plan.is_strict {
-                core.warn_of_unstored(&members);
+                core.check_unstored(&members)?;
                 continue;
             }
 
@@ -237,7 +245,10 @@ impl NodeCore {
     }
 
     /// Warns about the durable variables of `members`, which edition 1 keeps in memory.
-    fn warn_of_unstored(&self, members: &[SetMember]) {
+    ///
+    /// Also opens an existing log. If edition 2 has stored the variables there, they are then found to be unused. Otherwise
+    /// a later upgrade would bring back their outdated values.
+    fn check_unstored(&self, members: &[SetMember]) -> Result<()> {
         let targets = members.iter().flat_map(|member| member.variables.values());
         let durable: BTreeSet<_> = targets
             .filter(|target| target.is_durable)
@@ -250,7 +261,12 @@ impl NodeCore {
                  add `\\* @edition: 2;` to the model",
                 list(durable)
             ));
+
+            if host::disk().exists(&self.log_path()).unwrap_or(false) {
+                self.wal()?;
+            }
         }
+        Ok(())
     }
 
     /// Fails if a stored set has an unused variable while another variable has no value, as after renaming it or moving

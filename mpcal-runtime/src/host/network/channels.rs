@@ -16,7 +16,7 @@ use tokio::sync::mpsc::{channel, Receiver, Sender};
 use tokio::task::{AbortHandle, JoinSet};
 
 use super::pending::{HandshakeStage, PendingHandshakes};
-use super::{Listener, ListenerKind, Members, Stream, Warnings};
+use super::{Gate, Listener, ListenerKind, Members, Stream, Warnings};
 use crate::host::{self, sleep, timeout};
 
 const MAGIC: [u8; 4] = *b"MPCH";
@@ -75,6 +75,7 @@ struct ChannelTable {
     warnings: Warnings,
     /// The application's advice about a peer that sends no header.
     advice: Mutex<Option<String>>,
+    gate: Mutex<Option<Arc<dyn Gate>>>,
 }
 
 /// The queue of one channel's connections. It closes when the channel's last listener is dropped.
@@ -107,6 +108,11 @@ impl Channels {
     pub fn with_advice(self, advice: impl Into<String>) -> Self {
         *self.0.table.advice.lock() = Some(advice.into());
         self
+    }
+
+    /// Makes the mailboxes that are opened on this port from now on consult `gate`.
+    pub(crate) fn set_gate(&self, gate: Arc<dyn Gate>) {
+        *self.0.table.gate.lock() = Some(gate);
     }
 
     /// Opens the channel `name` and returns its listener. Listeners for the same name share the channel's connections.
@@ -252,6 +258,10 @@ impl ChannelListener {
         self.port
             .address
             .ok_or_else(|| io::ErrorKind::AddrNotAvailable.into())
+    }
+
+    pub(super) fn gate(&self) -> Option<Arc<dyn Gate>> {
+        self.port.table.gate.lock().clone()
     }
 
     pub(super) fn reserve_for(&self, members: &Arc<Members>) {

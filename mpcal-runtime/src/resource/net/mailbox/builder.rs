@@ -312,7 +312,8 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
     ///
     /// # Panics
     /// Panics if called outside a tokio runtime.
-    pub fn open(self) -> io::Result<Mailboxes<K, M>> {
+    pub fn open(mut self) -> io::Result<Mailboxes<K, M>> {
+        self.upgrades.gate = self.listener.as_ref().and_then(Listener::gate);
         self.recover()?()
     }
 

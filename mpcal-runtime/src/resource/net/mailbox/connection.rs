@@ -29,7 +29,7 @@ use super::schema::Translator;
 use super::session::ReceiverSession;
 use super::transport::{Reader, Writer};
 use super::wire::{self, violation, Frame, PeerInfo, ResumePoint};
-use crate::host::{now, sleep, Sleep};
+use crate::host::{now, sleep, PeerPosition, Sleep};
 use crate::wal::FlushBarrier;
 
 /// The limit on how many acknowledgements a connection batches. Once this many received messages have been consumed but
@@ -76,6 +76,10 @@ pub(super) struct Connection<'n> {
     incoming: Option<ReceiveHalf>,
     /// The sending half, or `None` if this node sends no messages over this connection.
     outgoing: Option<SendHalf>,
+    /// The position of the peer's log, or `None` if the peer has presented no credentials.
+    peer_position: Option<Arc<PeerPosition>>,
+    /// The last position of this node's log that this connection has reported.
+    reported_position: u64,
     inflow: Arc<Inflow>,
     heartbeat_timer: Sleep,
     /// The waker that the connection's timers wake when they expire. It is kept so that the timers are registered again
@@ -168,6 +172,23 @@ fn poll_flush(flush: &mut Option<Flush>, blocked: Option<FlushBarrier>, cx: &mut
     }
 }
 
+/// Describes a message that `remote` has received according to its `points`, although this node's log has not sent it.
+fn find_unsent(peer: &Peer, remote: &PeerInfo, points: &[ResumePoint]) -> Option<String> {
+    peer.outboxes.iter().find_map(|(index, outbox)| {
+        let position = remote
+            .mailboxes
+            .iter()
+            .position(|mailbox| mailbox == index)?;
+        let arrived = points.get(position)?.arrived;
+        (!outbox.may_have_sent(arrived)).then(|| {
+            format!(
+                "{} has received message {arrived} for mailbox {}, which this log has not sent",
+                peer.address, outbox.name
+            )
+        })
+    })
+}
+
 impl<'n> Connection<'n> {
     /// Performs the last phase of the handshake, and returns the established connection.
     ///
@@ -183,6 +204,13 @@ impl<'n> Connection<'n> {
         send_guard: Option<(Arc<Peer>, OwnedMutexGuard<()>)>,
     ) -> io::Result<Self> {
         let translator = handshake.resolve_schemas().await?;
+
+        // The gate comes first, so that a copy of the peer leaves no epoch or session behind.
+        let peer_position = handshake.pass_gate().await?;
+        let remote = &PeerInfo {
+            incarnation: remote.incarnation.map(|theirs| endpoint.renew(theirs)),
+            ..remote.clone()
+        };
         let (session, number) = match endpoint.admit(remote) {
             Ok(admitted) => admitted,
             Err(reason) => return Err(handshake.refuse(&reason).await),
@@ -207,6 +235,13 @@ impl<'n> Connection<'n> {
         });
         let incoming = number.map(|number| ReceiveHalf::new(session, number, window, &points));
         let theirs = handshake.resume(points).await?;
+        if let Some((peer, _)) = &send_guard {
+            if let Some(evidence) = find_unsent(peer, remote, &theirs) {
+                endpoint.report_old_copy(evidence.clone()).await;
+                return Err(io::Error::new(io::ErrorKind::ConnectionRefused, evidence));
+            }
+        }
+
         let outgoing = match send_guard {
             Some((peer, send_guard)) => Some(SendHalf::resume(
                 peer,
@@ -230,6 +265,8 @@ impl<'n> Connection<'n> {
             arrivals,
             incoming,
             outgoing,
+            peer_position,
+            reported_position: 0,
             inflow: endpoint.inflows.register(remote.mailboxes.clone()),
             heartbeat_timer: sleep(endpoint.config.heartbeat),
             waker: None,
@@ -289,12 +326,28 @@ impl<'n> Connection<'n> {
             if let Some(incoming) = &mut self.incoming {
                 incoming.acknowledge(&mut self.out, cx);
             }
+            self.report_position();
             if !self.write(cx)? || !more {
                 return self.poll_heartbeat(cx);
             }
         }
         cx.waker().wake_by_ref();
         self.poll_heartbeat(cx)
+    }
+
+    /// Appends the position of this node's log to the frames that are about to be written. The peer then recognizes any
+    /// copy of the log that lacks a record on which those frames depend.
+    fn report_position(&mut self) {
+        if self.out.is_empty() || self.peer_position.is_none() {
+            return;
+        }
+
+        let gate = self.endpoint.versions.gate.as_ref();
+        let position = gate.map_or(0, |gate| gate.position());
+        if position > self.reported_position {
+            self.reported_position = position;
+            wire::put(&mut self.out, &Frame::Flushed { position });
+        }
     }
 
     /// Makes the connection's timers wake the current task when they expire. The waker is registered again only if it
@@ -374,6 +427,12 @@ impl<'n> Connection<'n> {
                     "peer acknowledged message {sequence} on a connection over which this node sends nothing"
                 ))),
             },
+            Some(Frame::Flushed { position }) => {
+                if let Some(known) = &self.peer_position {
+                    known.advance(position);
+                }
+                Ok(())
+            }
             Some(Frame::Heartbeat) => Ok(()),
             _ => Err(violation("malformed or unexpected frame: expected a Message, Ack or Heartbeat frame")),
         }

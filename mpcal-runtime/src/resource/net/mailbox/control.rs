@@ -3,6 +3,7 @@
 //! They use the mailboxes' TLS, handshake and frame authentication. They do not compare models, because a joining node
 //! learns the cluster's constants only after it has connected.
 
+use std::future::Future;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -61,8 +62,26 @@ impl Control {
         first: usize,
         config: &MailboxConfig,
     ) -> io::Result<Self> {
+        Self::establish(to, async { Ok(to.connect_from(first).await?.0) }, config).await
+    }
+
+    /// Connects to `to`, and gives up early if its host has not accepted the connection within `limit`.
+    pub(crate) async fn connect_within(
+        to: &Address,
+        limit: Duration,
+        config: &MailboxConfig,
+    ) -> io::Result<Self> {
+        let stream = async { Ok(timeout(limit, to.connect_from(0)).await??.0) };
+        Self::establish(to, stream, config).await
+    }
+
+    async fn establish(
+        to: &Address,
+        stream: impl Future<Output = io::Result<Stream>>,
+        config: &MailboxConfig,
+    ) -> io::Result<Self> {
         let connected = timeout(config.handshake_timeout, async {
-            let (stream, _) = to.connect_from(first).await?;
+            let stream = stream.await?;
             let halves = transport::connect(stream, to, config).await?;
             Self::authenticate(halves, to.channel_name(), config, None).await
         });

@@ -16,7 +16,7 @@ use tokio::task::JoinSet;
 use super::connection::Connection;
 use super::handshake::{ConnectionRole, Handshake};
 use super::inbox::Inbox;
-use super::incarnations::Incarnations;
+use super::incarnations::{Incarnation, Incarnations};
 use super::inflow::Inflows;
 use super::link::{Link, Traffic};
 use super::session::{ReceiverSession, Sessions, MAX_SESSIONS};
@@ -233,7 +233,7 @@ impl Endpoint {
             incarnation: self
                 .incarnations
                 .as_ref()
-                .map(|incarnations| incarnations.own()),
+                .map(|incarnations| self.renew(incarnations.own())),
             sends,
             heartbeat: u32::try_from(self.config.heartbeat.as_millis()).unwrap_or(u32::MAX),
             window: u32::try_from(self.config.inbox_capacity).unwrap_or(u32::MAX),
@@ -243,6 +243,28 @@ impl Endpoint {
                 .iter()
                 .map(|(index, _)| index.clone())
                 .collect(),
+        }
+    }
+
+    /// Returns `incarnation` with the identity under which its messages are counted.
+    ///
+    /// After the operator has accepted an old copy of this node's log, its sequence numbers and its watermarks no longer
+    /// match the peers'. New identities make both directions start again, as with a new log.
+    pub(super) fn renew(&self, incarnation: Incarnation) -> Incarnation {
+        let gate = self.versions.gate.as_ref();
+        Incarnation {
+            identity: incarnation.identity ^ gate.map_or(0, |gate| gate.renewal()),
+            ..incarnation
+        }
+    }
+
+    /// Stops this node, because of `evidence` that its log is an old copy. A node that kept sending would reach the lost
+    /// sequence numbers again, and its receiver would drop the new messages as duplicates.
+    pub(super) async fn report_old_copy(&self, evidence: String) {
+        match (&self.versions.gate, &self.incarnations) {
+            (Some(gate), _) => gate.report_old_copy(evidence),
+            (None, Some(incarnations)) => incarnations.condemn(evidence).await,
+            (None, None) => {}
         }
     }
 
@@ -431,8 +453,11 @@ impl Endpoint {
     }
 
     /// Waits until the restart counters (epochs) of this node and its peers are on disk, so that a crash cannot undo
-    /// what a handshake has announced or accepted. Returns at once if the mailboxes are not durable.
+    /// what a handshake has announced or accepted. Also waits until the node's gate is open.
     pub(super) async fn wait_until_durable(&self) {
+        if let Some(gate) = &self.versions.gate {
+            gate.clone().opened().await;
+        }
         if let Some(incarnations) = &self.incarnations {
             incarnations.flush_barrier().flushed().await;
         }

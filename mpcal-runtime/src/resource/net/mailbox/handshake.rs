@@ -22,7 +22,7 @@ use super::transport::{Reader, Writer};
 use super::versions::{VersionInfo, Versions, WIRE_5_REFUSED};
 use super::wire::{self, violation, Frame, Nonce, PeerInfo, ResumePoint};
 use super::{MailboxConfig, Secret};
-use crate::host::log_warning;
+use crate::host::{log_warning, Admission};
 
 /// The error message for refusing a peer whose cluster secret has a different epoch (rotation number).
 ///
@@ -167,6 +167,22 @@ impl<'c> Handshake<'c> {
         match incompatibility {
             Some(reason) => Err(self.refuse(&reason).await),
             None => Ok(remote),
+        }
+    }
+
+    /// Asks the node's gate, if it has one, to admit the authenticated peer.
+    pub(super) async fn pass_gate(&mut self) -> Admission {
+        let Some(gate) = self.versions.gate.clone() else {
+            return Ok(None);
+        };
+
+        let peer = self.received_info.as_mut();
+        let credentials = peer.and_then(|(_, peer)| peer.credentials.take());
+        match gate.admit(credentials).await {
+            Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => {
+                Err(self.refuse(&error.to_string()).await)
+            }
+            admission => admission,
         }
     }
 

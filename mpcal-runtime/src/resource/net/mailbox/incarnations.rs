@@ -10,7 +10,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -61,6 +61,15 @@ pub(super) struct Incarnations {
     /// Two processes that were started from copies of one log can have the same restart counter (epoch). This map tells
     /// them apart, so that the second process is refused. The map is not stored on disk.
     processes: Mutex<BTreeMap<u64, u64>>,
+    /// The evidence that the log is an old copy. The log stores it after the table, and then no longer opens.
+    evidence: OnceLock<String>,
+}
+
+fn old_copy(evidence: &str) -> String {
+    format!(
+        "the log is an old copy, because {evidence}: restart the node with its latest log, or move this one away to \
+         start without its state"
+    )
 }
 
 impl Incarnations {
@@ -78,6 +87,13 @@ impl Incarnations {
             io::Error::new(io::ErrorKind::InvalidData, message)
         };
         let (this, is_new) = log.wal.claim(&log.prefix(), |content| {
+            if let Some((_, evidence)) = content
+                .as_ref()
+                .and_then(|content| content.value::<(EpochTable, String)>())
+            {
+                return Err(io::Error::other(old_copy(&evidence)));
+            }
+
             let mut table = match content {
                 Some(content) => content.value().ok_or_else(other)?,
                 None => {
@@ -101,6 +117,7 @@ impl Incarnations {
                 name,
                 table: Mutex::new(table),
                 processes: Mutex::default(),
+                evidence: OnceLock::new(),
             }))
         })?;
         if !is_new {
@@ -166,15 +183,42 @@ impl Incarnations {
         Ok(())
     }
 
+    /// Stores the `evidence` that the log is an old copy, and then fails the log.
+    pub(super) async fn condemn(&self, evidence: String) {
+        let reason = old_copy(&evidence);
+        {
+            let _guard = self.core.outside_change();
+            self.evidence.get_or_init(|| evidence);
+            self.write(&self.table.lock());
+        }
+
+        // The guard also fails the log if the handshake's time limit cancels the wait.
+        struct Halt<'w>(&'w Wal, String);
+        impl Drop for Halt<'_> {
+            fn drop(&mut self) {
+                self.0.halt(std::mem::take(&mut self.1));
+            }
+        }
+        let _halt = Halt(&self.wal, reason);
+        self.flush_barrier().flushed().await;
+    }
+
     /// Appends the table of restart counters (epochs) to the write-ahead log. The caller must hold the commit lock of
     /// `self.core`.
     fn write(&self, table: &EpochTable) {
-        let position = self.wal.append(&[Entry::whole(&self.name, table)]);
+        let position = self.wal.append(&[self.entry_of(table)]);
         self.core.add_dependency(&self.wal, position);
     }
 
     fn entry(&self) -> Entry {
-        Entry::whole(&self.name, &*self.table.lock())
+        self.entry_of(&self.table.lock())
+    }
+
+    fn entry_of(&self, table: &EpochTable) -> Entry {
+        match self.evidence.get() {
+            Some(evidence) => Entry::whole(&self.name, &(table, evidence)),
+            None => Entry::whole(&self.name, table),
+        }
     }
 }
 

@@ -66,6 +66,8 @@ pub(super) struct Outbox {
     notify: Mutex<(Arc<MailboxNotify>, u32)>,
     /// `true` if a connection to the receiver has ever been established.
     has_connected: AtomicBool,
+    /// The sequence number of the last message that the log had when the outbox was opened.
+    last_recovered: u64,
     /// The sequence number of the last message that the receiver had in its latest handshake.
     arrived: AtomicU64,
     /// `true` if the receiver's port has refused a connection since that handshake.
@@ -169,6 +171,7 @@ impl Outbox {
             // `attach` replaces this notifier with that of the mailbox's node.
             notify: Mutex::new((Arc::new(MailboxNotify::new(1)), 0)),
             has_connected: AtomicBool::new(false),
+            last_recovered: next - 1,
             arrived: AtomicU64::new(0),
             is_refused: AtomicBool::new(false),
             empty: Waiters::default(),
@@ -306,23 +309,24 @@ impl Outbox {
         true
     }
 
-    /// Checks that this outbox agrees with `point`, the receiver's report of the last message that it has received.
-    /// Only a durable outbox is checked.
-    ///
-    /// A mismatch means that one of the two nodes runs with an old copy of its write-ahead log. The message in `Err`
-    /// says which node.
+    /// Returns `false` if this outbox is durable, and neither this run nor an earlier one can have sent the message
+    /// `sequence`. The log is then an old copy.
+    pub(super) fn may_have_sent(&self, sequence: u64) -> bool {
+        // Messages that were queued since the start do not count until a connection exists. Otherwise they would hide
+        // the numbers that the log has lost.
+        let last = if self.has_connected.load(Ordering::SeqCst) {
+            self.next_sequence() - 1
+        } else {
+            self.last_recovered
+        };
+        self.store.is_none() || sequence <= last
+    }
+
+    /// Checks that `point`, the receiver's report of the last message that it has received, includes all that it has
+    /// acknowledged. Only a durable outbox is checked. A mismatch means that the receiver has an old copy of its log.
     pub(super) fn check(&self, point: wire::ResumePoint) -> Result<(), String> {
         let queue = self.queue.lock();
-        let last = queue.first - 1 + queue.messages.len() as u64;
-        if self.store.is_none() {
-            Ok(())
-        } else if point.arrived > last {
-            Err(format!(
-                "peer has received message {} for mailbox {}, which is not in this node's log: restart this node \
-                 with its latest log, not an old copy",
-                point.arrived, self.name
-            ))
-        } else if point.arrived != 0 && point.arrived + 1 < queue.first {
+        if self.store.is_some() && point.arrived != 0 && point.arrived + 1 < queue.first {
             Err(format!(
                 "peer acknowledged message {} for mailbox {} but only has messages up to {}: restart the peer with \
                  its latest log, not an old copy",

@@ -3,12 +3,15 @@
 //! The input is this node's settings and a peer's authenticated description of itself. The output is the reason for
 //! refusing the peer, if there is one.
 
+use std::sync::Arc;
+
 use serde::{Deserialize, Serialize};
 
 use super::schema::{Fingerprint, MessageSchema};
 use super::wire::{self, decode, encode, PeerInfo};
 use super::{MailboxConfig, Message};
 use crate::base::encoding::{decode_prefix, encode_into};
+use crate::host::Gate;
 use crate::resource::net::wire5::is_wire_5_allowed;
 use crate::value::generated::probe_schema;
 use crate::value::Data;
@@ -36,15 +39,16 @@ impl MailboxConfig {
     }
 }
 
-/// The builder's settings for rolling upgrades of the model.
+/// The builder's settings for the handshake: those for rolling upgrades of the model, and the node's gate.
 #[derive(Clone, Default)]
 pub(super) struct UpgradeOptions {
     pub(super) model_name: Option<String>,
     pub(super) accepts_other_versions: bool,
+    pub(super) gate: Option<Arc<dyn Gate>>,
 }
 
-/// The part of a node's description that follows its [`PeerInfo`] since wire version 6. [`PeerInfo::process`] may
-/// follow it, and receivers ignore any further bytes.
+/// The part of a node's description that follows its [`PeerInfo`] since wire version 6. [`PeerInfo::process`] and
+/// the node's credentials may follow it, and receivers ignore any further bytes.
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct VersionInfo {
     /// The fingerprint of the message schema, or `None` if the message type has no schema.
@@ -57,6 +61,9 @@ pub(super) struct VersionInfo {
     compatible: Vec<u64>,
     /// The size in bytes of the largest message that the node accepts in chunks, or 0 if it accepts no chunks.
     pub(super) max_message: u64,
+    /// The peer's [credentials](Gate::credentials).
+    #[serde(skip)]
+    pub(super) credentials: Option<Vec<u8>>,
 }
 
 /// This node's side of version negotiation.
@@ -64,6 +71,9 @@ pub(super) struct Versions {
     pub(super) own: VersionInfo,
     pub(super) schema: Option<MessageSchema>,
     pub(super) allows_wire_5: bool,
+    pub(super) gate: Option<Arc<dyn Gate>>,
+    /// The size in bytes of the largest description that fits in a frame of the handshake.
+    max_info: usize,
     /// Conversions of a mailbox's index from its typed encoding to that of a `Value`, and back. Version 6 sends the
     /// latter, which stays the same when the type of the indices gains a variant.
     index_to_wire: fn(&[u8]) -> Option<Vec<u8>>,
@@ -97,7 +107,13 @@ impl Versions {
                     .filter(|hash| *hash != WIRE_5)
                     .collect(),
                 max_message: 0,
+                credentials: None,
             },
+            gate: options.gate,
+            max_info: config
+                .max_frame
+                .min(wire::MAX_HANDSHAKE_FRAME)
+                .saturating_sub(wire::OVERHEAD),
             schema,
             allows_wire_5: config.compatible.contains(&WIRE_5) || is_wire_5_allowed(),
             index_to_wire: |bytes| Some(encode(&decode::<K>(bytes)?.to_value())),
@@ -119,8 +135,14 @@ impl Versions {
             .for_each(|index| *index = (self.index_to_wire)(index).unwrap_or_default());
         let mut bytes = encode(&info);
         encode_into(&mut bytes, &self.own);
-        if info.process.is_some() {
-            encode_into(&mut bytes, &info.process);
+
+        // A `max_frame` that was just large enough for release 0.1.4 must keep working.
+        let credentials = self.gate.as_ref().map(|gate| gate.credentials());
+        let extension = credentials.map(|credentials| encode(&(info.process, credentials)));
+        match extension.filter(|extension| bytes.len() + extension.len() <= self.max_info) {
+            Some(extension) => bytes.extend(extension),
+            None if info.process.is_some() => encode_into(&mut bytes, &info.process),
+            None => {}
         }
         bytes
     }
@@ -143,9 +165,13 @@ impl Versions {
         if version == wire::VERSION_5 {
             return Ok((decode(bytes).ok_or(malformed)?, VersionInfo::default()));
         }
-        let ((mut info, versions), rest) =
+        let ((mut info, mut versions), rest) =
             decode_prefix::<(PeerInfo, VersionInfo)>(bytes).ok_or(malformed)?;
-        info.process = decode_prefix::<Option<u64>>(rest).and_then(|(process, _)| process);
+        if let Some((process, rest)) = decode_prefix::<Option<u64>>(rest) {
+            info.process = process;
+            versions.credentials = decode_prefix(rest).map(|(credentials, _)| credentials);
+        }
+
         // An index that this node's type lacks keeps its position in the list, as an overlong varint that equals none.
         let unknown = || vec![u8::MAX; 11];
         info.mailboxes

@@ -113,6 +113,9 @@ pub(super) enum Frame<'f> {
         #[serde(serialize_with = "bytes")]
         content: &'f [u8],
     },
+    /// The position up to which the node's log is on disk, which covers all its earlier frames. Only a peer that has
+    /// presented credentials gets this frame.
+    Flushed { position: u64 },
 }
 
 /// Serializes a byte slice in one call. By default, serde would serialize the bytes one by one.

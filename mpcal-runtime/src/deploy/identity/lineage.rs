@@ -1,0 +1,218 @@
+//! The history of a node's log, a peer's memory of it, and the comparison of the two.
+//!
+//! A log that was restored from an old copy soon reaches the positions of the lost records again. A position is therefore
+//! qualified by the *run* in which it was reached, as a Raft index is by its term. The next run's start bounds the positions
+//! that a run can have had, so the evidence of a rollback does not fade.
+
+use std::collections::VecDeque;
+
+use serde::{Deserialize, Serialize};
+
+/// The number of runs that a log remembers. A peer's memory of an earlier run cannot be checked.
+const MAX_RUNS: usize = 256;
+
+/// A log's record of itself. The order of the fields is part of the log's format.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct Lineage {
+    /// The random identity of the log.
+    pub(super) log: u64,
+    /// The number of the first of `runs`.
+    first_run: u64,
+    runs: VecDeque<RunStart>,
+    /// The ids of the losses that the operator has accepted.
+    pub(super) accepted: Vec<u64>,
+    /// The id of the last accepted rollback, or 0.
+    pub(super) renewal: u64,
+    /// The loss that the operator has yet to accept.
+    pub(super) loss: Option<Loss>,
+    /// `true` if the log got its identity when it was restored from a backup.
+    pub(super) is_restored: bool,
+}
+
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+struct RunStart {
+    id: u64,
+    /// The position of the log's last record before this run.
+    position: u64,
+}
+
+/// One lifetime of a node's process. Two copies of a log give their next runs the same number, but different ids.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Run {
+    number: u64,
+    pub(super) id: u64,
+}
+
+/// The evidence that a log lacks records.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Loss {
+    /// The random number with which the operator accepts this loss and no other.
+    pub(super) id: u64,
+    /// `true` for an old copy of the log, and `false` for a new log in place of the lost one.
+    pub(super) is_rollback: bool,
+    pub(super) evidence: String,
+}
+
+/// The latest known state of a node's log. The order of the fields is part of the log's format.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Sighting {
+    pub(super) log: u64,
+    /// The run, or `None` if the identity comes from a backup or from release 0.1.4.
+    pub(super) run: Option<Run>,
+    /// A position that the run had on disk.
+    pub(super) position: u64,
+    pub(super) accepted: Vec<u64>,
+    /// `true` if the node continues after a loss that the operator has yet to accept.
+    pub(super) has_loss: bool,
+    /// `true` if the node has been seen at the address that the observer has for it.
+    pub(super) is_addressed: bool,
+}
+
+/// The result of comparing a log with a peer's [`Sighting`] of it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum Finding {
+    /// The log has every record that the peer knows of.
+    Intact,
+    OtherLog,
+    OldCopy,
+}
+
+impl Lineage {
+    /// Returns the lineage of a log that has never run.
+    pub(super) fn new(log: u64) -> Self {
+        Self {
+            log,
+            ..Self::default()
+        }
+    }
+
+    /// Records the start of the run `id` on a log whose last record has `position`.
+    pub(super) fn start_run(&mut self, id: u64, position: u64) {
+        self.runs.push_back(RunStart { id, position });
+        if self.runs.len() > MAX_RUNS {
+            self.runs.pop_front();
+            self.first_run += 1;
+        }
+    }
+
+    /// Clears the current loss, and makes each peer replace its memory of this log once.
+    pub(super) fn accept_loss(&mut self) {
+        if let Some(loss) = self.loss.take() {
+            self.accepted.push(loss.id);
+            if loss.is_rollback {
+                self.renewal = loss.id;
+            }
+        }
+    }
+
+    /// Describes the current run, which has `position` on disk.
+    pub(super) fn sighting(&self, position: u64) -> Sighting {
+        let run = self.runs.back().map(|start| Run {
+            number: self.first_run + self.runs.len() as u64 - 1,
+            id: start.id,
+        });
+        Sighting {
+            log: self.log,
+            run,
+            position,
+            accepted: self.accepted.clone(),
+            has_loss: self.loss.is_some(),
+            is_addressed: false,
+        }
+    }
+
+    /// Returns `true` if the operator has accepted a loss since `sighting`, which is therefore no evidence.
+    pub(super) fn supersedes(&self, sighting: &Sighting) -> bool {
+        let mut accepted = self.accepted.iter();
+        accepted.any(|id| !sighting.accepted.contains(id))
+    }
+
+    pub(super) fn compare(&self, sighting: &Sighting) -> Finding {
+        if sighting.log != self.log {
+            Finding::OtherLog
+        } else if self.includes(sighting) {
+            Finding::Intact
+        } else {
+            Finding::OldCopy
+        }
+    }
+
+    fn includes(&self, sighting: &Sighting) -> bool {
+        let Some(run) = sighting.run.filter(|run| run.number >= self.first_run) else {
+            return true;
+        };
+
+        let index = usize::try_from(run.number - self.first_run).unwrap_or(usize::MAX);
+        let mut runs = self.runs.iter().skip(index);
+        let has_run = runs.next().is_some_and(|start| start.id == run.id);
+        let end = runs.next().map_or(u64::MAX, |next| next.position);
+        has_run && sighting.position <= end
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the lineage of log 7 after runs that are given as an id and a start position.
+    fn after(runs: &[(u64, u64)]) -> Lineage {
+        let mut lineage = Lineage::new(7);
+        for &(id, position) in runs {
+            lineage.start_run(id, position);
+        }
+        lineage
+    }
+
+    #[test]
+    fn a_rollback_is_found_after_the_log_has_caught_up() {
+        let sighting = after(&[(1, 0)]).sighting(30);
+
+        assert_eq!(after(&[(1, 0)]).compare(&sighting), Finding::Intact);
+        assert_eq!(
+            after(&[(1, 0), (2, 30)]).compare(&sighting),
+            Finding::Intact
+        );
+        assert_eq!(
+            after(&[(1, 0), (2, 29), (3, 500)]).compare(&sighting),
+            Finding::OldCopy
+        );
+    }
+
+    #[test]
+    fn a_copy_from_before_the_last_run_is_found() {
+        let sighting = after(&[(1, 0), (2, 10), (3, 10)]).sighting(10);
+        for runs in [&[(1, 0), (4, 10)][..], &[(1, 0), (4, 10), (5, 90)]] {
+            assert_eq!(after(runs).compare(&sighting), Finding::OldCopy);
+        }
+    }
+
+    #[test]
+    fn an_accepted_loss_excuses_no_later_one() {
+        let mut lineage = after(&[(1, 0), (2, 5)]);
+        lineage.loss = Some(Loss {
+            id: 99,
+            is_rollback: true,
+            evidence: String::new(),
+        });
+        lineage.accept_loss();
+        let earlier = after(&[(1, 0)]).sighting(30);
+        assert!(lineage.supersedes(&earlier));
+
+        let later = lineage.sighting(50);
+        lineage.start_run(3, 40);
+        assert_eq!(lineage.compare(&later), Finding::OldCopy);
+        assert!(!lineage.supersedes(&later));
+        assert_eq!(Lineage::new(8).compare(&later), Finding::OtherLog);
+    }
+
+    #[test]
+    fn forgotten_runs_cause_no_false_alarm() {
+        let mut lineage = after(&[(1, 0)]);
+        let sighting = lineage.sighting(30);
+        for id in 2..1000 {
+            lineage.start_run(id, 30 + id);
+            assert_eq!(lineage.compare(&sighting), Finding::Intact);
+        }
+        assert_eq!(lineage.runs.len(), MAX_RUNS);
+    }
+}

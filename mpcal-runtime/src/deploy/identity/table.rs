@@ -1,0 +1,169 @@
+//! A node's own [`Lineage`] and its [`Sighting`] of each peer, which its log stores if it has one.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+
+use super::lineage::{Lineage, Sighting};
+use crate::base::encoding::{decode, encode};
+use crate::deploy::error::Result;
+use crate::txn::cell::CellHeader;
+use crate::wal::{ChangeEmitter, Entry, LoggedResource, ResourceContent, Wal};
+
+/// The name of the table in the log. No variable has this name.
+const NAME: &str = Wal::NODES;
+
+/// The table of identities. In the log, the key `None` has the lineage, and the name of a peer has its sighting.
+pub(super) struct Table {
+    header: Arc<CellHeader>,
+    pub(super) wal: Option<Wal>,
+    records: Mutex<Records>,
+}
+
+#[derive(Default)]
+pub(super) struct Records {
+    /// The lineage, or `None` if the node has no log or its log has no identity yet.
+    pub(super) own: Option<Lineage>,
+    pub(super) peers: BTreeMap<String, Sighting>,
+}
+
+impl Table {
+    /// Opens the table in `wal`, or an empty one in memory.
+    pub(super) fn open(wal: Option<&Wal>) -> io::Result<Arc<Self>> {
+        let new = |records| {
+            Arc::new(Self {
+                header: CellHeader::new(),
+                wal: wal.cloned(),
+                records: Mutex::new(records),
+            })
+        };
+        let Some(wal) = wal else {
+            return Ok(new(Records::default()));
+        };
+
+        let (table, _) = wal.claim(NAME, |content| {
+            let records =
+                content.map_or(Some(Records::default()), |content| Records::read(content));
+            let malformed =
+                || format!("the log entry `{NAME}` does not hold the identities of nodes");
+            records
+                .map(new)
+                .ok_or_else(|| io::Error::other(malformed()))
+        })?;
+        Ok(table)
+    }
+
+    pub(super) fn own(&self) -> Option<Lineage> {
+        self.records.lock().own.clone()
+    }
+
+    pub(super) fn renewal(&self) -> u64 {
+        let records = self.records.lock();
+        records.own.as_ref().map_or(0, |own| own.renewal)
+    }
+
+    pub(super) fn peer(&self, name: &str) -> Option<Sighting> {
+        self.records.lock().peers.get(name).cloned()
+    }
+
+    /// Returns the position up to which the log is on disk, or 0 if there is no log.
+    pub(super) fn position(&self) -> u64 {
+        self.wal.as_ref().map_or(0, Wal::flushed)
+    }
+
+    /// Changes the records, and logs all of them. The log needs this before any [`update_peer`](Self::update_peer).
+    pub(super) fn update<T>(&self, change: impl FnOnce(&mut Records) -> T) -> T {
+        let _guard = self.header.outside_change();
+        let mut records = self.records.lock();
+        let result = change(&mut records);
+
+        self.append(records.entry());
+        result
+    }
+
+    /// Replaces the sighting of the peer `name` with the result of `change`, unless that is `None`.
+    pub(super) fn update_peer(
+        &self,
+        name: &str,
+        change: impl FnOnce(Option<&Sighting>) -> Option<Sighting>,
+    ) {
+        let _guard = self.header.outside_change();
+        let mut records = self.records.lock();
+        let known = records.peers.get(name);
+        let Some(sighting) = change(known).filter(|sighting| Some(sighting) != known) else {
+            return;
+        };
+
+        let mut entry = Entry::entries(&NAME.into(), false);
+        entry.add(&Some(name), Some(&encode(&sighting)));
+        records.peers.insert(name.to_owned(), sighting);
+        self.append(entry);
+    }
+
+    fn append(&self, entry: Entry) {
+        if let Some(wal) = &self.wal {
+            let position = wal.append(&[entry]);
+            self.header.add_dependency(wal, position);
+        }
+    }
+
+    /// Waits until the table is on disk. Fails if the log does.
+    pub(super) async fn flushed(&self) -> Result<()> {
+        let Some(wal) = &self.wal else {
+            return Ok(());
+        };
+
+        let barrier = self.header.barrier();
+        tokio::select! {
+            biased;
+            () = barrier.flushed() => Ok(()),
+            error = wal.failure() => Err(error.into()),
+        }
+    }
+}
+
+impl Records {
+    fn read(content: &ResourceContent) -> Option<Self> {
+        let mut records = Self::default();
+        content.entries(|key: Option<String>, value| {
+            match key {
+                None => records.own = Some(decode(value?)?),
+                Some(name) => drop(records.peers.insert(name, decode(value?)?)),
+            }
+            Some(())
+        })?;
+        Some(records)
+    }
+
+    fn entry(&self) -> Entry {
+        let mut entry = Entry::entries(&NAME.into(), true);
+        if let Some(own) = &self.own {
+            entry.add(&None::<&str>, Some(&encode(own)));
+        }
+        for (name, sighting) in &self.peers {
+            entry.add(&Some(name), Some(&encode(sighting)));
+        }
+        entry
+    }
+}
+
+impl LoggedResource for Table {
+    fn commit_lock(&self) -> &Mutex<()> {
+        &self.header.commit_lock
+    }
+
+    fn capture(&self) -> Option<ChangeEmitter> {
+        Some(self.records.lock().entry().into_emitter())
+    }
+}
+
+impl Drop for Table {
+    fn drop(&mut self) {
+        if let Some(wal) = &self.wal {
+            let content = || Some(ResourceContent::whole(&self.records.lock().entry()));
+            wal.release(NAME, content);
+        }
+    }
+}

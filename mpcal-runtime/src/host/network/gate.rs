@@ -1,0 +1,61 @@
+//! The hook through which a generated node decides which peers may use the mailboxes on its port.
+
+use std::io;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::Arc;
+
+use tokio::sync::Notify;
+
+use crate::host::Boxed;
+
+/// A node's admission control. Mailboxes consult it in each handshake, after they have authenticated the peer.
+pub(crate) trait Gate: Send + Sync {
+    /// Waits until the node knows its own identity. The other methods are valid only afterwards.
+    fn opened(self: Arc<Self>) -> Boxed<()>;
+
+    /// Returns the encoded description of this node, which its peers pass to [`admit`](Self::admit).
+    fn credentials(&self) -> Vec<u8>;
+
+    /// Decides whether to exchange messages with a peer. Members of open sets and nodes of 0.1.4 have no `credentials`.
+    ///
+    /// Returns the counter for the peer's reports of its log position, if those matter. An error of the kind
+    /// `ConnectionRefused` has a reason for both operators.
+    fn admit(self: Arc<Self>, credentials: Option<Vec<u8>>) -> Boxed<Admission>;
+
+    /// Returns the position up to which this node's log is on disk, or 0 if the node has no log.
+    fn position(&self) -> u64;
+
+    /// Returns a number that changes whenever the operator accepts an old copy of the node's log. It is 0 until then.
+    fn renewal(&self) -> u64;
+
+    /// Stops the node until the operator acts, because of `evidence` that its log is an old copy.
+    fn report_old_copy(&self, evidence: String);
+}
+
+pub(crate) type Admission = io::Result<Option<Arc<PeerPosition>>>;
+
+/// The highest log position that one run of a peer has reported.
+pub(crate) struct PeerPosition {
+    position: AtomicU64,
+    /// The notifier of the task that stores the positions of all peers.
+    advanced: Arc<Notify>,
+}
+
+impl PeerPosition {
+    pub(crate) fn new(advanced: Arc<Notify>) -> Self {
+        Self {
+            position: AtomicU64::new(0),
+            advanced,
+        }
+    }
+
+    pub(crate) fn get(&self) -> u64 {
+        self.position.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn advance(&self, position: u64) {
+        if self.position.fetch_max(position, Ordering::Relaxed) < position {
+            self.advanced.notify_one();
+        }
+    }
+}
