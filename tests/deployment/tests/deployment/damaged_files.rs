@@ -1,6 +1,5 @@
 //! A sweep over damaged files: a generated node recovers everything, or names the file and the remedy.
 
-use std::net::TcpListener;
 use std::path::Path;
 use std::time::Duration;
 
@@ -52,12 +51,9 @@ async fn recovered_queue(cluster: &Cluster<Constants>, has_peers: bool) -> Resul
 
     // The nodes are advertised at ports on which nothing answers.
     let mut cluster = cluster.clone();
-    let mut silent_ports = Vec::new();
     for node in &mut cluster.nodes {
-        let port = TcpListener::bind("127.0.0.1:0")?;
         node.listen = node.address.socket_addr();
-        node.address = port.local_addr()?.into();
-        silent_ports.push(port);
+        node.address = mpcal_test_support::free_address().into();
     }
 
     let node = locks::deployment().start(&cluster, "server").await?;

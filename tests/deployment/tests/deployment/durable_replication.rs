@@ -9,8 +9,9 @@ use mpcal_check::simulation::{self, Faults, Simulation};
 use mpcal_runtime::conformance::commit;
 use mpcal_runtime::deploy::{Cluster, RunningCluster, RunningNode};
 use mpcal_runtime::host::sleep;
-use mpcal_runtime::resource::Replicated;
+use mpcal_runtime::resource::{Durable, Replicated};
 use mpcal_runtime::value::Value;
+use mpcal_runtime::wal::{Wal, WalConfig};
 use mpcal_runtime::MappingMacro;
 
 use self::tills::{Constants, Deployment, TillHandle};
@@ -34,16 +35,18 @@ pub(crate) fn deployment() -> Deployment {
     tills::deployment().bind_total(|till| till.replicated(0_i64))
 }
 
-/// Starts all nodes in edition 1, and sets the total to 20 in memory.
-async fn start_old_at_twenty(data: &str) -> Result<RunningCluster<old::Constants>> {
+/// Starts all nodes in edition 1, and sets the total to 20 in memory. The first node has the directory `first_data`.
+async fn start_old_at_twenty(first_data: &str) -> Result<RunningCluster<old::Constants>> {
     let deployment = old::deployment().bind_total(|till| {
         let total = till.replicated(0_i64)?;
         till.provide(total.clone());
         Ok(total)
     });
-    let running = deployment
-        .start_all(&deployment.loopback(7000)?.data(data))
-        .await?;
+    let mut cluster = deployment.loopback(7000)?;
+    cluster.nodes[0].data = Some(first_data.into());
+    cluster.settings.discard.push("replicated(till)".to_owned());
+
+    let running = deployment.start_all(&cluster).await?;
     set_to_twenty(running.process::<old::TillHandle>(1)?.handle("total")?).await;
     Ok(running)
 }
@@ -278,7 +281,7 @@ fn a_copy_from_before_a_rollback_is_reported_and_can_be_abandoned() {
             sell(&deployment(), &cluster, price).await?;
         }
 
-        let mut running = start_old_at_twenty("backup").await?;
+        let mut running = start_old_at_twenty("spare").await?;
         running.kill(1)?;
         drop(upgrade(&deployment(), &cluster, 1).await?);
 
@@ -299,6 +302,29 @@ fn a_copy_from_before_a_rollback_is_reported_and_can_be_abandoned() {
         1,
         "{warnings}"
     );
+}
+
+#[test]
+fn edition_1_refuses_a_stored_group_even_if_it_stores_nothing_else() {
+    mod kitty {
+        mpcal_runtime::include_model!("kitty");
+    }
+
+    warnings_of(async {
+        mpcal_runtime::host::disk().create_directory("data".as_ref())?;
+        let wal = Wal::open("data/payer-1.wal", &WalConfig::default())?;
+        let mut group = Durable::new(&wal, "replicated(payer)[1]", 0_i64)?;
+        commit(|section| group.write(section, &(), 5))
+            .await
+            .unwrap();
+        wal.close().await?;
+
+        let deployment = kitty::deployment().bind_sum(|payer| payer.replicated(0_i64));
+        let started = deployment.start_all(&deployment.loopback(7000)?).await;
+        let error = started.err().unwrap().to_string();
+        assert!(error.contains("`replicated(payer)[1]`"), "{error}");
+        Ok(())
+    });
 }
 
 #[test]

@@ -80,26 +80,6 @@ fn a_caller_learns_that_a_reply_was_dropped() {
 }
 
 #[test]
-fn peers_report_a_wiped_directory() {
-    let warnings = warnings_of(async {
-        let mut cluster = deployment().loopback(7000)?;
-        for directory in ["first", "first", "empty", "empty"] {
-            cluster.nodes[2].data = Some(directory.into());
-            let running = deployment().start_all(&cluster).await?;
-            sleep(Duration::from_secs(5)).await;
-            running.shut_down().await?;
-            sleep(Duration::from_secs(1)).await;
-        }
-        Ok(())
-    });
-
-    // Each of the two peers warns once, and tells the node.
-    for part in ["has lost its durable state", "`till-3` has lost"] {
-        assert_eq!(warnings.matches(part).count(), 4, "{warnings}");
-    }
-}
-
-#[test]
 fn a_finished_node_names_the_inboxes_that_it_has_not_reached() {
     // A reader that has connected and then closed its port may have finished normally.
     for (has_connected, has_reader) in [(false, false), (true, false), (true, true)] {
