@@ -13,7 +13,10 @@ use serde_json::{json, Value};
 use tempfile::TempDir;
 
 /// The releases whose program was recorded.
-const RELEASES: [&str; 3] = ["b166118", "13e1d832", "c482939a"];
+const RELEASES: [&str; 4] = ["b166118", "13e1d832", "c482939a", "fe91360a"];
+
+/// The releases whose recording has a checkpoint.
+const RELEASES_WITH_CHECKPOINT: [&str; 3] = ["b166118", "13e1d832", "c482939a"];
 
 fn file_of(release: &str, path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -26,14 +29,8 @@ fn file_of(release: &str, path: &str) -> PathBuf {
 fn inputs(release: &str) -> TempDir {
     let directory = tempfile::tempdir().unwrap();
     frozen::copy_directory(&file_of(release, "command"), directory.path());
-    for file in [
-        "../stored.tla",
-        "../stored.cfg",
-        "files/stored.steps",
-        "files/faults.checkpoint",
-    ]
-    .map(|path| file_of(release, path))
-    {
+    for path in ["../stored.tla", "../stored.cfg", "files/stored.steps"] {
+        let file = file_of(release, path);
         fs::copy(&file, directory.path().join(file.file_name().unwrap())).unwrap();
     }
     directory
@@ -85,7 +82,9 @@ fn every_json_field_is_written() {
 #[test]
 #[ignore = "needs z3: cargo xtask test --all"]
 fn every_json_field_of_a_proof_is_written() {
-    assert_writes_fields("c482939a", "command/proofs.txt");
+    for release in ["c482939a", "fe91360a"] {
+        assert_writes_fields(release, "command/proofs.txt");
+    }
 }
 
 #[test]
@@ -116,8 +115,11 @@ fn a_step_log_has_the_same_steps_and_is_validated() {
 /// and the search must restart. Any release can correct such a result, so the checkpoints of later ones restart too.
 #[test]
 fn a_checkpoint_is_rebuilt_with_a_notice() {
-    for release in RELEASES {
+    for release in RELEASES_WITH_CHECKPOINT {
         let directory = inputs(release);
+        let checkpoint = file_of(release, "files/faults.checkpoint");
+        fs::copy(checkpoint, directory.path().join("faults.checkpoint")).unwrap();
+
         let verify = |flags: &str| {
             let [report, notices] = run(
                 &directory,

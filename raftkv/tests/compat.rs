@@ -15,10 +15,13 @@ use serde_json::{json, Value};
 use crate::cluster::{raftkv, text, Cluster, TIMEOUT};
 
 /// The releases whose program was recorded.
-const RELEASES: [&str; 3] = ["b166118", "13e1d832", "c482939a"];
+const RELEASES: [&str; 4] = ["b166118", "13e1d832", "c482939a", "fe91360a"];
 
-/// The releases whose recording has users and a backup.
-const RELEASES_WITH_USERS: [&str; 2] = ["13e1d832", "c482939a"];
+/// The releases whose recording has users.
+const RELEASES_WITH_USERS: [&str; 3] = ["13e1d832", "c482939a", "fe91360a"];
+
+/// The releases whose recording has a backup. Release 0.1.4 has the format of 0.1.3.
+const RELEASES_WITH_BACKUP: [&str; 2] = ["13e1d832", "c482939a"];
 
 fn file_of(release: &str, path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -172,7 +175,7 @@ fn released_users_keep_their_passwords_and_permissions() {
 
 #[test]
 fn a_released_backup_is_restored_without_loss() {
-    for release in RELEASES_WITH_USERS {
+    for release in RELEASES_WITH_BACKUP {
         let snapshot = |arguments: &[&str]| {
             let backup = file_of(release, "files/raftkv/backup.db");
             let output = Command::new(raftkv())

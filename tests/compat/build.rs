@@ -14,6 +14,7 @@ fn main() {
         ("13e1d832", "standard_macros"),
         ("13e1d832", "survey"),
         ("c482939a", "depot"),
+        ("fe91360a", "votes"),
     ] {
         println!("cargo::rerun-if-changed={release}/writer/models");
         let compiled =

@@ -16,7 +16,7 @@ use self::api::Scope;
 use crate::repository::{self, cargo, command, root, run, suite_cargo, target_directory};
 
 /// The releases whose public API is frozen, oldest first.
-pub(crate) const RELEASES: [&str; 3] = ["b166118", "13e1d832", "c482939a"];
+pub(crate) const RELEASES: [&str; 4] = ["b166118", "13e1d832", "c482939a", "fe91360a"];
 
 /// The release whose examples are also run.
 const FIRST: &str = "8b4ce3d";
@@ -220,21 +220,44 @@ pub(crate) fn cargo_in(workspace: &Path) -> Command {
 
 /// Returns a cargo command for the frozen examples of a release, with the dependency versions of the current lock file.
 fn frozen_workspace(release: &str) -> Result<Command> {
-    fs::copy(
-        root().join("Cargo.lock"),
-        frozen(release).join("Cargo.lock"),
-    )?;
-    Ok(cargo_in(&frozen(release)))
+    let workspace = if frozen(release).join("examples").is_dir() {
+        frozen(release)
+    } else {
+        export_examples(release)?
+    };
+
+    fs::copy(root().join("Cargo.lock"), workspace.join("Cargo.lock"))?;
+    Ok(cargo_in(&workspace))
+}
+
+/// Takes the examples of a release from git, and returns their workspace, which has the release's frozen manifest.
+fn export_examples(release: &str) -> Result<PathBuf> {
+    let workspace = target().join(format!("{release}-examples"));
+    extract(release, &["examples", "tests/support"], &workspace)?;
+
+    // The manifest's paths start from its place in the repository.
+    let manifest = fs::read_to_string(frozen(release).join("Cargo.toml"))?;
+    let repository = root().display().to_string().replace('\\', "/");
+    let manifest = manifest.replace("../../..", &repository);
+    fs::write(workspace.join("Cargo.toml"), manifest)?;
+    Ok(workspace)
 }
 
 /// Extracts a commit into the target directory, and returns the path.
 pub(crate) fn export(commit: &str) -> Result<PathBuf> {
     let sources = target().join(commit);
+    extract(commit, &[], &sources)?;
+    Ok(sources)
+}
+
+/// Extracts `paths` of a commit into `directory`, or the whole commit if there are none.
+fn extract(commit: &str, paths: &[&str], directory: &Path) -> Result<()> {
     let archive = target().join("export.tar");
-    fs::create_dir_all(&sources)?;
+    fs::create_dir_all(directory)?;
     let archived = command("git", "archive --output")
         .arg(&archive)
         .arg(commit)
+        .args(paths)
         .status()?;
     ensure!(
         archived.success(),
@@ -244,12 +267,12 @@ pub(crate) fn export(commit: &str) -> Result<PathBuf> {
         command("tar", "-xmf")
             .arg(&archive)
             .arg("-C")
-            .arg(&sources)
+            .arg(directory)
             .status()?
             .success(),
         "cannot extract {commit}"
     );
-    Ok(sources)
+    Ok(())
 }
 
 /// The descriptions of a workspace's libraries.

@@ -14,6 +14,9 @@ mod frozen;
 #[path = "../c482939a/writer/src/inventory.rs"]
 mod inventory;
 #[rustfmt::skip]
+#[path = "../fe91360a/writer/src/journal.rs"]
+mod journal;
+#[rustfmt::skip]
 #[path = "../b166118/writer/src/network.rs"]
 mod network;
 #[allow(clippy::all, reason = "it is frozen")]
@@ -28,6 +31,10 @@ mod store;
 #[rustfmt::skip]
 #[path = "../8b4ce3d/writer/src/store.rs"]
 mod store_0_1_0;
+#[allow(clippy::all, reason = "it is frozen")]
+#[rustfmt::skip]
+#[path = "../fe91360a/writer/src/votes.rs"]
+mod votes;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -47,14 +54,19 @@ use crate::network::{letter, receive, send, Post};
 const OPENINGS: [RangeInclusive<i64>; 3] = [8..=7, 8..=10, 11..=10];
 
 /// The logs that the writer of 0.1.1 wrote when it was built against each release.
-const LOGS: [(&str, &str); 6] = [
+const LOGS: [(&str, &str); 8] = [
     ("b166118", "log"),
     ("b166118", "compacted"),
     ("13e1d832", "log"),
     ("13e1d832", "compacted"),
     ("c482939a", "log"),
     ("c482939a", "compacted"),
+    ("fe91360a", "log"),
+    ("fe91360a", "compacted"),
 ];
+
+/// The releases against which the writer of 0.1.3 was built.
+const DEPOTS: [&str; 2] = ["c482939a", "fe91360a"];
 
 fn files(release: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -84,7 +96,7 @@ fn assert_values(values: &str, release: &str, rounds: i64) {
 }
 
 #[tokio::test]
-async fn variables_archetypes_crdts_and_replicated_variables_of_formats_4_and_5_open() {
+async fn variables_archetypes_crdts_and_replicated_variables_of_formats_4_to_6_open() {
     for (release, name) in LOGS {
         let directory = copy(release, name);
         for rounds in OPENINGS {
@@ -243,23 +255,25 @@ fn models_with_standard_macros_keep_their_hashes() {
     );
 }
 
-fn recorded(name: &str) -> String {
-    fs::read_to_string(files("c482939a").join(name)).unwrap()
+fn recorded(release: &str, name: &str) -> String {
+    fs::read_to_string(files(release).join(name)).unwrap()
 }
 
 #[tokio::test]
 async fn nested_collections_a_replicated_log_and_a_member_resume() {
-    let expected = recorded("depot/values.txt");
-    for (name, compact_at) in [("depot/log", 64 << 20), ("depot/compacted", 512)] {
-        let data = copy("c482939a", name);
-        let mut values = String::new();
-        for rounds in [8..=8, 9..=10] {
-            values += &depot::run(data.path(), rounds, compact_at).await.unwrap();
+    for release in DEPOTS {
+        let expected = recorded(release, "depot/values.txt");
+        for (name, compact_at) in [("depot/log", 64 << 20), ("depot/compacted", 512)] {
+            let data = copy(release, name);
+            let mut values = String::new();
+            for rounds in [8..=8, 9..=10] {
+                values += &depot::run(data.path(), rounds, compact_at).await.unwrap();
+            }
+            assert_eq!(
+                Vec::from_iter(values.lines()),
+                Vec::from_iter(expected.lines().skip(7))
+            );
         }
-        assert_eq!(
-            Vec::from_iter(values.lines()),
-            Vec::from_iter(expected.lines().skip(7))
-        );
     }
 }
 
@@ -281,7 +295,30 @@ async fn released_watermarks_and_disk_identities_reveal_a_loss() {
 #[test]
 fn a_model_with_a_library_and_an_open_set_keeps_its_hash() {
     let hash = format!("{:x?}\n", depot::model::MODEL_HASH);
-    assert_eq!(hash, recorded("depot/hash.txt"));
+    for release in DEPOTS {
+        assert_eq!(hash, recorded(release, "depot/hash.txt"));
+    }
+}
+
+#[tokio::test]
+async fn stored_replicated_variables_resume() {
+    let data = copy("fe91360a", "votes/data");
+    let mut values = String::new();
+    for rounds in [8..=8, 9..=10] {
+        values += &votes::run(data.path(), rounds).await.unwrap();
+    }
+
+    let expected = recorded("fe91360a", "votes/values.txt");
+    assert_eq!(
+        Vec::from_iter(values.lines()),
+        Vec::from_iter(expected.lines().skip(7))
+    );
+}
+
+#[test]
+fn a_model_of_edition_2_with_numbered_variants_keeps_its_hash() {
+    let hash = format!("{:x?}\n", votes::model::MODEL_HASH);
+    assert_eq!(hash, recorded("fe91360a", "votes/hash.txt"));
 }
 
 #[test]
@@ -296,11 +333,40 @@ fn a_cluster_file_with_members_and_a_replicated_log_loads() {
 /// The directory holds 25 rounds. A round that is proposed again must return its stored output.
 #[tokio::test]
 async fn a_raft_directory_opens_with_its_snapshots_entries_and_keys() {
-    let data = copy("c482939a", "raft/data");
-    for (rounds, count) in [(1..=1, 25), (25..=50, 50), (2..=2, 50)] {
-        let states = inventory::run(data.path(), rounds).await.unwrap();
-        assert_eq!(states, recorded(&format!("raft/states-{count}.txt")));
+    for release in DEPOTS {
+        let data = copy(release, "raft/data");
+        for (rounds, count) in [(1..=1, 25), (25..=50, 50), (2..=2, 50)] {
+            let states = inventory::run(data.path(), rounds).await.unwrap();
+            assert_eq!(
+                states,
+                recorded(release, &format!("raft/states-{count}.txt"))
+            );
+        }
     }
+}
+
+/// Asserts that the journal's groups in `data` hold `count` rounds with their outputs, and accept further ones.
+async fn assert_journal_resumes(data: &Path, count: u8) {
+    for (rounds, count) in [(1..=1, count), (count..=12, 12), (2..=2, 12)] {
+        let states = journal::run(data, rounds, None).await.unwrap();
+        assert_eq!(
+            states,
+            recorded("fe91360a", &format!("store/states-{count}.txt"))
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_raft_directory_opens_with_its_store_snapshot_and_records() {
+    assert_journal_resumes(copy("fe91360a", "store/data").path(), 8).await;
+}
+
+#[tokio::test]
+async fn raft_backups_are_restored_with_their_keys() {
+    let data = tempfile::tempdir().unwrap();
+    let backups = files("fe91360a").join("store");
+    journal::restore(data.path(), &backups).await.unwrap();
+    assert_journal_resumes(data.path(), 5).await;
 }
 
 async fn assert_receives(post: &Post, at: i64, numbers: &[i64]) {
@@ -312,7 +378,7 @@ async fn assert_receives(post: &Post, at: i64, numbers: &[i64]) {
 
 /// The writer sent 1 to 4, 11 to 14 and 21 to 24, and received 1, 11, 12 and 21.
 #[tokio::test]
-async fn undelivered_messages_of_formats_4_and_5_arrive_once_and_in_order() {
+async fn undelivered_messages_of_formats_4_to_6_arrive_once_and_in_order() {
     // For the mailboxes 1, 0 and 2: the message to send, then the messages to receive.
     let openings: [[(i64, &[i64]); 3]; 2] = [
         [(5, &[2, 3]), (15, &[13]), (25, &[22, 23, 24])],
