@@ -1,6 +1,6 @@
 //! The documents that are open in the editor, and the invalidation of their snapshots when a file changes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -9,10 +9,6 @@ use gen_lsp_types::{TextDocumentContentChangeEvent as Change, Uri};
 use crate::settings::Settings;
 use crate::snapshot::{self, Buffers, Snapshot};
 use crate::uri;
-
-/// A limit on the search for the modules that depend on a given file. The search examines at most this many entries of
-/// that file's directory on disk.
-const MAX_SCANNED_FILES: usize = 1000;
 
 /// The documents that are open in the editor, keyed by URI. Each is stored as a snapshot of its latest version.
 pub(crate) struct Documents {
@@ -130,52 +126,54 @@ impl Documents {
         refreshed.collect()
     }
 
-    /// Returns snapshots of the modules that may depend on `file`: the `.tla` files in its directory, open or not,
-    /// whose text contains its module name.
+    /// Returns snapshots of `file` and of the modules that may depend on it: the `.tla` files in its directory, open or
+    /// not, whose text contains its module name or that of another such file.
     pub(crate) fn dependents_of(&self, file: &Uri) -> Vec<Arc<Snapshot>> {
         let Some(path) = uri::to_path(file) else {
             return Vec::new();
         };
-        let Some((directory, module)) = path
-            .parent()
-            .zip(path.file_stem().and_then(|stem| stem.to_str()))
-        else {
-            return Vec::new();
-        };
         let buffers = Arc::new(self.buffers());
-        let on_disk = std::fs::read_dir(directory)
-            .into_iter()
-            .flatten()
-            .flatten()
-            .map(|entry| entry.path());
-        let open = buffers
-            .keys()
-            .filter(|path| path.parent() == Some(directory))
-            .cloned();
-        let files: BTreeSet<PathBuf> = on_disk.take(MAX_SCANNED_FILES).chain(open).collect();
-        let modules = files
-            .into_iter()
-            .filter(|file| *file != path && file.extension().is_some_and(|e| e == "tla"));
-        let dependents = modules.filter_map(|file| {
-            let text = snapshot::read(&buffers, &file)
-                .ok()?
-                .map(|source| source.text)
-                .filter(|text| text.contains(module))?;
+        let read = |file: PathBuf| {
+            let source = snapshot::read(&buffers, &file).ok()??;
+            Some((file, source.text))
+        };
+        let modules = snapshot::files_beside(&buffers, &path, "tla").into_iter();
+        let (mut dependents, mut others): (Vec<_>, Vec<_>) = modules
+            .filter_map(read)
+            .partition(|(file, _)| *file == path);
+
+        let mut next = 0;
+        while let Some((file, _)) = dependents.get(next) {
+            next += 1;
+            let module = file
+                .file_stem()
+                .unwrap_or_default()
+                .to_string_lossy()
+                .into_owned();
+            let mentions_module = |(_, text): &mut (PathBuf, String)| {
+                let mut words = text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
+                words.any(|word| word == module)
+            };
+            dependents.extend(others.extract_if(.., mentions_module));
+        }
+
+        let snapshots = dependents.into_iter().map(|(file, text)| {
             let uri = buffers
                 .get(&file)
                 .map_or_else(|| uri::from_path(&file), |(uri, _)| uri.clone());
-            Some(Arc::new(Snapshot::new(
+            Arc::new(Snapshot::new(
                 uri,
                 0,
                 text,
                 buffers.clone(),
                 self.settings.clone(),
-            )))
+            ))
         });
-        dependents.collect()
+        snapshots.collect()
     }
 
-    fn buffers(&self) -> Buffers {
+    /// Returns the text of each open document that has a path.
+    pub(crate) fn buffers(&self) -> Buffers {
         let buffer = |s: &Arc<Snapshot>| {
             Some((
                 uri::to_path(&s.uri)?,

@@ -52,7 +52,7 @@ pub(crate) fn dispatch(cx: &RequestContext<'_>, request: &Request) -> HandlerRes
         .on::<ReferencesRequest>(navigation::references)
         .on::<DocumentHighlightRequest>(navigation::highlights)
         .on::<PrepareRenameRequest>(rename::prepare)
-        .on::<RenameRequest>(rename::rename)
+        .try_on::<RenameRequest>(rename::rename)
         .on::<DocumentSymbolRequest>(symbols::document_symbols)
         .on::<WorkspaceSymbolRequest>(symbols::workspace_symbols)
         .on::<FoldingRangeRequest>(folding::ranges)
@@ -119,11 +119,23 @@ impl Dispatcher<'_> {
         &mut self,
         handler: fn(&RequestContext<'_>, R::Params) -> R::Result,
     ) -> &mut Self {
+        self.try_on::<R>(|cx, params| Ok(handler(cx, params)))
+    }
+
+    /// Offers the request like [`on`](Self::on), to a handler that can fail with a message for the user.
+    fn try_on<R: TypedRequest>(
+        &mut self,
+        handler: impl FnOnce(&RequestContext<'_>, R::Params) -> Result<R::Result, String>,
+    ) -> &mut Self {
         if self.result.is_none() && R::METHOD == LspRequestMethod::from(&*self.request.method) {
-            let params = serde_json::from_value(self.request.params.clone());
-            let result = params.and_then(|params| serde_json::to_value(handler(self.cx, params)));
-            self.result =
-                Some(result.map_err(|error| (ErrorCode::InvalidParams, error.to_string())));
+            let invalid = |error: serde_json::Error| (ErrorCode::InvalidParams, error.to_string());
+            let result = serde_json::from_value(self.request.params.clone())
+                .map_err(invalid)
+                .and_then(|params| {
+                    handler(self.cx, params).map_err(|message| (ErrorCode::RequestFailed, message))
+                })
+                .and_then(|result| serde_json::to_value(result).map_err(invalid));
+            self.result = Some(result);
         }
         self
     }

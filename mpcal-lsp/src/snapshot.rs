@@ -3,7 +3,7 @@
 //! A snapshot also captures the editor's other buffers, so the main loop and the diagnostics thread can share it while
 //! the user continues to type.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
@@ -12,6 +12,7 @@ use std::sync::{Arc, OnceLock};
 
 use gen_lsp_types::Uri;
 use mpcal_compiler::diagnostic::Diagnostic;
+use mpcal_compiler::names::rename::is_configuration_of;
 use mpcal_compiler::{
     has_plain_algorithm, mentions_mpcal_block, Compilation, DecodeError, Options, Source, Span,
 };
@@ -19,6 +20,9 @@ use mpcal_compiler::{SpecCompilation, SpecOptions, MAX_BYTES};
 
 use crate::settings::Settings;
 use crate::uri;
+
+/// The number of entries of a directory that the search for modules and configurations examines at most.
+const MAX_SCANNED_FILES: usize = 1000;
 
 /// The documents that are open in the editor: a map from each file's path to its URI and current text. Compilation uses
 /// this text instead of the file on disk.
@@ -79,6 +83,21 @@ impl Snapshot {
         )
     }
 
+    /// Returns a new snapshot like [`with_buffers`](Self::with_buffers), which also takes its own text from `buffers`.
+    pub(crate) fn edited(&self, buffers: Arc<Buffers>) -> Self {
+        let text = match buffers.get(&self.path) {
+            Some((_, text)) => (**text).to_owned(),
+            None => buffer_text(&self.source),
+        };
+        Self::new(
+            self.uri.clone(),
+            self.version,
+            text,
+            buffers,
+            self.settings.clone(),
+        )
+    }
+
     /// Returns the compilation of this snapshot. The first call creates it, which blocks while the model's files are
     /// read.
     pub(crate) fn compilation(&self) -> &Compilation {
@@ -121,6 +140,23 @@ impl Snapshot {
             None if self.settings.configuration.is_some() => Err(ErrorKind::NotFound.into()),
             found => Ok(found),
         }
+    }
+
+    /// Returns the readable configurations of this module: the one that the server uses, the one with the module's name,
+    /// and those in its directory that have no module's name and use only names of this one.
+    pub(crate) fn configurations(&self) -> Vec<Source> {
+        let modules = files_beside(&self.buffers, &self.path, "tla");
+        let own = [self.configuration_path(), self.path.with_extension("cfg")];
+        let mut paths = files_beside(&self.buffers, &self.path, "cfg");
+        paths.retain(|path| !modules.contains(&path.with_extension("tla")));
+        paths.extend(own.clone());
+
+        let names = self.compilation().names();
+        let files = paths.iter().filter_map(|path| {
+            let file = read(&self.buffers, path).ok()??;
+            (own.contains(path) || is_configuration_of(names, &file)).then_some(file)
+        });
+        files.collect()
     }
 
     /// Returns a diagnostic if the model's TLC configuration file cannot be read. The diagnostic points at the start of
@@ -226,6 +262,24 @@ impl Snapshot {
 /// line endings are normalized. Byte offsets are the same in both texts.
 pub(crate) fn buffer_text(source: &Source) -> String {
     String::from_utf8_lossy(source.bytes()).into_owned()
+}
+
+/// Returns the files with `extension` in the directory of `path`, whether they are open or on disk.
+pub(crate) fn files_beside(buffers: &Buffers, path: &Path, extension: &str) -> BTreeSet<PathBuf> {
+    let directory = path.parent();
+    let entries = directory.and_then(|directory| fs::read_dir(directory).ok());
+    let on_disk = entries
+        .into_iter()
+        .flatten()
+        .flatten()
+        .map(|entry| entry.path());
+    let open = buffers.keys().filter(|open| open.parent() == directory);
+
+    on_disk
+        .take(MAX_SCANNED_FILES)
+        .chain(open.cloned())
+        .filter(|file| file.extension().is_some_and(|e| e == extension))
+        .collect()
 }
 
 /// Returns the editor's text of the file at `path` if that file is open, and otherwise reads the file from disk.

@@ -1,5 +1,8 @@
 //! Protocol tests: a simulated editor exchanges LSP messages with an in-process server.
 
+#[path = "protocol/rename.rs"]
+mod rename;
+
 use std::collections::VecDeque;
 use std::fmt::Write;
 use std::sync::mpsc::{self, Receiver, Sender};

@@ -11,8 +11,8 @@ use std::fmt;
 #[cfg(feature = "interpret")]
 use mpcal_values::Value;
 
-pub(crate) use self::parse::parse;
 pub use self::parse::without_deadlock;
+pub(crate) use self::parse::{configured_names, parse, ConfiguredName, NameScope};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;

@@ -9,14 +9,16 @@
 
 mod declare;
 mod mention;
+#[doc(hidden)]
+pub mod rename;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use crate::base::operators::{Operator, OPERATORS};
 use crate::base::source::{Sources, Span};
 use crate::base::symbol::Symbol;
 use crate::front::imports::Libraries;
-use crate::syntax::ast::{Block, Module};
+use crate::syntax::ast::{Block, Module, Name};
 
 pub use crate::front::standard::Importable;
 
@@ -186,6 +188,10 @@ pub struct Names {
     visible: HashMap<DeclarationId, Vec<DeclarationId>>,
     /// For each named instance (`I == INSTANCE M`), the name of the instantiated module.
     instances: HashMap<DeclarationId, Symbol>,
+    /// The module of each `INSTANCE`, and the parameters that its `WITH` substitutes.
+    instantiations: Vec<(Name, Vec<Name>)>,
+    /// The words that may be names, but that no declaration in scope has.
+    unresolved: HashSet<Span>,
     /// The item of the standard library that each name after `import` stands for.
     imports: HashMap<Span, Symbol>,
     /// The items of libraries, each with its local name and the block that imports it.
@@ -252,6 +258,36 @@ impl Names {
                 || self
                     .library_items_at(&d.name, position)
                     .any(|item| item == *id)
+        })
+    }
+
+    /// Returns the declarations called `name` that pass `test`, in any scope.
+    fn called(&self, name: &str, test: impl Fn(&Declaration) -> bool) -> Vec<DeclarationId> {
+        let all = self.by_name.get(name).into_iter().flatten().copied();
+        all.filter(|id| test(&self.declarations[*id])).collect()
+    }
+
+    /// Returns `true` for a constant, variable, operator or instance at the top level of a module.
+    fn is_definition(&self, d: &Declaration) -> bool {
+        let is_exportable = matches!(
+            d.kind,
+            Kind::Constant | Kind::StateVariable | Kind::Operator | Kind::Instance
+        );
+        is_exportable
+            && d.within
+                .is_some_and(|within| self.modules.contains(&within))
+    }
+
+    /// Returns the definitions of the module `name` and of the modules that it imports.
+    fn members(&self, name: &str) -> impl Iterator<Item = DeclarationId> + '_ {
+        let mut modules = self.called(name, |d| d.kind == Kind::Module);
+        modules.truncate(1);
+        let imported = modules.first().and_then(|module| self.visible.get(module));
+        modules.extend(imported.into_iter().flatten());
+
+        (0..self.declarations.len()).filter(move |id| {
+            let d = &self.declarations[*id];
+            d.within.is_some_and(|within| modules.contains(&within)) && self.is_definition(d)
         })
     }
 

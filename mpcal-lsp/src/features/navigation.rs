@@ -80,14 +80,10 @@ pub(super) fn in_dependents(
     ids: &[DeclarationId],
 ) -> Vec<(Arc<Snapshot>, Vec<DeclarationId>)> {
     let names = snapshot.compilation().names();
-    // Only top-level declarations are visible to other modules.
-    let is_top_level = |id: &&DeclarationId| {
-        names.declarations[**id]
-            .within
-            .is_some_and(|outer| names.declarations[outer].kind == Kind::Module)
-    };
-    let top_level = ids.iter().filter(is_top_level);
-    let locations: Vec<_> = top_level
+    // The translation makes even labels and local variables visible to other modules.
+    let is_visible = |id: &&DeclarationId| names.declarations[**id].kind != Kind::Bound;
+    let visible = ids.iter().filter(is_visible);
+    let locations: Vec<_> = visible
         .filter_map(|id| position::location(snapshot, names.declarations[*id].span))
         .collect();
     let files: BTreeSet<&String> = locations.iter().map(|location| &location.uri.0).collect();

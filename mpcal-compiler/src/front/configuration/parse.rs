@@ -122,6 +122,29 @@ const EXPRESSION_HELP: &str =
 
 type ConfigResult<T> = Result<T, Box<Diagnostic>>;
 
+/// A name in a configuration that refers to a declaration of the model.
+pub(crate) struct ConfiguredName {
+    pub(crate) span: Span,
+    pub(crate) scope: NameScope,
+    /// `true` for the first `a` in `a = a`, which the model need not declare.
+    pub(crate) is_model_value: bool,
+}
+
+/// The module in which a [`ConfiguredName`] is declared.
+#[derive(Clone, Copy)]
+pub(crate) enum NameScope {
+    Root,
+    /// The module `M` of `name <- [M]Op`.
+    Module(Symbol),
+    /// The module of the instance that the previous name refers to, as for `Op` in `I!Op`.
+    Instance,
+}
+
+/// Returns the names in a configuration, including those of entries that have no effect.
+pub(crate) fn configured_names(source: &Source) -> Vec<ConfiguredName> {
+    read(source, &mut Diagnostics::default()).2
+}
+
 /// Parses a configuration. After an error, the result holds only the entries before it.
 pub(crate) fn parse(source: &Source, out: &mut Diagnostics) -> Configuration {
     read(source, out).0
@@ -134,7 +157,7 @@ pub(crate) fn parse(source: &Source, out: &mut Diagnostics) -> Configuration {
 pub fn without_deadlock(text: &str) -> Option<(String, bool)> {
     let source = Source::new("", text);
     let mut problems = Diagnostics::default();
-    let (configuration, span) = read(&source, &mut problems);
+    let (configuration, span, _) = read(&source, &mut problems);
     let range = source.range(span.filter(|_| !problems.has_errors())?);
     let text = &source.text;
     Some((
@@ -143,8 +166,11 @@ pub fn without_deadlock(text: &str) -> Option<(String, bool)> {
     ))
 }
 
-/// Returns the configuration and the span of its `CHECK_DEADLOCK` setting.
-fn read(source: &Source, out: &mut Diagnostics) -> (Configuration, Option<Span>) {
+/// Returns the configuration, the span of its `CHECK_DEADLOCK` setting, and its names.
+fn read(
+    source: &Source,
+    out: &mut Diagnostics,
+) -> (Configuration, Option<Span>, Vec<ConfiguredName>) {
     let mut lexical = Diagnostics::default();
     let tokens = lex(source, 0, LexerStop::TextEnd, &mut lexical).tokens;
     lexical
@@ -159,12 +185,13 @@ fn read(source: &Source, out: &mut Diagnostics) -> (Configuration, Option<Span>)
         rest: &tokens,
         found: Configuration::default(),
         deadlock: None,
+        names: Vec::new(),
         out,
     };
     if let Err(error) = parser.file() {
         parser.out.push(*error);
     }
-    (parser.found, parser.deadlock)
+    (parser.found, parser.deadlock, parser.names)
 }
 
 struct ConfigurationParser<'s> {
@@ -172,6 +199,7 @@ struct ConfigurationParser<'s> {
     rest: &'s [Token],
     found: Configuration,
     deadlock: Option<Span>,
+    names: Vec<ConfiguredName>,
     out: &'s mut Diagnostics,
 }
 
@@ -210,6 +238,7 @@ impl<'s> ConfigurationParser<'s> {
                     self.deadlock = Some(span.to(self.advance()));
                 }
                 KeywordSyntax::Single(section) => {
+                    self.note_name(NameScope::Root);
                     match self.found.named.iter().find(|one| one.keyword == keyword) {
                         Some(first) => {
                             self.repeated(keyword, span, first.span, *first.name == *self.text())?
@@ -219,6 +248,7 @@ impl<'s> ConfigurationParser<'s> {
                 }
                 KeywordSyntax::List(section) => {
                     while self.is_in_section() {
+                        self.note_name(NameScope::Root);
                         self.named(keyword, section)?;
                         self.comma();
                     }
@@ -248,6 +278,15 @@ impl<'s> ConfigurationParser<'s> {
         let setting = span.to(self.advance());
         self.tolerate(setting, &format!("a second `{keyword}`"));
         Ok(())
+    }
+
+    /// Records that the next token is a name.
+    fn note_name(&mut self, scope: NameScope) {
+        self.names.push(ConfiguredName {
+            span: self.span(),
+            scope,
+            is_model_value: false,
+        });
     }
 
     /// Consumes a comma after an entry, if there is one.
@@ -289,6 +328,8 @@ impl<'s> ConfigurationParser<'s> {
             .rest
             .get(1)
             .is_some_and(|next| matches!(next.kind, TokenKind::Symbol("<-" | "=" | "(")));
+        let target = self.names.len();
+        self.note_name(NameScope::Root);
         let mut name = match self.operator_symbol() {
             Some(_) if !is_assigned => {
                 return Err(suggest_definition(self.expected("a name or a keyword")))
@@ -296,10 +337,13 @@ impl<'s> ConfigurationParser<'s> {
             Some(_) | None => self.operator("a name or a keyword")?,
         };
         while self.eat("!") {
+            self.note_name(NameScope::Instance);
             name = format!("{name}!{}", self.operator("a name")?).into();
         }
         if self.eat("<-") {
             let module = self.module()?;
+            self.names[target].scope = module.map_or(NameScope::Root, NameScope::Module);
+            self.note_name(NameScope::Root);
             let by = ConfiguredValue::Operator(self.operator("the name of an operator")?);
             return self.add(Override {
                 name,
@@ -325,6 +369,8 @@ impl<'s> ConfigurationParser<'s> {
         }
         let module = self.module()?;
         let value = self.value(0)?;
+        self.names[target].scope = module.map_or(NameScope::Root, NameScope::Module);
+        self.names[target].is_model_value = value == Literal::Model(name);
         let by = match arguments {
             Some(arguments) => ConfiguredValue::Table(vec![(arguments, value)]),
             None => ConfiguredValue::Value(value),

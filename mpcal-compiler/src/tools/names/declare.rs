@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use super::{Declaration, DeclarationId, Kind, Names};
+use crate::base::diagnostic::Diagnostics;
 use crate::base::source::{Sources, Span};
 use crate::base::symbol::Symbol;
 use crate::front::imports::{library_of, Libraries};
@@ -11,6 +12,7 @@ use crate::syntax::ast::{
     Parameter, Process, ProcessKind, Stmt, StmtKind, Unit, Variable,
 };
 use crate::syntax::expand::children;
+use crate::syntax::parse_block;
 
 /// Adds to `names` the declarations of the model and of the modules that it depends on.
 pub(super) fn collect_declarations(
@@ -31,7 +33,19 @@ pub(super) fn collect_declarations(
     cx.module(model_module, model.span(0..model.text.len()), |cx| {
         block.into_iter().for_each(|block| cx.block(block))
     });
-    let plain = modules.iter().map(|module| (module, None));
+
+    // A module such as `MC` uses the names of the block in the module that it extends.
+    let block_of = |module: &Module| {
+        let file = sources.file(module.name.as_ref()?.span);
+        let is_library = libraries.files.iter().any(|(library, _)| {
+            let name = library.name.as_ref();
+            name.is_some_and(|name| sources.file(name.span).path == file.path)
+        });
+        let parsed = (!is_library).then(|| parse_block(file, &mut Diagnostics::default()));
+        parsed.flatten().map(|(block, _)| block)
+    };
+    let blocks: Vec<_> = modules.iter().map(block_of).collect();
+    let plain = modules.iter().zip(blocks.iter().map(Option::as_ref));
     let imported = libraries
         .files
         .iter()
@@ -139,6 +153,10 @@ impl DeclarationCollector<'_> {
                     .with
                     .iter()
                     .for_each(|(_, e)| self.expr(&mut e.clone()));
+                let substituted = instance.with.iter().map(|(name, _)| name.clone());
+                self.names
+                    .instantiations
+                    .push((instance.module.clone(), substituted.collect()));
                 match (&instance.name, self.within) {
                     (Some(name), _) => {
                         let whole = name.span.to(instance.module.span);

@@ -31,7 +31,17 @@ pub(super) fn collect_mentions(names: &mut Names, sources: &Sources, references:
         }
     }
 
+    // The name before `<-` belongs to the instantiated module.
+    for (module, substituted) in &names.instantiations {
+        for name in substituted {
+            let mut members = names.members(&module.text);
+            let parameter = members.find(|id| names.declarations[*id].name == name.text);
+            declared.extend(parameter.map(|id| (name.span, id)));
+        }
+    }
+
     let bodies = Bodies::of(names);
+    let mut unresolved = HashSet::new();
     let mut found = Vec::new();
     let mut deferred = Vec::new();
     for file in sources.files() {
@@ -62,6 +72,9 @@ pub(super) fn collect_mentions(names: &mut Names, sources: &Sources, references:
                 continue;
             };
             let meaning = context.meaning(space);
+            if meaning.is_none() && token.kind == TokenKind::Word {
+                unresolved.insert(span);
+            }
             let may_be_callers = match meaning {
                 None => true,
                 Some(Meaning::Declared(id)) => names.declarations[id].kind == Kind::Global,
@@ -102,7 +115,11 @@ pub(super) fn collect_mentions(names: &mut Names, sources: &Sources, references:
         }
     }
     found.sort_by_key(|m| m.span);
+    for mention in &found {
+        unresolved.remove(&mention.span);
+    }
     names.mentions = found;
+    names.unresolved = unresolved;
 }
 
 impl Names {
@@ -212,10 +229,12 @@ impl<'a> TokenContext<'a> {
         }
         let before = self.before(1);
         let after = self.text(self.at + 1);
-        let in_record_set = bracket == Some("[") && after == ":" && matches!(before, "[" | ",");
+
+        // In `[x \in Set |-> e]`, the word before the arrow is no field.
+        let starts_entry = bracket == Some("[") && matches!(before, "[" | ",");
         match before {
             "." => None,
-            _ if after == "|->" || in_record_set => None,
+            _ if starts_entry && matches!(after, "|->" | ":") => None,
             "goto" => Some(NameCategory::Label),
             "instance" => Some(NameCategory::Archetype),
             "via" => Some(NameCategory::MappingMacro),
