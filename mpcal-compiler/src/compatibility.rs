@@ -2,7 +2,8 @@
 //! can read the data that the old one has stored.
 //!
 //! `interface` lists the values that each version sends and stores, `resolution` compares their layouts by the rules of
-//! `mpcal-schema`, and `findings` explains each difference. Only types are compared, never behaviour.
+//! `mpcal-schema`, and `findings` explains each difference. `reassignments` finds the generated names that change their
+//! meaning. Only types and names are compared, never behaviour.
 //!
 //! # Examples
 //!
@@ -29,6 +30,7 @@ mod interface;
 mod matching;
 mod opaque_sets;
 mod processes;
+mod reassignments;
 mod resolution;
 
 use self::interface::{declares_storage, items, Item};
@@ -59,6 +61,24 @@ pub struct Comparison {
     /// The Rust types and variants that a later edition spells differently. They affect only the program's source.
     #[doc(hidden)]
     pub renames: Vec<Rename>,
+    /// The Rust names that both versions generate for different things. They affect only the program's source.
+    #[doc(hidden)]
+    pub reassignments: Vec<Reassignment>,
+}
+
+/// A generated Rust name that changes its meaning, so that a program may still compile but do something else.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+#[doc(hidden)]
+pub struct Reassignment {
+    /// The Rust type that has the name, such as `RequestOp`.
+    pub owner: String,
+    /// The name of the variant, field or method, such as `Empty`.
+    pub name: String,
+    /// The old meaning in the model's notation, such as `"+"`.
+    pub old: String,
+    /// The new meaning.
+    pub new: String,
 }
 
 /// A Rust type or variant of the generated module that a later edition replaces.
@@ -158,10 +178,14 @@ pub fn compare(old: &Compilation, new: &Compilation, scope: &Scope) -> Option<Co
     let new_typed = new.typed()?;
     with_stack(|| {
         let new = (new.sources(), new_typed);
-        if old_typed.model.edition < new_typed.model.edition {
-            return edition::compare_across(old, new, scope);
-        }
-        Some(compare_types((old.sources(), old_typed), new, scope))
+        let mut comparison = if old_typed.model.edition < new_typed.model.edition {
+            edition::compare_across(old, new, scope)?
+        } else {
+            compare_types((old.sources(), old_typed), new, scope)
+        };
+
+        comparison.reassignments = reassignments::find(old_typed, new_typed);
+        Some(comparison)
     })
 }
 

@@ -4,6 +4,8 @@
 
 #[path = "compilation/costs.rs"]
 mod costs;
+#[path = "compilation/generated_names.rs"]
+mod generated_names;
 #[path = "compilation/readable_rust.rs"]
 mod readable_rust;
 #[path = "compilation/translations.rs"]

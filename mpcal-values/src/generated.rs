@@ -58,13 +58,16 @@ macro_rules! __record {
 
 /// Implements `Data` for an enum that represents a fixed set of strings and model values: `rt::tags!(Kind { Grant =
 /// Str("grant"), Nil = Model("Nil") });`
+///
+/// `Empty as Sym_Plus = "+"` also defines the constant `Sym_Plus` for the variant `Empty`.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __tags {
-    ($name:ident { $($variant:ident = $text:literal),* }) => {
-        $crate::__tags!($name { $($variant = Str($text)),* });
+    ($name:ident { $($variant:ident $(as $alias:ident)? = $text:literal),* }) => {
+        $crate::__tags!($name { $($variant $(as $alias)? = Str($text)),* });
     };
-    ($name:ident { $($variant:ident = $kind:ident($text:literal)),* }) => {
+    ($name:ident { $($variant:ident $(as $alias:ident)? = $kind:ident($text:literal)),* }) => {
+        $($($crate::__stable_name!($name, $variant, $alias);)?)*
         impl $crate::Data for $name {
             fn schema() -> Option<$crate::Schema> {
                 Some($crate::Schema::OneOf(::std::vec![$($crate::Schema::Constant($crate::Value::$kind($crate::Str::literal($text)))),*]))
@@ -93,6 +96,19 @@ macro_rules! __tags {
         }
         $crate::__names!($name { $($variant),* }, answer_probe);
         $crate::__prints_as_value!($name);
+    };
+}
+
+/// Defines the constant `$alias` for a variant whose own name depends on the other strings of its enum.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __stable_name {
+    ($name:ident, $variant:ident, $alias:ident) => {
+        impl $name {
+            /// The variant for the string or model value that this name spells, whichever others the model has.
+            #[allow(non_upper_case_globals, reason = "the name keeps the string's case")]
+            pub const $alias: Self = Self::$variant;
+        }
     };
 }
 
@@ -133,7 +149,8 @@ macro_rules! __names {
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __optional {
-    ($name:ident { Some($t:ty) = $some_index:literal, $($variant:ident = $kind:ident($text:literal)),* }) => {
+    ($name:ident { Some($t:ty) = $some_index:literal, $($variant:ident $(as $alias:ident)? = $kind:ident($text:literal)),* }) => {
+        $($($crate::__stable_name!($name, $variant, $alias);)?)*
         impl $name {
             /// Unwraps this `Option`-like enum: returns a reference to the value in its `Some` variant.
             ///

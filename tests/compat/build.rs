@@ -6,6 +6,7 @@ use std::{env, fs};
 fn main() {
     mpcal_build::build("builders.tla");
     mpcal_build::build("stored.tla");
+    mpcal_build::build("symbols.tla");
 
     // The frozen models cannot be corrected, so their warnings are not shown.
     let out_dir = PathBuf::from(env::var_os("OUT_DIR").expect("cargo sets it"));

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use clap::ValueEnum;
 use mpcal_compiler::compatibility::{
-    compare, Area, Comparison, Finding, Impact, Rename, Scope, Version,
+    compare, Area, Comparison, Finding, Impact, Reassignment, Rename, Scope, Version,
 };
 use mpcal_compiler::diagnostic::Severity;
 use mpcal_compiler::Compilation;
@@ -24,6 +24,8 @@ const CAVEAT: &str =
 /// An edit is safe for the wire if old and new nodes can exchange messages in both directions, so that a cluster can be
 /// upgraded node by node. It is safe for stored data if the new version can read everything that the old one has stored.
 /// Only types are compared. Compatible types do not prove compatible behaviour.
+///
+/// An edit is also unsafe if a generated Rust name comes to mean something else, such as a variant another string.
 ///
 /// Standard links and `@durable` tell what is sent and stored. A variable behind a mapping macro of the model's own
 /// counts as sent. In a model without `import` and `@durable`, every plain variable counts as stored.
@@ -49,7 +51,8 @@ pub(super) struct Diff {
     /// Compare only messages, or only stored data.
     #[arg(long, value_enum, value_name = "AREA")]
     only: Option<Only>,
-    /// Leave out this variable or archetype, because it is neither sent nor stored. This option can be repeated.
+    /// Leave out this variable or archetype, because it is neither sent nor stored, or the names of this Rust type.
+    /// This option can be repeated.
     #[arg(long, value_name = "NAME")]
     ignore: Vec<String>,
     /// Treat this archetype as `@durable`, because the program calls `spawn_durable`. This option can be repeated.
@@ -75,6 +78,8 @@ struct Verdict {
     new: Compilation,
     comparison: Comparison,
     areas: Vec<Area>,
+    /// `true` if a reassigned name makes the edit unsafe. With `--only`, it is merely listed.
+    judges_names: bool,
 }
 
 impl Diff {
@@ -131,12 +136,14 @@ impl Diff {
         scope.durable.clone_from(&self.durable);
         let mut comparison = compare(&scope)?;
         let named = comparison.findings.iter().map(|finding| &*finding.subject);
+        let owners = comparison.reassignments.iter().map(|name| &*name.owner);
         let names = distinct(
             comparison
                 .subjects
                 .iter()
                 .map(|subject| &*subject.name)
-                .chain(named),
+                .chain(named)
+                .chain(owners),
         );
         if let Some(name) = self
             .ignore
@@ -156,11 +163,15 @@ impl Diff {
         comparison.subjects.retain(|subject| {
             areas.contains(&subject.area) && !self.ignore.contains(&subject.name)
         });
+        comparison
+            .reassignments
+            .retain(|name| !self.ignore.contains(&name.owner));
         Ok(Verdict {
             old,
             new,
             comparison,
             areas,
+            judges_names: self.only.is_none(),
         })
     }
 }
@@ -219,7 +230,32 @@ fn impact_name(impact: Impact) -> &'static str {
 
 impl Verdict {
     fn is_safe(&self) -> bool {
-        self.areas.iter().all(|area| self.comparison.is_safe(*area))
+        let keeps_names = !self.judges_names || self.comparison.reassignments.is_empty();
+        keeps_names && self.areas.iter().all(|area| self.comparison.is_safe(*area))
+    }
+
+    /// Returns a line for each reassigned name and the remedy, or an empty string if there is none.
+    fn reassignments(&self) -> String {
+        let mut text = String::new();
+        for Reassignment {
+            owner,
+            name,
+            old,
+            new,
+            ..
+        } in &self.comparison.reassignments
+        {
+            let _ = writeln!(
+                text,
+                "reassigned: `{owner}::{name}` meant `{old}`, and now means `{new}`"
+            );
+        }
+        if !text.is_empty() {
+            text.push_str(
+                "   = help: update each use in the program, and pass `--ignore TYPE` to accept the change\n\n",
+            );
+        }
+        text
     }
 
     /// Returns the file, line and column of a finding, and the text of that line.
@@ -335,6 +371,8 @@ impl Verdict {
             );
         }
 
+        text.push_str(&self.reassignments());
+
         for area in &self.areas {
             let verdict = match (*area == Area::Wire, self.comparison.is_safe(*area)) {
                 (true, true) => "safe, old and new nodes can exchange messages",
@@ -358,6 +396,20 @@ impl Verdict {
             };
             let _ = writeln!(text, "{}: {verdict}{names}", area_name(*area));
         }
+        let owners = distinct(
+            self.comparison
+                .reassignments
+                .iter()
+                .map(|name| &*name.owner),
+        );
+        if self.judges_names && !owners.is_empty() {
+            let owners = owners.join(", ");
+            let _ = writeln!(
+                text,
+                "names: NOT SAFE for a program written for the old version ({owners})"
+            );
+        }
+
         let notes: Vec<_> = self
             .assumptions()
             .into_iter()
@@ -396,10 +448,12 @@ impl Verdict {
             self.areas.contains(&area).then_some(verdict)
         };
         let rename = |rename: &Rename| json!({ "old": rename.old, "new": rename.new, "subject": rename.subject });
+        let reassignment = |name: &Reassignment| json!({ "type": name.owner, "name": name.name, "old": name.old, "new": name.new });
         json!({
             "safe": self.is_safe(), "wire": area(Area::Wire), "storage": area(Area::Storage),
             "findings": self.comparison.findings.iter().map(finding).collect::<Vec<_>>(),
             "renames": self.comparison.renames.iter().map(rename).collect::<Vec<_>>(),
+            "reassignments": self.comparison.reassignments.iter().map(reassignment).collect::<Vec<_>>(),
             "assumptions": self.assumptions(), "caveat": CAVEAT,
         })
     }

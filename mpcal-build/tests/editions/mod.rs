@@ -199,6 +199,21 @@ fn record_sets_name_their_variants_and_diff_lists_the_renames() {
 }
 
 #[test]
+fn diff_refuses_an_edit_that_gives_a_variant_another_string() {
+    let step = r#"x := CASE r.op = "+" -> 1 [] r.op = "-" -> 2"#;
+    let project = service("x = 0", step, r#"[op : {"+", "-"}]"#);
+    let step = format!(r#"{step} [] r.op = "*" -> 3"#);
+    let edited = service("x = 0", &step, r#"[op : {"+", "-", "*"}]"#);
+    std::fs::copy(edited.path("e2.tla"), project.path("new.tla")).unwrap();
+
+    let line = r#"reassigned: `RequestOp::Empty` meant `"+"`, and now means `"*"`"#;
+    project.expect("diff e2.tla new.tla", 1, line);
+    project.expect("diff --only storage e2.tla new.tla", 0, line);
+    project.expect("diff --json e2.tla new.tla", 1, r#""name":"Empty""#);
+    project.expect("diff --ignore RequestOp e2.tla new.tla", 0, "wire: safe");
+}
+
+#[test]
 fn diff_accepts_the_switch_but_not_an_edit_that_comes_with_it() {
     let step = r"if (r.key \in DOMAIN x) { x[r.key] := 1 } else { x := (r.key :> 1) @@ x }";
     let project = service("x = <<>>", step, SAMPLES);

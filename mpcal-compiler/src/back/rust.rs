@@ -49,6 +49,7 @@ mod loops;
 mod macro_arguments;
 mod macro_globals;
 mod mapped_resources;
+mod meanings;
 mod message_names;
 mod methods;
 mod mirrors;
@@ -75,6 +76,7 @@ mod temporaries;
 mod text;
 mod undeployed_process;
 mod unions;
+mod variant_names;
 mod variants;
 
 use std::cell::{Cell, RefCell};
@@ -100,6 +102,7 @@ use crate::middle::plan::{self, Plan};
 pub(crate) use deployment::summary::ParameterUse;
 pub(crate) use dynamic_values::find_dynamic_value;
 pub(crate) use layouts::Layouts;
+pub(crate) use meanings::named_items;
 #[cfg(feature = "interpret")]
 pub(crate) use {constants::used_constants, names::snake};
 
@@ -277,11 +280,8 @@ fn module_source(
         &docs::escape_controls(&prettyplease::unparse(&file)),
         &arguments,
     );
-    let module = module.replacen(
-        "\nmod model {",
-        &format!("\n{}mod model {{", lints::allowed(model.edition)),
-        1,
-    );
+    let allowed = lints::allowed(model.edition, cx.names.has_unstable_variants());
+    let module = module.replacen("\nmod model {", &format!("\n{allowed}mod model {{"), 1);
     Some(format!("{NOTICE}\n\n{}", docs::escape_controls(&module)))
 }
 
@@ -316,7 +316,8 @@ pub(crate) fn type_printer<'m>(
 
 /// Returns the Rust names of the variants of each record type.
 pub(crate) fn variant_names(model: &Model, types: &Types) -> Vec<Vec<String>> {
-    name_allocator::RustNames::new(model, types).record_variants
+    let records = name_allocator::RustNames::new(model, types).record_variants;
+    records.into_iter().map(|variants| variants.names).collect()
 }
 
 /// Removes the spaces that `TokenStream::to_string` puts around the punctuation of a type.

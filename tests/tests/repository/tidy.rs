@@ -46,6 +46,10 @@ fn dependencies_are_confined_to_wrapper_modules() {
         ),
         ("prettyplease::", &["mpcal-compiler/src/back/rust.rs"]),
         (
+            "unicode_ident::",
+            &["mpcal-compiler/src/back/rust/names.rs"],
+        ),
+        (
             "clap::",
             &["mpcal-build/src/cli.rs", "mpcal-build/src/cli/"],
         ),

@@ -37,7 +37,7 @@ impl Emitter<'_> {
                     let e = &self.types.enums[*id];
                     if let Some(at) = e.tags.iter().position(|(t, _)| t == tag) {
                         let name = self.enum_name(*id);
-                        let variant = ident(&self.names.enum_variants[*id][at]);
+                        let variant = ident(&self.names.enum_variants[*id].names[at]);
                         return Code::owned(rust!(#name::#variant), ty.clone());
                     }
                 }
@@ -96,26 +96,28 @@ impl Emitter<'_> {
     pub(super) fn tag_enum(&self, id: usize) -> TokenStream {
         let e = &self.types.enums[id];
         let name = self.enum_name(id);
-        let variants: Vec<_> = self.names.enum_variants[id]
-            .iter()
-            .map(|n| ident(n))
-            .collect();
-        let docs = e.tags.iter().map(|(tag, _)| match tag {
-            Tag::Str(text) => format!(" {}", code_span(&format!("{text:?}"))),
-            Tag::Model(text) => format!(" The model value `{text}`."),
+        let names = &self.names.enum_variants[id];
+        let variants: Vec<_> = names.names.iter().map(|n| ident(n)).collect();
+        let declarations = e.tags.iter().enumerate().map(|(at, (tag, _))| {
+            let doc = match tag {
+                Tag::Str(text) => format!(" {}", code_span(&format!("{text:?}"))),
+                Tag::Model(text) => format!(" The model value `{text}`."),
+            };
+            let deprecation = names.tag_deprecation(at, tag);
+            let variant = &variants[at];
+            quote!(#[doc = #doc] #deprecation #variant,)
         });
-        let tags: Vec<_> = docs
-            .zip(&variants)
-            .map(|(doc, variant)| quote!(#[doc = #doc] #variant,))
-            .collect();
+        let tags: Vec<_> = declarations.collect();
         let are_strings =
             e.payload.is_none() && e.tags.iter().all(|(tag, _)| matches!(tag, Tag::Str(_)));
-        let values = e.tags.iter().zip(&variants).map(|((tag, _), variant)| {
+        let values = e.tags.iter().enumerate().map(|(at, (tag, _))| {
+            let variant = &variants[at];
+            let alias = names.alias(at, tag);
             let text = &**tag.text();
             match tag {
-                Tag::Str(_) if are_strings => quote!(#variant = #text),
-                Tag::Str(_) => quote!(#variant = Str(#text)),
-                Tag::Model(_) => quote!(#variant = Model(#text)),
+                Tag::Str(_) if are_strings => quote!(#variant #alias = #text),
+                Tag::Str(_) => quote!(#variant #alias = Str(#text)),
+                Tag::Model(_) => quote!(#variant #alias = Model(#text)),
             }
         });
         let (doc, copy, declared, macro_call) = match &e.payload {
@@ -192,7 +194,7 @@ impl Emitter<'_> {
 
     /// Generates the conversions between `Option` and an enum with one placeholder, such as `IntOrNull`.
     fn option_conversions(&self, id: usize) -> Option<TokenStream> {
-        let [placeholder] = &self.names.enum_variants[id][..] else {
+        let [placeholder] = &self.names.enum_variants[id].names[..] else {
             return None;
         };
         let placeholder = ident(placeholder);

@@ -137,7 +137,7 @@ impl Emitter<'_> {
         let name = self.record_name(id);
         let patterns: Vec<_> = std::iter::zip(
             &self.types.records[id].shapes,
-            &self.names.record_variants[id],
+            &self.names.record_variants[id].names,
         )
         .filter(|(shape, _)| shape.fields == fields)
         .map(|(shape, variant)| {

@@ -24,13 +24,13 @@ impl Emitter<'_> {
     }
 
     pub(super) fn kind_variant(&self, id: usize, at: usize) -> Ident {
-        ident(&self.names.kind_variants[id][at])
+        ident(&self.names.kind_variants[id].names[at])
     }
 
     /// Returns the names of the accessors for variant `at` of union type `id`. They fail at run time for any other
     /// variant.
     pub(super) fn getters(&self, id: usize, at: usize) -> Getters {
-        let name = snake(&self.names.kind_variants[id][at]);
+        let name = snake(&self.names.kind_variants[id].names[at]);
         Getters {
             read: ident(&format!("as_{name}")),
             change: ident(&format!("as_{name}_mut")),

@@ -33,10 +33,14 @@ const MATCH_GROUP: (&str, &str) = ("options, structs and enums are matched alike
      unneeded_struct_pattern",);
 
 /// Returns the `allow` attributes of the module. They are text, because the pretty-printer gives each lint a line.
-pub(super) fn allowed(edition: Edition) -> String {
+pub(super) fn allowed(edition: Edition, has_deprecated_items: bool) -> String {
     let mut text = "#[allow(unused, unused_qualifications, non_camel_case_types, missing_docs, unknown_lints)]\n\
                     #[allow(renamed_and_removed_lints, rustdoc::bare_urls, clippy::pedantic)]\n"
         .to_owned();
+    if has_deprecated_items {
+        text.push_str("#[allow(deprecated, reason = \"the warning is for the program\")]\n");
+    }
+
     let added = (edition >= Edition::Second).then_some(MATCH_GROUP);
     for (reason, lints) in GROUPS.into_iter().chain(added) {
         let items = lints

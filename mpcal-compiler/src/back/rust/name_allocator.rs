@@ -15,6 +15,7 @@ use proc_macro2::Ident;
 use std::rc::Rc;
 
 use super::names::{ident, pascal, snake};
+use super::variant_names::VariantNames;
 use crate::base::fresh_name::{fresh_name, fresh_snake_name};
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::{Argument, Model, VariableId, VariableKind};
@@ -249,11 +250,11 @@ pub(super) struct RustNames {
     /// The name of the module that declares the opaque types, if there are any.
     pub(super) opaque_module: Option<String>,
     pub(super) records: Vec<String>,
-    pub(super) record_variants: Vec<Vec<String>>,
+    pub(super) record_variants: Vec<VariantNames>,
     pub(super) enums: Vec<String>,
-    pub(super) enum_variants: Vec<Vec<String>>,
+    pub(super) enum_variants: Vec<VariantNames>,
     pub(super) kinds: Vec<String>,
-    pub(super) kind_variants: Vec<Vec<String>>,
+    pub(super) kind_variants: Vec<VariantNames>,
     pub(super) markers: Vec<String>,
     pub(super) archetypes: Vec<ArchetypeNames>,
     pub(super) parameters: HashMap<VariableId, ParameterNames>,
@@ -326,21 +327,9 @@ impl RustNames {
             fields: fields(types),
             getters: getters(types),
             operators: operators(model),
-            record_variants: types
-                .records
-                .iter()
-                .map(|r| variants(r.shapes.iter().map(|s| &*s.name), false))
-                .collect(),
-            enum_variants: types
-                .enums
-                .iter()
-                .map(|e| variants(e.tags.iter().map(|(_, name)| &**name), e.payload.is_some()))
-                .collect(),
-            kind_variants: types
-                .kinds
-                .iter()
-                .map(|e| variants(e.kinds.iter().map(|(_, name)| &**name), false))
-                .collect(),
+            record_variants: types.records.iter().map(VariantNames::of_record).collect(),
+            enum_variants: types.enums.iter().map(VariantNames::of_tags).collect(),
+            kind_variants: types.kinds.iter().map(VariantNames::of_kinds).collect(),
             opaque,
             opaque_module,
             kinds,
@@ -388,6 +377,16 @@ impl RustNames {
                 .insert(*p, ParameterNames { field, generic });
         }
         taken
+    }
+
+    /// Returns `true` if the module declares a deprecated variant.
+    pub(super) fn has_unstable_variants(&self) -> bool {
+        // A record type with one shape is a struct.
+        let records = self.record_variants.iter();
+        let record_enums = records.filter(|variants| variants.names.len() > 1);
+        record_enums
+            .chain(&self.enum_variants)
+            .any(VariantNames::has_unstable)
     }
 
     /// Names the bound names that a later pass has added to `model`. All other names stay.
@@ -597,20 +596,6 @@ fn suffix(e: &TagEnum) -> String {
         (Some(_), [(tag, _)]) => format!("Or{}", pascal(tag.text())),
         _ => "Kind".to_owned(),
     }
-}
-
-/// Chooses a distinct Rust variant name for each of `names`. `payload` is `true` for an optional type, such as "an
-/// integer or `Nil`". Such an enum holds the integer in a variant `Some`, so that name is reserved.
-fn variants<'n>(names: impl Iterator<Item = &'n str>, payload: bool) -> Vec<String> {
-    let mut taken = NameSet::of(&[if payload { &["Some"] } else { &[] }]);
-    let name = |n: &str| {
-        if pascal(n) == "x" {
-            "Empty".to_owned()
-        } else {
-            pascal(n)
-        }
-    };
-    names.map(|n| taken.take(&name(n), "")).collect()
 }
 
 /// An allocator for one archetype's `Label` variants and critical section methods.

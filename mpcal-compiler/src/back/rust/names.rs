@@ -1,9 +1,10 @@
 //! Case conversion from the model's names to valid Rust identifiers.
 
 use proc_macro2::{Ident, Span};
+use unicode_ident::{is_xid_continue, is_xid_start};
 
 /// Splits a name into lower-case words. `serverReceive`, `SERVER_RECEIVE` and `ServerReceive` all give `server` and
-/// `receive`.
+/// `receive`. A letter or digit that Rust forbids in identifiers becomes a word with its code point: `²` gives `ub2`.
 fn words(name: &str) -> Vec<String> {
     let mut words = Vec::new();
     let mut word = String::new();
@@ -17,8 +18,15 @@ fn words(name: &str) -> Vec<String> {
         if !c.is_alphanumeric() || (c.is_uppercase() && (before_is_lower || ends_acronym)) {
             words.push(std::mem::take(&mut word));
         }
-        if c.is_alphanumeric() {
+        if !c.is_alphanumeric() {
+            continue;
+        }
+
+        if c.to_lowercase().all(is_xid_continue) {
             word.extend(c.to_lowercase());
+        } else {
+            words.push(std::mem::take(&mut word));
+            words.push(format!("u{:x}", u32::from(*c)));
         }
     }
     words.push(word);
@@ -43,9 +51,9 @@ pub(super) fn pascal(name: &str) -> String {
     ensure_leading_letter(words(name).iter().map(capitalized).collect())
 }
 
-/// Prefixes `name` with `x` unless it starts with a letter.
+/// Prefixes `name` with `x` unless it starts with a letter that can start an identifier.
 fn ensure_leading_letter(name: String) -> String {
-    if name.starts_with(|c: char| c.is_alphabetic()) {
+    if name.starts_with(|c: char| c.is_alphabetic() && is_xid_start(c)) {
         name
     } else {
         format!("x{name}")
@@ -71,7 +79,7 @@ pub(super) fn ident(name: &str) -> Ident {
 
 #[cfg(test)]
 mod tests {
-    use super::{pascal, snake};
+    use super::{ident, pascal, snake};
 
     #[test]
     fn names_keep_their_words() {
@@ -81,5 +89,19 @@ mod tests {
         assert_eq!(pascal("AServer"), "AServer");
         assert_eq!(pascal("ReliableFIFOLink"), "ReliableFifoLink");
         assert_eq!(snake("_"), "x");
+        assert_eq!(pascal("m²"), "MUb2");
+        assert_eq!(pascal("größe"), "Größe");
+    }
+
+    /// `ident` panics at an invalid identifier.
+    #[test]
+    fn every_letter_and_digit_gives_an_identifier() {
+        for c in ('\0'..=char::MAX).filter(|c| c.is_alphanumeric()) {
+            // The character both starts and continues a word.
+            let text = format!("{c}{c}");
+            for name in [snake(&text), pascal(&text)] {
+                assert_eq!(ident(&name), name);
+            }
+        }
     }
 }

@@ -190,7 +190,7 @@ impl Emitter<'_> {
         };
         shapes
             .iter()
-            .zip(self.names.record_variants[id].iter().map(pattern))
+            .zip(self.names.record_variants[id].names.iter().map(pattern))
             .collect()
     }
 

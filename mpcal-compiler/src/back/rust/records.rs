@@ -81,6 +81,7 @@ impl Emitter<'_> {
         defaults: &TokenStream,
     ) -> TokenStream {
         let variants: Vec<_> = self.names.record_variants[id]
+            .names
             .iter()
             .map(|n| ident(n))
             .collect();
@@ -91,7 +92,9 @@ impl Emitter<'_> {
             .position(|shape| record.stored_fields(shape).next().is_some());
         let declarations = shapes().enumerate().map(|(index, (shape, variant))| {
             let attribute = (Some(index) == first_with_field).then(|| probe_attribute(name));
-            self.shape_variant(record, shape, variant, attribute)
+            let deprecation = self.names.record_variants[id].record_deprecation(index);
+            let declaration = self.shape_variant(record, shape, variant, attribute);
+            quote!(#deprecation #declaration)
         });
         let macro_entries =
             shapes().map(|(shape, variant)| self.shape_macro_entry(record, shape, variant));
@@ -298,7 +301,7 @@ impl Emitter<'_> {
         if record.shapes.len() == 1 {
             return Code::owned(rust!(#name { #(#values),* }), ty.clone());
         }
-        let variant = ident(&self.names.record_variants[*id][at]);
+        let variant = ident(&self.names.record_variants[*id].names[at]);
         let fields = if values.is_empty() {
             rust!()
         } else {

@@ -399,7 +399,7 @@ impl Emitter<'_> {
         s: &Scope,
     ) -> EmittedArm {
         let record = &self.types.records[id];
-        let variant_names = &self.names.record_variants[id];
+        let variant_names = &self.names.record_variants[id].names;
         let mut inner = Scope {
             arm: variants.first().map(|(at, _)| variant_names[*at].clone()),
             ..s.clone()
