@@ -21,6 +21,8 @@ pub struct Options {
     pub invariants: Vec<String>,
     /// `true` to cover any number of node crashes, even without an annotation `@crashes`.
     pub has_crashes: bool,
+    /// `true` to cover any number of node crashes, each of which may lose the node's disk.
+    pub has_lost_disks: bool,
     /// `true` to assume that no assertion or evaluation fails, instead of proving it.
     pub assumes_no_failures: bool,
     /// The time limit for each obligation. Default: 30 seconds.
@@ -63,6 +65,7 @@ impl Default for Options {
             pins: Vec::new(),
             invariants: Vec::new(),
             has_crashes: false,
+            has_lost_disks: false,
             assumes_no_failures: false,
             timeout: Duration::from_secs(30),
             memory: 2 << 30,
@@ -104,7 +107,8 @@ impl Options {
 
         let mut options = SpecOptions::default();
         options.configuration = Some(configuration);
-        options.scenario.crashes = self.has_crashes.then_some(1);
+        options.scenario.crashes = (self.has_crashes || self.has_lost_disks).then_some(1);
+        options.scenario.lost_disks = self.has_lost_disks.into();
         options.proof = Some(proof);
         options
     }

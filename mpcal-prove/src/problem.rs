@@ -90,10 +90,15 @@ impl Problem {
                 "there is nothing to prove: add `SPECIFICATION Spec` to the configuration",
             ));
         }
-        if options.has_crashes && compilation.crash_count() == 0 {
-            return Err(Error::new(
-                "`--crashes` needs an MPCal block with instances of archetypes",
-            ));
+        for (is_given, flag) in [
+            (options.has_crashes, "--crashes"),
+            (options.has_lost_disks, "--lost-disks"),
+        ] {
+            if is_given && compilation.crash_count() == 0 {
+                return Err(Error::new(format!(
+                    "`{flag}` needs an MPCal block with instances of archetypes"
+                )));
+            }
         }
 
         let mut problem = Self {
@@ -120,6 +125,11 @@ impl Problem {
 
         constants::declare(&mut problem, compilation, &pins).map_err(located)?;
         problem.describe(compilation);
+        if options.has_lost_disks {
+            problem
+                .notes
+                .push("each crash may lose the node's disk".to_owned());
+        }
         constants::separate_model_values(&mut problem, compilation);
         sentinels::declare(&mut problem, chosen, compilation);
 

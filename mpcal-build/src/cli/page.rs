@@ -21,7 +21,7 @@ use mpcal_view::{Document, Fault, FaultKind, Origin, Run, Step};
 
 use self::actions::Actions;
 use self::listing::Listing;
-use self::processes::Processes;
+use self::processes::{is_disk_loss, Processes};
 use super::{report, Exit, MessageFormat};
 
 /// The model whose behaviour a page shows.
@@ -109,7 +109,12 @@ impl<'m> Page<'m> {
             let (names, lanes) = processes.affected(next);
 
             if is_crash && !lanes.is_empty() {
-                let verb = if lanes.len() == 1 { "crashes" } else { "crash" };
+                let verb = match (is_disk_loss(next), lanes.len()) {
+                    (false, 1) => "crashes",
+                    (false, _) => "crash",
+                    (true, 1) => "loses its disk",
+                    (true, _) => "lose their disk",
+                };
                 let mut fault = Fault::new(
                     FaultKind::Crash,
                     format!("{} {verb}", names.join(", ")),

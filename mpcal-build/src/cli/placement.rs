@@ -1,4 +1,5 @@
-//! `--cluster FILE`: takes the constants, the nodes and the link capacities from a generated node's cluster file.
+//! `--cluster FILE`: takes the constants, the nodes, the link capacities and `lost_data` from a generated node's
+//! cluster file.
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -204,6 +205,7 @@ fn place(
         }
     }
     config.scenario.nodes = Some(nodes.into_values().chain(joining).collect());
+    config.scenario.continues_without_disk = outline.continues_without_disk();
 
     let capacities = survey
         .links

@@ -44,6 +44,9 @@ pub(super) struct Prove {
     /// Let nodes crash and restart any number of times, as a positive `@crashes` does.
     #[arg(long)]
     crashes: bool,
+    /// Let nodes crash any number of times, and lose their disks in any of those crashes.
+    #[arg(long)]
+    lost_disks: bool,
     /// Assume that no assertion or evaluation fails, instead of proving it.
     #[arg(long)]
     assume_no_failures: bool,
@@ -158,6 +161,7 @@ impl Prove {
         options.pins.clone_from(&self.pin);
         options.invariants.clone_from(&self.invariant);
         options.has_crashes = self.crashes;
+        options.has_lost_disks = self.lost_disks;
         options.assumes_no_failures = self.assume_no_failures;
         options.only_lemmas.clone_from(&self.lemma);
         options.only_steps.clone_from(&self.step);

@@ -180,6 +180,12 @@ impl Route<'_> {
                 Some(&format!("remove `{flag}`")),
             )
         };
+        if self.config.scenario.lost_disks > spec.crash_count() {
+            return Err(refuse(
+                "`--lost-disks` needs an MPCal block with instances of archetypes",
+                "--lost-disks",
+            ));
+        }
         if self
             .config
             .scenario

@@ -1,4 +1,4 @@
-//! The flags `--crashes` and `--cluster`, which `verify`, `walk` and `explore` share.
+//! The flags `--crashes`, `--lost-disks` and `--cluster`, which `verify`, `walk` and `explore` share.
 
 use std::path::Path;
 

@@ -1,10 +1,12 @@
-//! Tests of `--crashes`, `@crashes` and `--cluster`, and of the warnings about crashes that a check leaves out.
+//! Tests of `--crashes`, `@crashes`, `--lost-disks` and `--cluster`, and of the warnings about crashes that a check
+//! leaves out.
 
 mod additions;
 mod agreement;
 mod duplicates;
 mod exits;
 mod library;
+mod lost_disks;
 #[cfg(feature = "cluster")]
 mod placement;
 mod traces;
@@ -19,6 +21,7 @@ const DETECTORS: &str = include_str!("detectors.tla");
 const MEMORY: &str = include_str!("memory.tla");
 const MESSAGES: &str = include_str!("messages.tla");
 const RESOURCES: &str = include_str!("resources.tla");
+const STORED: &str = include_str!("stored.tla");
 const STUCK: &str = include_str!("stuck.tla");
 
 const PASSED: &str = "no error was found";

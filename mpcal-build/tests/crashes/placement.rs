@@ -1,6 +1,6 @@
 //! Tests of `verify --cluster`.
 
-use super::{project, MEMORY, MESSAGES, PASSED};
+use super::{project, MEMORY, MESSAGES, PASSED, STORED};
 use crate::project::Project;
 
 const VERIFY: &str = "verify --cluster cluster.toml m.tla";
@@ -52,6 +52,36 @@ fn the_processes_of_a_node_crash_together() {
 
     together("INVARIANT RunsTwice").expect(&verify, 1, "NodeCrash({1, 2, 3})");
     together("PROPERTY Lockstep").expect(&verify, 0, PASSED);
+}
+
+#[test]
+fn the_processes_of_a_node_lose_their_disk_together() {
+    let project = deployed(project(STORED, "PROPERTY OneAtATime"), &["1, 2"], "");
+    project.expect(
+        &format!("{VERIFY} --lost-disks 1"),
+        1,
+        "NodeLosesDisk({1, 2})",
+    );
+}
+
+#[test]
+fn an_allowed_loss_that_was_not_checked_is_an_assumption() {
+    let volatile = STORED.replace("\\* @durable", "");
+    for (model, settings, flags, is_assumed) in [
+        (STORED, "", "", true),
+        (STORED, "lost_data = 'continue'", "--crashes 1", true),
+        (STORED, "lost_data = 'continue'", "--lost-disks 1", false),
+        (STORED, "lost_data = 'stop'", "", false),
+        (&volatile, "lost_data = 'continue'", "", false),
+    ] {
+        let project = deployed(project(model, ""), &["1", "2"], settings);
+        let report = project.expect(&format!("{VERIFY} {flags}"), 0, PASSED);
+        assert_eq!(
+            report.contains("no node loses its disk"),
+            is_assumed,
+            "{settings} {flags}: {report}"
+        );
+    }
 }
 
 #[test]

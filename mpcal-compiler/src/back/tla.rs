@@ -17,9 +17,9 @@ use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
 use std::ops::Range;
 
-#[cfg(feature = "interpret")]
-pub(crate) use self::crashes::CRASH_ACTION;
 pub(crate) use self::crashes::{wrapper, Crashes};
+#[cfg(feature = "interpret")]
+pub(crate) use self::crashes::{CRASH_ACTION, DISK_LOSS_ACTION};
 use super::pluscal::body::comments;
 use super::pluscal::expr::{ExprPrinter, Spellings, ATOM};
 use super::pluscal::layout::indent;

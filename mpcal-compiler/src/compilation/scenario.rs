@@ -7,10 +7,11 @@ use crate::back::tla::Crashes;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::front::check::{warn_exceeded_capacities, warn_restarted_links, warn_unchecked_crashes};
 use crate::front::crashes::annotated_count;
+use crate::ir::contract::CrashRule;
 use crate::ir::normal::Normal;
 use crate::ir::resolved::Model;
 use crate::ir::scenario::Scenario;
-use crate::ir::storage::ProcessStorage;
+use crate::ir::storage::{Delivery, ProcessStorage};
 use crate::ir::trees::Trees;
 use crate::middle::environment::apply_scenario;
 
@@ -23,12 +24,13 @@ impl Compilation {
     }
 
     /// Returns the number of node crashes that the scenario asks for, or else the `@crashes` annotation of the
-    /// configuration or the model. Returns `None` if there is no such number.
+    /// configuration or the model, raised to the number of lost disks. Returns `None` if there is no such number.
     #[must_use]
     pub fn crash_count(&self) -> Option<u8> {
-        self.scenario
-            .crashes
-            .or_else(|| self.annotated_crashes(&mut Diagnostics::default()))
+        self.scenario.crashes.or_else(|| {
+            let annotated = self.annotated_crashes(&mut Diagnostics::default());
+            annotated.max(self.scenario.implied_crashes())
+        })
     }
 
     fn annotated_crashes(&self, out: &mut Diagnostics) -> Option<u8> {
@@ -43,12 +45,15 @@ impl Compilation {
 
     /// Warns of the crashes that a check of the model leaves out.
     pub(super) fn check_crashes(&self, model: &Model, normal: &Normal, out: &mut Diagnostics) {
-        let annotated = self.annotated_crashes(out);
-        if matches!(self.scenario.crashes.or(annotated), Some(1..)) {
+        let default = self
+            .annotated_crashes(out)
+            .max(self.scenario.implied_crashes());
+        let count = self.scenario.crashes.or(default);
+        if matches!(count, Some(1..)) {
             crate::front::check::warn_volatile_resources(model, out);
         }
 
-        match self.scenario.crashes.or(annotated) {
+        match count {
             None => {
                 self.warn_library_crashes(out);
                 warn_restarted_links(model, out);
@@ -106,6 +111,18 @@ impl Compilation {
             return None;
         }
 
+        let lost_disk_count = self.scenario.lost_disks.min(count);
+        let mut storage_without_disks = Vec::new();
+        if lost_disk_count > 0 {
+            refuse_durable_resources(model, &storage, out)?;
+            if self.scenario.unbounded_except.is_some() {
+                refuse_durable_links(model, &storage, out)?;
+            }
+
+            let instances = ProcessStorage::of_instances(model, normal);
+            storage_without_disks.extend(instances.into_iter().map(ProcessStorage::without_disk));
+        }
+
         let scenario = Scenario {
             crashes: Some(count),
             ..self.scenario.clone()
@@ -116,9 +133,11 @@ impl Compilation {
             trees,
             variables.map(|variables| Crashes {
                 count,
+                lost_disk_count,
                 is_unbounded: self.scenario.unbounded_except.is_some(),
                 variables,
                 storage,
+                storage_without_disks,
                 normal,
                 nodes,
             }),
@@ -148,4 +167,52 @@ impl Compilation {
             );
         }
     }
+}
+
+/// Reports each resource of the program that is durable by its contract, and returns `None` if there is one. Its macro
+/// does not say which part of the variable is on which disk.
+fn refuse_durable_resources(
+    model: &Model,
+    storage: &[ProcessStorage<'_>],
+    out: &mut Diagnostics,
+) -> Option<()> {
+    let mut outcome = Some(());
+    for instance in storage {
+        for id in instance.custom_resources(model, Some(CrashRule::Keeps)) {
+            let mapping = &model.mapping_macros[id.index()];
+            let message = format!("the checker cannot lose the disk of `{}`", mapping.name);
+            out.push(
+                Diagnostic::error("restart", instance.process.span, message)
+                    .because("this process uses that macro, whose contract has `crash: keeps` but does not say what a lost disk does")
+                    .help("remove `--lost-disks`, and set `lost_data = \"stop\"` in the cluster file"),
+            );
+            outcome = None;
+        }
+    }
+    outcome
+}
+
+/// Reports a durable link in a proof with lost disks, and returns `None` if there is one. Its late messages are told
+/// apart by the number of crashes left, which a proof does not count.
+fn refuse_durable_links(
+    model: &Model,
+    storage: &[ProcessStorage<'_>],
+    out: &mut Diagnostics,
+) -> Option<()> {
+    let mut globals = model.globals.iter().copied();
+    let is_durable =
+        |link: &_| ProcessStorage::delivery_of(storage, *link) == Some(Delivery::Durable);
+    let Some(link) = globals.find(is_durable).map(|id| model.variable(id)) else {
+        return Some(());
+    };
+
+    let message = format!(
+        "a proof cannot lose the disks of the durable link `{}`",
+        link.name
+    );
+    out.push(
+        Diagnostic::error("restart", link.span, message)
+            .help("check a bounded number of losses with `verify --lost-disks N`"),
+    );
+    None
 }

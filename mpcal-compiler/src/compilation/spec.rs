@@ -229,8 +229,11 @@ impl SpecCompilation {
         let reader: &ModuleReader<'_> = &|name| Ok(reader(name)?.or_else(|| bundled(name)));
 
         let mut scenario = options.scenario.clone();
-        let annotated =
-            || annotated_count(options.configuration.as_ref()?, &mut Diagnostics::default());
+        let annotated = || {
+            let file = options.configuration.as_ref()?;
+            let count = annotated_count(file, &mut Diagnostics::default())?;
+            Some(count.max(options.scenario.lost_disks))
+        };
         scenario.crashes = scenario.crashes.or_else(annotated);
 
         // Liveness assumes that the faults end, and the translator does not see the configuration.
@@ -354,7 +357,7 @@ impl SpecCompilation {
                 .for_each(|variable| added::complete_behaviour(spec, variable));
         }
         if let (Some(spec), Some((_, start)), 1..) = (&mut spec, configuration, crash_count) {
-            scenario::expose_crashes(spec, options.scenario.nodes.is_some(), start, &mut out);
+            scenario::expose_crashes(spec, &options.scenario, start, &mut out);
         }
         Self {
             sources,
@@ -486,11 +489,13 @@ impl Translator<'_> {
                 crashes.variables.ended_calls,
                 crashes.variables.rejoining,
                 crashes.variables.forgotten_exits,
+                crashes.variables.lost_disks_left,
             ];
             self.added_variables = added
                 .into_iter()
                 .flatten()
                 .chain(crashes.variables.unacknowledged.values().copied())
+                .chain(crashes.variables.late.values().copied())
                 .map(|id| trees.model.variable(id).clone())
                 .collect();
             self.crash_count = crashes.count;

@@ -115,6 +115,9 @@ impl<'p> Crashes<'p> {
                 }
                 Some(CrashEffect::Recover) => self.set_down(value, node, false),
                 Some(CrashEffect::Reset { .. }) | None => {}
+                Some(CrashEffect::ForgetQueues { .. }) => {
+                    unreachable!("the storage of these actions keeps its disks")
+                }
             }
         }
 

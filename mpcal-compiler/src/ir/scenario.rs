@@ -24,8 +24,13 @@ use super::resolved::VariableId;
 #[non_exhaustive]
 pub struct Scenario {
     /// The maximum number of crashes in a behaviour. `None` stands for the `@crashes` annotation of the configuration
-    /// or the model, and otherwise for 0.
+    /// or the model, and otherwise for 0, but for no fewer than `lost_disks`.
     pub crashes: Option<u8>,
+    /// The maximum number of those crashes in which the node also loses its disk, and restarts with its initial values.
+    pub lost_disks: u8,
+    /// `true` if the cluster file lets a node run on after it has lost its disk. This only adds an assumption.
+    #[doc(hidden)]
+    pub continues_without_disk: bool,
     /// The process ids on each node, as `ToString` prints them. `None` stands for the default layout.
     pub nodes: Option<Vec<Vec<String>>>,
     /// The number of messages that a link holds for each sender and receiver, by the name of the link's variable.
@@ -42,6 +47,11 @@ pub struct Scenario {
 }
 
 impl Scenario {
+    /// Returns the number of crashes that the lost disks need, or `None` if no disk is lost.
+    pub(crate) fn implied_crashes(&self) -> Option<u8> {
+        Some(self.lost_disks).filter(|count| *count > 0)
+    }
+
     /// Returns the most messages of one queue that a crash repeats in a search with `crash_count` crashes.
     ///
     /// The limit is at least 2, which exposes a receiver that compares each message only with the previous one.
@@ -61,8 +71,13 @@ pub(crate) struct CrashVariables {
     pub(crate) rejoining: Option<VariableId>,
     /// The [keys](ACCESS_KEY) at which restarted failure detectors suspect a process that has exited.
     pub(crate) forgotten_exits: Option<VariableId>,
-    /// For each reliable link, the variable with the messages that a crash of their receiver may repeat.
+    /// For each reliable link, the variable with the messages that a crash of their receiver may repeat. A durable link
+    /// has one if disks are lost.
     pub(crate) unacknowledged: BTreeMap<VariableId, VariableId>,
+    /// The number of disks that may still be lost, or `None` if every crash may lose one, or none may.
+    pub(crate) lost_disks_left: Option<VariableId>,
+    /// For each durable link, the variable with the messages whose sender has lost its disk, and that may still arrive.
+    pub(crate) late: BTreeMap<VariableId, VariableId>,
 }
 
 /// The reason of the opaque expression that stands for `<<"variable", self, indices…>>` in a mapping macro.

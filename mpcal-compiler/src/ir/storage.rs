@@ -6,6 +6,7 @@
 
 pub(crate) mod claims;
 pub(crate) mod crash;
+pub(crate) mod disk;
 pub(crate) mod termination;
 pub(crate) mod uses;
 
@@ -54,6 +55,8 @@ pub(crate) struct ProcessStorage<'m> {
     /// The value parameters and local variables that keep their initial values.
     pub(crate) fixed: Vec<VariableId>,
     pub(crate) parameters: Vec<ParameterStorage<'m>>,
+    /// `true` in the description of a crash that [loses the disk](Self::without_disk) too.
+    pub(crate) has_lost_disk: bool,
 }
 
 /// The storage behind one `ref` parameter.
@@ -136,6 +139,7 @@ impl<'m> ProcessStorage<'m> {
                 .collect(),
             fixed: uses::fixed_variables(model, normal, process.archetype),
             parameters,
+            has_lost_disk: false,
         }
     }
 
@@ -158,9 +162,8 @@ impl<'m> ProcessStorage<'m> {
             None => !self.is_durable && !self.durable_locals.contains(&variable),
             Some(Backing::Memory | Backing::Standard(Standard::Lease)) => true,
             Some(Backing::Standard(Standard::Call)) => !self.recovers(),
-            Some(Backing::Standard(standard)) => {
-                Delivery::of(standard).is_some_and(|delivery| delivery != Delivery::Durable)
-            }
+            Some(Backing::Standard(standard)) => Delivery::of(standard)
+                .is_some_and(|delivery| delivery != Delivery::Durable || self.has_lost_disk),
             Some(Backing::Custom) => parameter.is_some_and(|custom| custom.is_volatile_resource),
             Some(Backing::Log) => false,
         }
@@ -184,9 +187,10 @@ impl<'m> ProcessStorage<'m> {
                 Backing::Log | Backing::Standard(Standard::DurableLink | Standard::Crash)
             )
         };
-        self.is_durable
+        let has_log = self.is_durable
             || !self.durable_locals.is_empty()
-            || self.parameters.iter().any(implies_recovery)
+            || self.parameters.iter().any(implies_recovery);
+        has_log && !self.has_lost_disk
     }
 }
 

@@ -114,6 +114,41 @@ fn crashes_are_unlimited_and_may_share_a_node() {
 
 #[test]
 #[ignore = "needs z3: cargo xtask test --all"]
+fn a_lost_disk_resets_durable_variables() {
+    let body = |claim: &str| {
+        format!(
+            "(* --mpcal M {{
+               archetype A() variables
+                 \\* @durable
+                 starts = 0;
+               {{ a: starts := starts + 1; }}
+               process (p = 1) == instance A();
+               process (watcher = 2) variables saw = FALSE; {{ b: saw := pc[1] = \"Done\"; }}
+             }} *)
+             \\* BEGIN PLUSCAL TRANSLATION
+             \\* END PLUSCAL TRANSLATION
+             Inv == starts >= 0 /\\ ({claim})"
+        )
+    };
+    let mut options = options();
+    options.has_lost_disks = true;
+    options.search_time = Duration::from_secs(120);
+    let prove = |claim| try_prove(&body(claim), "INVARIANT Inv", &options).unwrap();
+
+    let has_run = "pc[1] = \"Done\" => starts > 0";
+    let report = prove(has_run);
+    assert_eq!(report.verdict, Proved, "{report}");
+    assert_contains(&report.to_string(), "each crash may lose the node's disk");
+
+    let remembers = "saw \\/ pc[1] = \"Done\" => starts > 0";
+    check(&body(remembers), "@crashes: 1;", Proved);
+    let report = prove(remembers);
+    assert_eq!(report.verdict, False, "{report}");
+    assert_contains(&report.to_string(), "NodeLosesDisk({1})");
+}
+
+#[test]
+#[ignore = "needs z3: cargo xtask test --all"]
 fn a_crash_can_lose_the_messages_of_a_finished_sender() {
     let body = |claim: &str| {
         format!(

@@ -1,4 +1,4 @@
-//! A comparison of `verify --crashes` with TLC on both translations.
+//! A comparison of `verify --crashes` and `--lost-disks` with TLC on both translations.
 
 use std::fs;
 
@@ -17,17 +17,24 @@ fn tlc_finds_the_same_states_with_crashes() {
         .replace("MODULE messages", "MODULE reliable")
         .replace("LossyLink(ref losses)", "ReliableLink");
     fs::write(directory.path().join("reliable.tla"), reliable).unwrap();
+    let durable = lossy
+        .replace("MODULE messages", "MODULE durable")
+        .replace("LossyLink(ref losses)", "DurableLink");
+    fs::write(directory.path().join("durable.tla"), durable).unwrap();
 
-    for (model, properties, tlc) in [
+    for (model, properties, tlc, lost_disks) in [
         (
             "memory",
             "INVARIANT Starts Stays Together SameIds",
             "tlc --pluscal",
+            0,
         ),
-        ("messages", "INVARIANT Ordered", "tlc"),
-        ("reliable", "", "tlc --pluscal"),
-        ("resources", "PROPERTY Trusted Ends", "tlc --pluscal"),
-        ("suspicion", "", "tlc"),
+        ("messages", "INVARIANT Ordered", "tlc", 0),
+        ("reliable", "", "tlc --pluscal", 0),
+        ("resources", "PROPERTY Trusted Ends", "tlc --pluscal", 0),
+        ("suspicion", "", "tlc", 0),
+        ("stored", "INVARIANT Consistent PROPERTY Ends", "tlc", 1),
+        ("durable", "", "tlc --pluscal", 2),
     ] {
         fs::write(
             directory.path().join(format!("{model}.cfg")),
@@ -35,7 +42,7 @@ fn tlc_finds_the_same_states_with_crashes() {
         )
         .unwrap();
         let run = |command: &str| {
-            let arguments = format!("{command} --crashes 2 {model}.tla");
+            let arguments = format!("{command} --crashes 2 --lost-disks {lost_disks} {model}.tla");
             let output = mpcal_build(&arguments).run_in(directory.path());
 
             let text = mpcal_tests::text(&output);

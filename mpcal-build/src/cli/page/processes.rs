@@ -335,10 +335,19 @@ fn narrate(run: &mut Run, listing: &Listing<'_>, program: &Program, path: &Path,
     }
 }
 
-/// Returns `true` if the crash of a node leads to `state`.
+/// Returns `true` if the crash of a node leads to `state`, with or without its disk.
 fn is_node_crash(state: &State) -> bool {
+    is_node_step(state, "NodeCrash") || is_disk_loss(state)
+}
+
+/// Returns `true` if a crash that loses the node's disk leads to `state`.
+pub(super) fn is_disk_loss(state: &State) -> bool {
+    is_node_step(state, "NodeLosesDisk")
+}
+
+fn is_node_step(state: &State, name: &str) -> bool {
     let step = state.step.as_ref();
-    step.is_some_and(|(process, action)| process.is_empty() && action.starts_with("NodeCrash"))
+    step.is_some_and(|(process, action)| process.is_empty() && action.starts_with(name))
 }
 
 fn is_crash_name(name: &str) -> bool {

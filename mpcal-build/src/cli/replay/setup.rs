@@ -54,6 +54,9 @@ pub(super) fn statements(file: &Path, config: &Config, model: &Compilation) -> V
         "scenario.crashes = Some({});",
         model.crash_count().unwrap_or(0)
     ));
+    if scenario.lost_disks > 0 {
+        lines.push(format!("scenario.lost_disks = {};", scenario.lost_disks));
+    }
     if let Some(nodes) = &scenario.nodes {
         let node = |ids: &Vec<String>| format!("{ids:?}.map(String::from).to_vec()");
         let nodes: Vec<_> = nodes.iter().map(node).collect();

@@ -2,10 +2,12 @@
 //!
 //! In: a lowered algorithm and its [storage](crate::ir::storage). Out: TLA+ definitions. `layout` defines the nodes,
 //! `initial` the values with which a node starts, and `processes`, `resources` and `links` the state after the crash.
+//! `disks` prints the same effects for a node that keeps nothing, as `NodeLosesDisk(node)`.
 //! `wrapper` adds the same definitions to the output of `pcal.trans`.
 //!
 //! The crash and the restart are one step. The other processes cannot tell a node that is down from a slow one.
 
+mod disks;
 mod initial;
 mod layout;
 mod links;
@@ -34,13 +36,20 @@ use crate::ir::storage::ProcessStorage;
 /// The name of the crash action. It gets a number if the model has taken it.
 pub(crate) const CRASH_ACTION: &str = "NodeCrash";
 
+/// The name of the crash action that loses the node's disk. It gets a number in the same way.
+pub(crate) const DISK_LOSS_ACTION: &str = "NodeLosesDisk";
+
 /// The input of the crash action.
 pub(crate) struct Crashes<'m> {
     pub(crate) count: u8,
+    /// The number of those crashes that may lose a disk.
+    pub(crate) lost_disk_count: u8,
     /// `true` for a proof, which covers any number of crashes and every layout.
     pub(crate) is_unbounded: bool,
     pub(crate) variables: CrashVariables,
     pub(crate) storage: Vec<ProcessStorage<'m>>,
+    /// The same storage as a lost disk leaves it. It is empty if no disk is lost.
+    pub(crate) storage_without_disks: Vec<ProcessStorage<'m>>,
     /// The normal form that `storage` describes.
     pub(crate) normal: &'m Normal,
     /// The printed ids of each node's processes, or `None` for the default layout.
@@ -72,6 +81,8 @@ struct CrashPrinter<'a> {
     translator: &'a Translator<'a>,
     scope: &'a FileScope,
     crashes: &'a Crashes<'a>,
+    /// The storage of the current action, which is that of `instances`.
+    storage: &'a [ProcessStorage<'a>],
     instances: &'a [Instance<'a>],
     /// The variables that some step assigns.
     assigned: HashSet<VariableId>,
@@ -80,6 +91,8 @@ struct CrashPrinter<'a> {
     definitions: MappedText,
     /// The conjuncts of the current action, each with the variable that it assigns.
     updates: Vec<(Symbol, TlaFormula)>,
+    /// The variables that a conjunct of `updates` assigns beside its own, because both depend on one choice.
+    also_updated: Vec<Symbol>,
     out: &'a mut Diagnostics,
 }
 
@@ -90,20 +103,19 @@ pub(super) fn actions(
     crashes: &Crashes<'_>,
     out: &mut Diagnostics,
 ) -> CrashActions {
-    let instances: Vec<_> = crashes
-        .storage
-        .iter()
-        .map(|storage| Instance::new(translator.lowered, storage))
-        .collect();
+    let instances = Instance::all(translator.lowered, &crashes.storage);
+    let without_disks = Instance::all(translator.lowered, &crashes.storage_without_disks);
     let mut printer = CrashPrinter {
         translator,
         scope,
         crashes,
+        storage: &crashes.storage,
         instances: &instances,
         assigned: initial::assigned_variables(translator.lowered),
         initial_values: HashMap::new(),
         definitions: MappedText::default(),
         updates: Vec::new(),
+        also_updated: Vec::new(),
         out,
     };
     printer.define_layout();
@@ -123,6 +135,13 @@ pub(super) fn actions(
         fairness.push(TlaFormula::plain(format!("WF_vars({rejoin})")));
         steps.push(TlaFormula::plain(rejoin));
     }
+
+    if crashes.lost_disk_count > 0 {
+        printer.storage = &crashes.storage_without_disks;
+        printer.instances = &without_disks;
+        let losses = printer.define_disk_loss();
+        steps.extend(losses.into_iter().map(TlaFormula::plain));
+    }
     CrashActions {
         definitions: printer.definitions,
         steps,
@@ -131,6 +150,13 @@ pub(super) fn actions(
 }
 
 impl<'a> Instance<'a> {
+    fn all(algorithm: &'a LoweredAlgorithm, storage: &'a [ProcessStorage<'a>]) -> Vec<Self> {
+        storage
+            .iter()
+            .map(|storage| Self::new(algorithm, storage))
+            .collect()
+    }
+
     fn new(algorithm: &'a LoweredAlgorithm, storage: &'a ProcessStorage<'a>) -> Self {
         let process = storage.process;
         let lowered = algorithm
@@ -207,7 +233,12 @@ impl CrashPrinter<'_> {
 
     /// Takes one crash from the budget, and returns the condition that one is left.
     fn count_crash(&mut self) -> String {
-        let left = self.variable(self.crashes.variables.left);
+        self.count_down(self.crashes.variables.left)
+    }
+
+    /// Takes one from `budget`, which is at most the number of crashes. Returns the condition that one is left.
+    fn count_down(&mut self, budget: VariableId) -> String {
+        let left = self.variable(budget);
         if self.crashes.is_unbounded {
             let counts: Vec<_> = (0..=self.crashes.count)
                 .map(|count| count.to_string())
@@ -228,7 +259,17 @@ impl CrashPrinter<'_> {
 
     /// Defines an action of one node from `guard` and the updates so far. Returns the step of any node.
     fn finish_action(&mut self, comment: &str, name: &str, guard: String) -> String {
+        let [name, node, layout] = [name, "node", "NodeLayout"].map(|wanted| self.name(wanted));
+        self.define_action(comment, &format!("{name}({node})"), guard);
+        format!("\\E {node} \\in {layout} : {name}({node})")
+    }
+
+    /// Defines `head` as the action with `guard` and the updates so far.
+    fn define_action(&mut self, comment: &str, head: &str, guard: String) {
         let mut unchanged = self.translator.variable_names.clone();
+        let also_updated = std::mem::take(&mut self.also_updated);
+        unchanged.retain(|variable| !also_updated.contains(variable));
+
         let mut conjuncts = vec![TlaFormula::plain(guard)];
         for (variable, update) in self.updates.drain(..) {
             unchanged.retain(|other| *other != variable);
@@ -241,12 +282,10 @@ impl CrashPrinter<'_> {
             )));
         }
 
-        let [name, node, layout] = [name, "node", "NodeLayout"].map(|wanted| self.name(wanted));
         self.definitions.append(definition(
-            &format!("\\* {comment}\n{name}({node})"),
+            &format!("\\* {comment}\n{head}"),
             &TlaFormula::And(conjuncts),
         ));
-        format!("\\E {node} \\in {layout} : {name}({node})")
     }
 
     /// Returns the entries of the nested function `whole` at `depth` indices.

@@ -3,15 +3,16 @@
 use mpcal_eval::spec::{Behaviour, Builtin, Spec, Term, TermKind};
 
 use super::added::{position, reaches};
-use crate::back::tla::CRASH_ACTION;
+use crate::back::tla::{CRASH_ACTION, DISK_LOSS_ACTION};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
 use crate::ir::resolved::Variable;
+use crate::ir::scenario::Scenario;
 
 /// Keeps the configuration at `configuration` from hiding crashes.
 pub(super) fn expose_crashes(
     spec: &mut Spec,
-    has_layout: bool,
+    scenario: &Scenario,
     configuration: Span,
     out: &mut Diagnostics,
 ) {
@@ -19,21 +20,27 @@ pub(super) fn expose_crashes(
     else {
         return;
     };
-    let is_crash = |kind: &TermKind| {
-        let TermKind::Call(id, _) = kind else {
-            return false;
+
+    let mut required = vec![(CRASH_ACTION, "crashes")];
+    if scenario.lost_disks > 0 {
+        required.push((DISK_LOSS_ACTION, "lost disks"));
+    }
+    for (action, faults) in required {
+        let is_action = |kind: &TermKind| {
+            let TermKind::Call(id, _) = kind else {
+                return false;
+            };
+            spec.definitions[id.0 as usize].name.contains(action)
         };
-        spec.definitions[id.0 as usize].name.contains(CRASH_ACTION)
-    };
-    if !reaches(&spec.definitions, &steps.term, is_crash) {
-        out.push(
-            Diagnostic::error("configuration", configuration, "the configured behaviour has no crashes")
-                .help("base it on `Next`, or add `\\E node \\in NodeLayout : NodeCrash(node)` to its steps"),
-        );
+        if !reaches(&spec.definitions, &steps.term, is_action) {
+            let message = format!("the configured behaviour has no {faults}");
+            let help = format!("base it on `Next`, or add `\\E node \\in NodeLayout : {action}(node)` to its steps");
+            out.push(Diagnostic::error("configuration", configuration, message).help(help));
+        }
     }
 
     // A given layout can tell processes apart that the model treats alike.
-    if has_layout {
+    if scenario.nodes.is_some() {
         spec.symmetry = None;
     }
 }

@@ -132,6 +132,19 @@ impl<'p> Crashes<'p> {
             .is_some_and(|storage| storage.is_durable || !storage.durable_locals.is_empty())
     }
 
+    /// Returns the plain variables, entries and inboxes that `node` holds and changes, in memory or on its disk. Each is
+    /// the position of a global variable, with the indices that select a part of it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn stored_places(&self, node: &[usize]) -> Vec<(usize, Vec<Value>)> {
+        let globals = &self.program.model.globals;
+        let places = self.stored(node).filter_map(|(variable, indices)| {
+            let position = globals.iter().position(|global| global == variable)?;
+            Some((position, indices.clone()))
+        });
+        places.collect()
+    }
+
     pub(super) fn storage_of(&self, process: usize) -> Option<&ProcessStorage<'p>> {
         Some(&self.storage[self.members.get(&process)?.declaration])
     }

@@ -2,7 +2,7 @@
 //!
 //! Two processes share a node if their claims overlap and one of them changes that part.
 
-use super::{Backing, ParameterStorage, ProcessStorage};
+use super::{Backing, Delivery, ParameterStorage, ProcessStorage};
 use crate::ir::resolved::{Expr, ExprKind, Initial, VariableId};
 
 /// A process's use of a plain variable, or of the inboxes of a link.
@@ -97,6 +97,11 @@ impl<'m> ProcessStorage<'m> {
                 .iter()
                 .any(|link| link.global == Some(global) && link.is_read())
         })
+    }
+
+    /// Returns the delivery of `global`, or `None` if none of the processes `all` maps it as a link.
+    pub(crate) fn delivery_of(all: &[Self], global: VariableId) -> Option<Delivery> {
+        Self::parameters_over(all, global).find_map(ParameterStorage::delivery)
     }
 
     /// Returns the parameters to which any of the processes `all` passes `global`.

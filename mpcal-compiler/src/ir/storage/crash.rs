@@ -18,6 +18,9 @@ pub(crate) enum CrashEffect {
         index_count: usize,
         is_reliable: bool,
     },
+    /// A durable link forgets what the lost disk has logged. The node's inboxes get their latest messages again. Its
+    /// senders' messages are lost, or arrive at any later time.
+    ForgetQueues { index_count: usize },
     /// The timers of the node's holders end, and those of its grantors start again.
     RestartLeases { index_count: usize },
     /// The pending calls of the processes that start over are removed.
@@ -38,10 +41,16 @@ impl CrashEffect {
         };
 
         if let Some((link, delivery)) = users().find_map(|user| Some((user, user.delivery()?))) {
-            (delivery != Delivery::Durable).then_some(Self::CutQueues {
-                index_count: link.index_count,
-                is_reliable: delivery == Delivery::Reliable,
-            })
+            let index_count = link.index_count;
+            if delivery != Delivery::Durable {
+                Some(Self::CutQueues {
+                    index_count,
+                    is_reliable: delivery == Delivery::Reliable,
+                })
+            } else {
+                let has_lost_disk = all.iter().any(|storage| storage.has_lost_disk);
+                has_lost_disk.then_some(Self::ForgetQueues { index_count })
+            }
         } else if let Some(index_count) = indices_of(Standard::Lease) {
             Some(Self::RestartLeases { index_count })
         } else if let Some(index_count) = indices_of(Standard::Call) {

@@ -47,13 +47,37 @@ pub(crate) fn apply_scenario(
     builder.model.variables[left.index()].initial =
         Initial::Element(builder.expr(ExprKind::Set(counts)));
 
+    // A second counter would only multiply the states if it allowed as much as the first.
+    let lost_disks_left = (1..count)
+        .contains(&scenario.lost_disks)
+        .then(|| builder.global("lostDisksLeft", ExprKind::Int(scenario.lost_disks.into())));
+
     Some(CrashVariables {
         left,
+        lost_disks_left,
         ended_calls: add_ended_calls(&mut builder, storage),
         rejoining: add_rejoining(&mut builder, storage),
         forgotten_exits: add_forgotten_exits(&mut builder, storage),
         unacknowledged: super::unacknowledged::add_tables(&mut builder, storage, scenario, left),
+        late: add_late_messages(&mut builder, storage, scenario),
     })
+}
+
+/// Declares the set of the late messages of each durable link, if disks are lost. Returns the sets by link.
+fn add_late_messages(
+    builder: &mut Builder<'_>,
+    storage: &[ProcessStorage<'_>],
+    scenario: &Scenario,
+) -> BTreeMap<VariableId, VariableId> {
+    let mut sets = BTreeMap::new();
+    for link in builder.model.globals.clone() {
+        let is_durable = ProcessStorage::delivery_of(storage, link) == Some(Delivery::Durable);
+        if is_durable && scenario.lost_disks > 0 {
+            let name = format!("{}Late", builder.model.variable(link).name);
+            sets.insert(link, builder.global(&name, ExprKind::Set(Vec::new())));
+        }
+    }
+    sets
 }
 
 /// Returns the expansions of `standard` that `processes` use.

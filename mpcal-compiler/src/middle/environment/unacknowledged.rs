@@ -3,6 +3,8 @@
 //! A sender keeps a message until the receiver has acknowledged reading it. Each link gets a variable such as
 //! `netUnacked`, a function from `<<sender, indices…>>` to the latest messages that were read from that queue. The crash
 //! action chooses how many of them had been acknowledged, so acknowledgements need no steps.
+//!
+//! A durable link repeats messages in the same way, but only to a receiver that has lost its disk.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,10 +13,10 @@ use crate::base::operators::Op;
 use crate::ir::normal::Step;
 use crate::ir::resolved::{Binding, Expr, ExprKind, MappingMacroId, VariableId};
 use crate::ir::scenario::{Scenario, ACCESS_KEY};
-use crate::ir::storage::crash::CrashEffect;
 use crate::ir::storage::{Delivery, ProcessStorage};
 
-/// Declares the table of each reliable link, and makes the link's macros maintain it. Returns the tables by link.
+/// Declares the table of each link that can repeat messages, and makes the link's macros maintain it. Returns the tables
+/// by link.
 pub(super) fn add_tables(
     builder: &mut Builder<'_>,
     storage: &[ProcessStorage<'_>],
@@ -30,18 +32,22 @@ pub(super) fn add_tables(
 
     let mut tables = BTreeMap::new();
     for link in builder.model.globals.clone() {
-        let Some(CrashEffect::CutQueues {
-            is_reliable: true, ..
-        }) = CrashEffect::of(storage, link)
-        else {
-            continue;
+        let delivery = ProcessStorage::delivery_of(storage, link);
+        let can_repeat = match delivery {
+            Some(Delivery::Reliable) => true,
+            Some(Delivery::Durable) => scenario.lost_disks > 0,
+            Some(Delivery::Relaxed) | None => false,
         };
+        if !can_repeat {
+            continue;
+        }
+
         let name = builder.model.variable(link).name;
         let table = builder.global(&format!("{name}Unacked"), ExprKind::Tuple(Vec::new()));
         tables.insert(link, table);
 
         let mappings: BTreeSet<_> = ProcessStorage::parameters_over(storage, link)
-            .filter(|user| user.delivery() == Some(Delivery::Reliable))
+            .filter(|user| user.delivery() == delivery)
             .filter_map(|user| Some((user.mapping?, user.index_count)))
             .collect();
         for mapping in mappings {

@@ -12,15 +12,15 @@ use crate::ir::resolved::VariableId;
 use crate::ir::storage::termination::last_section;
 
 /// The text of a crash's choice for one link.
-struct Cuts {
+pub(super) struct Cuts {
     /// The set of the keys `<<sender, indices…>>` of the queues that have a choice.
-    queues: String,
+    pub(super) queues: String,
     /// The largest choice for the key `self`.
-    length: String,
+    pub(super) length: String,
     /// The senders that may have messages in an inbox afterwards.
-    senders: String,
+    pub(super) senders: String,
     /// The new queue of the sender `self`.
-    kept: String,
+    pub(super) kept: String,
 }
 
 impl CrashPrinter<'_> {
@@ -66,12 +66,14 @@ impl CrashPrinter<'_> {
         };
 
         if let Some(table) = self.crashes.variables.unacknowledged.get(&global) {
-            cuts = self.repeat_messages(link, self.variable(*table), &inboxes, &cuts);
+            let table = self.variable(*table);
+            self.clear_repeatable(link, table, index_count);
+            cuts = self.repeat_messages(link, table, &inboxes, &cuts);
         }
 
         let finished = self.finished_senders(global, &inboxes, &is_receiver);
         let update = match finished.filter(|_| is_reliable) {
-            None => self.choose_cuts(link, &inboxes, &cuts),
+            None => self.choose_cuts(link, &inboxes, &cuts, None),
             // A sender that exits in the middle of a retransmission reports the loss, so it is all or nothing here.
             Some(finished) => {
                 let exited = self.name("exited");
@@ -79,7 +81,7 @@ impl CrashPrinter<'_> {
                 cuts.kept = conditional(&[(is_lost.as_str(), "<<>>")], &cuts.kept);
 
                 let choice = format!("\\E {exited} \\in SUBSET {finished} :");
-                let update = self.choose_cuts(link, &inboxes, &cuts);
+                let update = self.choose_cuts(link, &inboxes, &cuts, None);
                 TlaFormula::Scoped(choice.into(), Box::new(update))
             }
         };
@@ -155,20 +157,24 @@ impl CrashPrinter<'_> {
         Some(format!("{{{}}}", hang(&binding, &condition)))
     }
 
-    /// Returns `losses` with the messages that other nodes send again, and removes the node's queues from `table`.
-    fn repeat_messages(
-        &mut self,
-        link: Symbol,
-        table: Symbol,
-        inboxes: &Entries,
-        losses: &Cuts,
-    ) -> Cuts {
-        let [node, queues, arrived] = ["node", "queues", "arrived"].map(|wanted| self.name(wanted));
-        let indices: String = (2..inboxes.indices.len() + 2)
+    /// Returns the condition that the queue of `link` with the key `self` leads to an inbox on the node.
+    fn is_received(&self, link: Symbol, index_count: usize) -> String {
+        let indices: String = (2..index_count + 2)
             .map(|position| format!(", self[{position}]"))
             .collect();
-        let is_received = self.is_stored(&format!("<<\"{link}\"{indices}>>"));
-        let of_others = format!("self \\in DOMAIN {table} :{FILL}self[1] \\notin {node}");
+        self.is_stored(&format!("<<\"{link}\"{indices}>>"))
+    }
+
+    /// Returns the start of a set of the keys `self` of `table` whose senders are on other nodes.
+    pub(super) fn sent_by_others(&self, table: Symbol) -> String {
+        let node = self.name("node");
+        format!("self \\in DOMAIN {table} :{FILL}self[1] \\notin {node}")
+    }
+
+    /// Removes the queues with an end on the node from `table`, which has the messages that `link` may repeat.
+    fn clear_repeatable(&mut self, link: Symbol, table: Symbol, index_count: usize) {
+        let is_received = self.is_received(link, index_count);
+        let of_others = self.sent_by_others(table);
 
         let left = self.variable(self.crashes.variables.left);
         let remaining = group(format!(
@@ -181,6 +187,19 @@ impl CrashPrinter<'_> {
                 &format!("{table}[self]"),
             ),
         );
+    }
+
+    /// Returns `losses` with the messages of `table` that other nodes send again.
+    pub(super) fn repeat_messages(
+        &self,
+        link: Symbol,
+        table: Symbol,
+        inboxes: &Entries,
+        losses: &Cuts,
+    ) -> Cuts {
+        let [node, queues, arrived] = ["node", "queues", "arrived"].map(|wanted| self.name(wanted));
+        let is_received = self.is_received(link, inboxes.indices.len());
+        let of_others = self.sent_by_others(table);
 
         let key = inboxes.key("self");
         let is_repeated = format!("self \\notin {node} /\\ {key} \\in {queues}");
@@ -201,8 +220,14 @@ impl CrashPrinter<'_> {
         }
     }
 
-    /// Returns the update of `link` for any choice of `cuts`.
-    fn choose_cuts(&self, link: Symbol, inboxes: &Entries, cuts: &Cuts) -> TlaFormula {
+    /// Returns the update of `link` for any choice of `cuts`, together with the `other` update that needs that choice.
+    pub(super) fn choose_cuts(
+        &self,
+        link: Symbol,
+        inboxes: &Entries,
+        cuts: &Cuts,
+        other: Option<TlaFormula>,
+    ) -> TlaFormula {
         let [queues, arrived, kept] = ["queues", "arrived", "Kept"].map(|wanted| self.name(wanted));
         let Cuts {
             length, senders, ..
@@ -220,7 +245,10 @@ impl CrashPrinter<'_> {
             "LET {kept}(self) == {}{FILL}IN {nonempty}",
             cuts.kept
         ));
-        let update = TlaFormula::plain(hang(&format!("{link}' ="), &inboxes.map(rest)));
+        let mut update = TlaFormula::plain(hang(&format!("{link}' ="), &inboxes.map(rest)));
+        if let Some(other) = other {
+            update = TlaFormula::And(vec![update, other]);
+        }
 
         let choice = format!("\\E {arrived} \\in {{{choices}}} :");
         let update = TlaFormula::Scoped(choice.into(), Box::new(update));

@@ -31,12 +31,15 @@ impl CrashPrinter<'_> {
 
     fn restart_global(&mut self, global: VariableId) {
         let node = self.name("node");
-        match CrashEffect::of(&self.crashes.storage, global) {
+        match CrashEffect::of(self.storage, global) {
             Some(CrashEffect::Reset { is_indexed }) => self.reset_global(global, is_indexed),
             Some(CrashEffect::CutQueues {
                 index_count,
                 is_reliable,
             }) => self.cut_queues(global, index_count, is_reliable),
+            Some(CrashEffect::ForgetQueues { index_count }) => {
+                self.forget_queues(global, index_count);
+            }
             Some(CrashEffect::RestartLeases { index_count }) => {
                 self.restart_lease_timers(global, index_count);
             }
@@ -45,7 +48,7 @@ impl CrashPrinter<'_> {
             }
             Some(CrashEffect::Suspect) => self.set_down(global, &node, "TRUE"),
             Some(CrashEffect::Recover) => self.set_down(global, &node, "FALSE"),
-            None => {}
+            None => self.keep_repeatable(global),
         }
     }
 
@@ -137,7 +140,13 @@ impl CrashPrinter<'_> {
             return;
         };
 
+        // A lost disk also forgets the calls that earlier crashes have ended.
         let mut sets = vec![ended.to_string()];
+        if self.storage.iter().any(|storage| storage.has_lost_disk) {
+            let [node, key] = ["node", "key"].map(|wanted| self.name(wanted));
+            sets[0] = format!("{{{key} \\in {ended} : {key}[2] \\notin {node}}}");
+        }
+
         for instance in self.instances {
             let calls = instance.storage.logged_calls();
             sets.extend(calls.map(|parameter| self.pending_calls(instance, parameter)));

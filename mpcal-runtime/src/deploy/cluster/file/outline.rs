@@ -6,7 +6,7 @@
 use std::path::Path;
 
 use super::{error_at, Document};
-use crate::deploy::cluster::{NodeSpec, ResourceSettings, Settings};
+use crate::deploy::cluster::{LostData, NodeSpec, ResourceSettings, Settings};
 use crate::deploy::error::Result;
 use crate::deploy::json;
 use crate::deploy::plan::{Claim, Plan, PlannedProcess};
@@ -99,6 +99,15 @@ impl<'t> ClusterOutline<'t> {
         self.plan
             .place(&self.nodes, &self.settings)
             .map_err(|fault| self.document.locate(&self.source, fault))
+    }
+
+    /// Returns `true` if a node that has lost its disk runs on from its initial values.
+    #[must_use]
+    pub fn continues_without_disk(&self) -> bool {
+        match self.settings.lost_data {
+            Some(LostData::Stop) => false,
+            Some(LostData::Continue) | None => true,
+        }
     }
 
     /// Returns the number of one sender's unread messages at which the link over `variable` may be full.
