@@ -217,6 +217,12 @@ pub trait Observe: Send + 'static {
         let _ = node;
     }
 
+    /// Notifies the observer that `node`, which has [crashed](Self::crash), has
+    /// [lost its disk](PermanentFault::DiskLoss).
+    fn lose_disk(&mut self, node: &str) {
+        let _ = node;
+    }
+
     /// Notifies the observer that `node` has opened a write-ahead log whose final record is at `last`. The steps that
     /// depended on later records were undone by a crash.
     fn recover(&mut self, node: &str, last: LogPosition) {

@@ -143,6 +143,8 @@ impl World {
     fn replace_disk(&self, node: NodeId) {
         self.update_faults(node, |active| active.crashes += 1);
         self.disk(node).erase();
+        self.notify_observers(|observer| observer.lose_disk(self.name(node)));
+
         let world = self.clone();
         tokio::spawn(async move {
             sleep(RESTART_DELAY).await;

@@ -5,7 +5,8 @@
 //! predicates with the interpreter.
 //!
 //! When a node crashes, the merged state keeps the node's last values until the node has restarted and taken a step.
-//! This matches what the other nodes see: they cannot distinguish a crashed node from a slow one.
+//! This matches what the other nodes see: they cannot distinguish a crashed node from a slow one. The module
+//! `lost_disk` resets a node that restarts without its disk.
 //!
 //! A variable with a mapping macro does not exist on the nodes, because a real resource takes its place. If all its
 //! macros are standard ones, the module `ghost` derives its value from the reads and writes of each step. Other such
@@ -14,11 +15,13 @@
 //! the nodes did not supply.
 
 mod ghost;
+mod history;
 mod link;
+mod lost_disk;
 pub(crate) mod progress;
 mod source;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 use std::sync::Arc;
 
@@ -94,6 +97,19 @@ struct Observer {
     /// The upgraded nodes that have not started an observed process again. The flag is `true` if the node has started
     /// another archetype.
     upgraded: BTreeMap<String, bool>,
+    /// The values of the global variables in the first initial state.
+    initial_globals: Vec<Value>,
+    /// The nodes that have lost their disks, and have not started a process since.
+    wiped: BTreeSet<String>,
+}
+
+/// The event after which a predicate is evaluated.
+#[derive(Clone, Copy)]
+enum Cause<'n> {
+    /// A step of the process with this index.
+    Step(usize),
+    /// The restart of this node without its disk.
+    LostDisk(&'n str),
 }
 
 /// A piece of the model's state that a predicate can read.
@@ -198,6 +214,8 @@ impl Observer {
         Ok(Self {
             evaluations: shared.predicates.iter().map(|_| None).collect(),
             shared,
+            initial_globals: state.globals.clone(),
+            wiped: BTreeSet::new(),
             state,
             starting: BTreeMap::new(),
             nodes: BTreeMap::new(),
@@ -432,16 +450,16 @@ impl Observer {
         ))
     }
 
-    /// Checks the invariant or action property with the given `index`, after process `n` has taken a step.
+    /// Checks the invariant or action property with the given `index`, after the event `cause`.
     ///
-    /// `before` is the model's state just before that step. `last` is the model's state at the previous check. The two
+    /// `before` is the model's state just before that event. `last` is the model's state at the previous check. The two
     /// differ if processes restarted in between.
     ///
     /// To save time, an invariant is skipped if none of the variables that it read last time has changed since `last`.
     fn check_predicate(
         &mut self,
         index: usize,
-        n: usize,
+        cause: Cause<'_>,
         [last, before]: [&State; 2],
     ) -> Result<(), Failure> {
         let ModelContext {
@@ -482,12 +500,12 @@ impl Observer {
             Ok(false) => {
                 return Err(Failure::Invariant(
                     name.to_string(),
-                    self.report(n, before, &evaluation),
+                    self.report(cause, before, &evaluation),
                 ))
             }
             Err(fault) => {
                 let why = describe_fault(sources, fault);
-                let report = self.report(n, before, &evaluation);
+                let report = self.report(cause, before, &evaluation);
                 return Err(Failure::Unchecked(format!(
                     "{name} cannot be evaluated: {why}; {report}"
                 )));
@@ -506,17 +524,20 @@ impl Observer {
         ))
     }
 
-    /// Returns the text of a failure report about a predicate that was evaluated after a step.
+    /// Returns the text of a failure report about a predicate that was evaluated after `cause`.
     ///
-    /// The text names process `n` and the label that it executed, which is taken from the earlier state `before`. It
+    /// For a step, the text names the process and the label that it executed in the earlier state `before`. It
     /// then lists the variables that the predicate read during `evaluation`, with their current values.
-    fn report(&self, n: usize, before: &State, evaluation: &Evaluation) -> String {
-        let process = &before.processes[n];
-        let mut text = format!(
-            "{} takes {}, and then",
-            self.shared.name(process),
-            process.label()
-        );
+    fn report(&self, cause: Cause<'_>, before: &State, evaluation: &Evaluation) -> String {
+        let mut text = match cause {
+            Cause::Step(n) => {
+                let process = &before.processes[n];
+                let name = self.shared.name(process);
+                format!("{name} takes {}, and then", process.label())
+            }
+            Cause::LostDisk(node) => format!("{node} restarts without its disk, and then"),
+        };
+
         let mut variables: Vec<_> = ObservedVariable::read_by(evaluation, &self.state).collect();
         variables.sort_unstable();
         variables.dedup();
@@ -564,6 +585,8 @@ impl Observe for Observer {
             return Ok(());
         };
         self.upgraded.remove(node);
+        self.check_disk_loss(node)?;
+
         let shared = self.shared.clone();
         for parameter in shared
             .program
@@ -617,7 +640,7 @@ impl Observe for Observer {
             .invariants
             .iter()
             .chain(steps)
-            .try_for_each(|index| self.check_predicate(*index, n, [&last, &before]))
+            .try_for_each(|index| self.check_predicate(*index, Cause::Step(n), [&last, &before]))
     }
 
     fn end(&self) -> Result<(), Failure> {
@@ -685,6 +708,10 @@ impl Observe for Observer {
             }
         }
         self.ghosts.apply(node, operations, Vec::new());
+    }
+
+    fn lose_disk(&mut self, node: &str) {
+        self.wiped.insert(node.to_owned());
     }
 
     fn recover(&mut self, _: &str, last: LogPosition) {

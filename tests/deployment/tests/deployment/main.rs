@@ -16,6 +16,7 @@ mod language;
 mod links;
 mod losses;
 mod lost_data;
+mod lost_disks;
 mod macro_arguments;
 mod network;
 mod opaque;

@@ -32,7 +32,8 @@ pub(super) struct Ghosts {
 struct Ghost {
     /// The value, or the reason why it can no longer be known, which completes "Inv reads x, which …".
     value: Result<Value, String>,
-    /// For a link, the contents that each receiver's entry may have, if there are several. `value` has the first.
+    /// For a link, the contents that each receiver's entry may have, if there are several or the link is durable.
+    /// `value` has the first.
     explanations: BTreeMap<Value, Vec<Explanation>>,
 }
 
@@ -53,6 +54,12 @@ pub(super) enum Action {
     Write(Value),
     /// A crash of the node that runs the process.
     Crash,
+    /// The restart without its disk of the `node` with these process ids. `is_receiver` is `true` if that node holds the
+    /// inbox of a link that the indices select.
+    LoseDisk {
+        node: Vec<Value>,
+        is_receiver: bool,
+    },
 }
 
 /// A step, or a crash, that a rollback may have to undo or replay.
@@ -104,11 +111,11 @@ impl Ghosts {
                 };
                 let indices: Vec<_> = indices.iter().cloned().collect();
 
-                found.extend(explanations.iter().skip(1).filter_map(|explanation| {
+                let others = explanations.iter().skip(1).map(|other| other.inbox.clone());
+                let after_losses = explanations.iter().filter_map(Explanation::without_late);
+                found.extend(others.chain(after_losses).filter_map(|inbox| {
                     let mut whole = value.clone();
-                    entry(&mut whole, &indices)
-                        .ok()?
-                        .clone_from(&explanation.inbox);
+                    *entry(&mut whole, &indices).ok()? = inbox;
                     Some((*variable, whole))
                 }));
             }
@@ -153,6 +160,19 @@ impl Ghosts {
                     .iter()
                     .any(|position| position.log == last.log);
         }
+        self.forget_durable_steps();
+    }
+
+    /// Notes that no crash will undo a step of `node`, whose log is gone. The model takes those steps before the loss.
+    pub(super) fn keep_steps(&mut self, node: &str) {
+        for entry in self.journal.iter_mut().filter(|entry| entry.node == node) {
+            entry.unflushed.clear();
+            entry.is_lost = false;
+        }
+        self.forget_durable_steps();
+    }
+
+    fn forget_durable_steps(&mut self) {
         while self
             .journal
             .front()
@@ -224,9 +244,15 @@ fn apply(
             let after = link::receive(&before, message, delivery, has_upgrades);
             let Some(first) = after.first() else { return Err(unexplained(*standard, process, message, inbox)) };
             inbox.clone_from(&first.inbox);
-            if after.len() > 1 {
+            if after.len() > 1 || delivery == Delivery::Durable {
                 explanations.insert(key(indices), after);
             }
+        }
+        (_, Action::LoseDisk { node, is_receiver }, Some(delivery)) => {
+            let inbox = entry(whole, indices)?;
+            let all = explanations.entry(key(indices)).or_insert_with(|| vec![Explanation::new(inbox.clone())]);
+            all.iter_mut().for_each(|explanation| explanation.lose_disk(node, *is_receiver, delivery));
+            inbox.clone_from(&all[0].inbox);
         }
         (Standard::Requests, Action::Read(_), _) => match entry(whole, indices)? {
             Value::Int(remaining @ 1..) => *remaining -= 1,

@@ -6,14 +6,20 @@
 //! * **Senders.** If several senders have an equal message in transit, a read may have taken any of them. Each choice is
 //!   an [`Explanation`], and later reads rule out the wrong ones.
 //!
+//! The same holds for the messages that a durable link loses or repeats with a disk, which a [`History`] follows.
+//!
 //! Each explanation is therefore a state that the model reaches with the same reads and writes, if its budgets allow
 //! enough losses.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use mpcal_compiler::trees::Standard;
+use mpcal_values::operators::value_at;
 use mpcal_values::{Seq, Value};
 
 use super::function;
 use super::ghost::edit;
+use super::history::History;
 
 /// The maximum number of explanations that are kept for one receiver. Those with the fewest losses are kept.
 const MAX_EXPLANATIONS: usize = 64;
@@ -23,6 +29,8 @@ const MAX_EXPLANATIONS: usize = 64;
 pub(super) enum Delivery {
     /// Only the oldest message.
     Exact,
+    /// Only the oldest message, until a node loses its disk.
+    Durable,
     /// Any message, which implies that the earlier ones were lost.
     Lossy,
     /// Any message, even repeatedly.
@@ -33,9 +41,8 @@ impl Delivery {
     /// Returns the delivery of a standard macro, or `None` if the macro is not a link.
     pub(super) fn of(standard: Standard) -> Option<Self> {
         match standard {
-            Standard::ReliableLink | Standard::BoundedLink | Standard::DurableLink => {
-                Some(Self::Exact)
-            }
+            Standard::ReliableLink | Standard::BoundedLink => Some(Self::Exact),
+            Standard::DurableLink => Some(Self::Durable),
             Standard::LossyLink => Some(Self::Lossy),
             Standard::ReorderingLink => Some(Self::Unordered),
             _ => None,
@@ -47,8 +54,10 @@ impl Delivery {
 #[derive(Clone)]
 pub(super) struct Explanation {
     pub(super) inbox: Value,
-    /// The number of messages that the explanation assumes to be lost.
+    /// The number of messages that the explanation assumes to be lost, repeated or overtaken.
     loss_count: usize,
+    /// The history of each sender, if the link is durable.
+    histories: BTreeMap<Value, History>,
 }
 
 impl Explanation {
@@ -56,8 +65,77 @@ impl Explanation {
         Self {
             inbox,
             loss_count: 0,
+            histories: BTreeMap::new(),
         }
     }
+
+    /// Applies the loss of the disk of `node`, which is a list of process ids. `is_receiver` is `true` if that node holds
+    /// the inbox.
+    pub(super) fn lose_disk(&mut self, node: &[Value], is_receiver: bool, delivery: Delivery) {
+        if is_receiver {
+            edit(&mut self.inbox, |queues| {
+                node.iter().for_each(|sender| queues.remove(sender))
+            });
+            self.histories.retain(|sender, _| !node.contains(sender));
+            self.histories.values_mut().for_each(History::lose_receiver);
+        } else if delivery == Delivery::Durable {
+            for sender in node {
+                let length = self.queue(sender).len();
+                self.histories
+                    .entry(sender.clone())
+                    .or_default()
+                    .lose_sender(length);
+            }
+        }
+    }
+
+    /// Returns the inbox without the messages whose senders have lost their disks, or `None` if it has none.
+    pub(super) fn without_late(&self) -> Option<Value> {
+        let mut inbox = self.inbox.clone();
+        for (sender, history) in &self.histories {
+            let queue = self.queue(sender);
+            set_queue(
+                &mut inbox,
+                sender,
+                queue.part(history.late_count(), queue.len()),
+            );
+        }
+        (inbox != self.inbox).then_some(inbox)
+    }
+
+    fn queue(&self, sender: &Value) -> Seq<Value> {
+        match value_at(&self.inbox, sender) {
+            Ok(Value::Seq(queue)) => queue.clone(),
+            _ => Seq::new(),
+        }
+    }
+
+    /// Returns the explanations after a durable link has delivered a message that `is_same` accepts.
+    fn receive_durable(&self, is_same: &dyn Fn(&Value) -> bool) -> Vec<Self> {
+        let mut senders: BTreeSet<_> = function(&self.inbox).unwrap_or_default().keys().collect();
+        senders.extend(self.histories.keys().cloned());
+
+        let mut after = Vec::new();
+        for sender in senders {
+            let history = self.histories.get(&sender).cloned().unwrap_or_default();
+            for read in history.reads(&self.queue(&sender), is_same) {
+                let mut next = self.clone();
+                set_queue(&mut next.inbox, &sender, read.queue);
+                next.histories.insert(sender.clone(), read.history);
+                next.loss_count += read.fault_count;
+                after.push(next);
+            }
+        }
+        after
+    }
+}
+
+/// Replaces the messages of `sender` in `inbox`, which stores no empty queue.
+fn set_queue(inbox: &mut Value, sender: &Value, queue: Seq<Value>) {
+    edit(inbox, |queues| match queue.is_empty() {
+        true => queues.remove(sender),
+        false => queues.insert(sender.clone(), Value::Seq(queue)),
+    });
 }
 
 pub(super) fn send(inbox: &mut Value, sender: &Value, message: &Value) {
@@ -82,7 +160,15 @@ pub(super) fn receive(
 ) -> Vec<Explanation> {
     let is_same = |sent: &Value| sent == message || has_upgrades && is_converted(sent, message);
     let mut after = Vec::new();
-    for Explanation { inbox, loss_count } in before {
+    for explanation in before {
+        if delivery == Delivery::Durable {
+            after.extend(explanation.receive_durable(&is_same));
+            continue;
+        }
+
+        let Explanation {
+            inbox, loss_count, ..
+        } = explanation;
         for (sender, queue) in function(inbox).unwrap_or_default().iter() {
             let Value::Seq(queue) = queue else { continue };
             let reach = if delivery == Delivery::Exact {
@@ -101,18 +187,15 @@ pub(super) fn receive(
             };
             rest.append(&queue.part(position + 1, queue.len()));
             let mut inbox = inbox.clone();
-            edit(&mut inbox, |queues| match rest.is_empty() {
-                true => queues.remove(&sender),
-                false => queues.insert(sender, Value::Seq(rest)),
-            });
+            set_queue(&mut inbox, &sender, rest);
             after.push(Explanation {
-                inbox,
                 loss_count: loss_count + position,
+                ..Explanation::new(inbox)
             });
         }
     }
     after.sort_by(|one, other| (one.loss_count, &one.inbox).cmp(&(other.loss_count, &other.inbox)));
-    after.dedup_by(|one, other| one.inbox == other.inbox);
+    after.dedup_by(|one, other| one.inbox == other.inbox && one.histories == other.histories);
     if delivery != Delivery::Unordered {
         after.truncate(MAX_EXPLANATIONS);
         return after;

@@ -416,6 +416,9 @@ impl Observe for MonitorHandle {
     fn start(&mut self, node: &str, archetype: &Inspection) -> Result<(), Failure> {
         let monitor = &mut *self.0.lock();
         monitor.running.extend(monitor.observer.find(archetype)?);
+
+        // This leaves `start` no loss after which it would check the invariants.
+        monitor.observer.apply_disk_loss(node)?;
         monitor.observer.start(node, archetype)
     }
 
@@ -469,6 +472,10 @@ impl Observe for MonitorHandle {
         );
         running.retain(|process| observer.nodes.get(process).is_some_and(|host| host != node));
         observer.crash(node);
+    }
+
+    fn lose_disk(&mut self, node: &str) {
+        self.0.lock().observer.lose_disk(node);
     }
 
     fn recover(&mut self, node: &str, last: LogPosition) {
