@@ -290,6 +290,51 @@ fn a_variant_that_the_samples_may_lack_gets_a_warning() {
 }
 
 #[test]
+fn a_branch_for_the_message_of_another_process_is_no_missing_request() {
+    let model = r#"---- MODULE m ----
+\* @edition: 2;
+EXTENDS Naturals, Sequences, TLC
+(* --mpcal M {
+  import ReliableLink, Requests;
+  archetype Front(ref net[_], ref requests) { relay: with (r = requests) { net[1] := r @@ [from |-> self]; }; }
+  archetype Admin(ref net[_]) { tell: net[1] := MESSAGE; }
+  archetype Store(ref net[_]) variables total = 0; {
+    serve: with (m = net[self]; kind = m.type) {
+      if (TAG = "add") { total := m.n; } else if (TAG = "double") { total := 2 * total; } else REST;
+    };
+  }
+  variables net = [n \in {1} |-> <<>>]; requests = 1;
+  process (front = 0) == instance Front(ref net[_], ref requests) mapping net[_] via ReliableLink
+    mapping requests via Requests([type : {"add"}, n : 1..2] \cup [type : {"double"}]);
+  process (store = 1) == instance Store(ref net[_]) mapping net[_] via ReliableLink;
+  process (admin = 2) == instance Admin(ref net[_]) mapping net[_] via ReliableLink;
+} *)
+===="#;
+    let reset = r#"[type |-> "reset"]"#;
+    let tests_reset = r#"if (TAG = "reset") { total := 0; }"#;
+    let has_more = format!("{tests_reset} else {{ total := 1; }}");
+
+    for (message, rest, warns) in [
+        (reset, tests_reset, false),
+        (reset, "{ total := 0; }", false),
+        (reset, &has_more, true),
+        (
+            r#"[type |-> "double", from |-> 2]"#,
+            "{ total := 0; }",
+            true,
+        ),
+    ] {
+        for tag in ["m.type", "kind"] {
+            let model = model.replace("MESSAGE", message).replace("REST", rest);
+            let project = Project::new(&[("m.tla", &model.replace("TAG", tag))]);
+            let output = project.expect("check m.tla", 0, "");
+            let has_warning = output.contains("narrowed-request");
+            assert_eq!(has_warning, warns, "{tag}, {rest}: {output}");
+        }
+    }
+}
+
+#[test]
 fn other_placeholders_are_inferred_like_nil() {
     assert_types(
         "x = NULL",

@@ -29,9 +29,8 @@ pub(super) fn find(sample: &Type, types: &Types, dispatch: &Dispatch<'_>) -> Opt
     };
     let of_enum = |id: usize| {
         let tags = types.enums[id].tags.iter().map(|(tag, _)| tag).collect();
-        fallback(&tags, dispatch, &|test| {
-            *types.of(test.subject.id) == Type::Enum(id)
-        })
+        let is_relevant = |test: &TagTest<'_>| *types.of(test.subject.id) == Type::Enum(id);
+        fallback(&tags, dispatch, &is_relevant, &|_| Vec::new())
     };
     records
         .find_map(of_record)
@@ -99,7 +98,39 @@ fn missing_variant(id: usize, types: &Types, dispatch: &Dispatch<'_>) -> Option<
             ),
         });
     }
-    fallback(&listed, dispatch, &is_relevant).filter(|_| is_closed)
+    let other_tags = |test: &TagTest<'_>| message_tags(test, id, &listed, types);
+    fallback(&listed, dispatch, &is_relevant, &other_tags).filter(|_| is_closed)
+}
+
+/// Returns the tags of the messages that `test` may examine besides the requests, whose type is the record `id`.
+///
+/// A request that is forwarded with further fields becomes a message, and other processes may send further kinds of it.
+fn message_tags<'t>(
+    test: &TagTest<'_>,
+    id: usize,
+    listed: &BTreeSet<&Tag>,
+    types: &'t Types,
+) -> Vec<&'t Tag> {
+    let request = &types.records[id];
+    let tag_type = |record: &'t Record| record.fields.get(&record.tag?);
+
+    let mut tags = Vec::new();
+    for (other, record) in types.records.iter().enumerate() {
+        let possible = || record.shapes.iter().flat_map(|shape| &shape.possible);
+        let is_examined = if let ExprKind::Field(base, _) = &test.subject.kind {
+            types
+                .of(base.id)
+                .any(&[], 0, &|t| *t == Type::Record(other))
+        } else {
+            // A name that copies a tag can have it from any record that carries the requests.
+            listed.iter().all(|tag| possible().any(|own| own == *tag))
+        };
+
+        if is_examined && tag_type(record) == tag_type(request) {
+            tags.extend(possible());
+        }
+    }
+    tags
 }
 
 fn missing_field(record: &Record) -> Option<Omission> {
@@ -113,11 +144,12 @@ fn missing_field(record: &Record) -> Option<Omission> {
     })
 }
 
-/// Finds a branch that runs only for values other than `tags`.
-fn fallback(
+/// Finds a branch that runs only for values other than `tags`, and than the `other_tags` that its tests may meet.
+fn fallback<'t>(
     tags: &BTreeSet<&Tag>,
     dispatch: &Dispatch<'_>,
     is_relevant: &dyn Fn(&TagTest<'_>) -> bool,
+    other_tags: &dyn Fn(&TagTest<'_>) -> Vec<&'t Tag>,
 ) -> Option<Omission> {
     let last_test = dispatch.fallbacks.iter().find_map(|refuted| {
         let is_refuted = |tag: &&Tag| {
@@ -125,7 +157,13 @@ fn fallback(
                 .iter()
                 .any(|test| test.tag == **tag && is_relevant(test))
         };
-        refuted.last().filter(|_| tags.iter().all(is_refuted))
+        let is_for_message = || {
+            let tests = refuted.iter().filter(|test| is_relevant(test));
+            tests.flat_map(other_tags).any(|tag| !is_refuted(&tag))
+        };
+        refuted
+            .last()
+            .filter(|_| tags.iter().all(&is_refuted) && !is_for_message())
     })?;
     Some(Omission {
         span: Some(last_test.span),
