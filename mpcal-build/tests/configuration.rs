@@ -12,6 +12,7 @@ mod project;
 #[cfg(feature = "prove")]
 mod proofs;
 mod reductions;
+mod verdicts;
 
 use project::Project;
 

@@ -67,6 +67,8 @@ pub use self::crashes::{AccessKind, CrashEvidence, CrashState, Crashes, CutQueue
 pub use self::effects::{EffectCost, Effects};
 pub use self::fault::Fault;
 pub use self::generated::{BackingVariable, Ref};
+#[doc(hidden)]
+pub use self::idle::{Deadlock, IdleTest};
 pub use self::isolation::{Isolated, IsolatedStep};
 pub use self::obligations::{ConfiguredProperty, Obligation, Temporal};
 pub use self::paths::{Decision, Path, PathAccess, PathFinder};

@@ -70,7 +70,7 @@ pub(super) fn dot(system: &impl System, checks_deadlock: bool) -> Result<String,
             .map(|(next, action)| {
                 (
                     states.number(worker.key(&next), &next),
-                    worker.describe(&row, action),
+                    worker.describe_step(&row, action, &next),
                 )
             })
             .collect();

@@ -10,7 +10,7 @@ use std::path::Path;
 use mpcal_check::{
     replay_model, Component, ComponentValue, Failure, Replayed, Report, State, Verdict,
 };
-use mpcal_compiler::eval::Program;
+use mpcal_compiler::eval::{IdleTest, Program};
 use mpcal_compiler::Compilation;
 
 use crate::Config;
@@ -67,7 +67,7 @@ fn needs_model(checked: &CheckedModel<'_>, verdict: &Verdict) -> bool {
     has_scenario
         || checked.model.checkable_model().is_none()
         || checked.model.has_guarded_reads()
-        || is_deadlock && checked.program.takes_requests()
+        || is_deadlock && IdleTest::new(checked.program).is_some()
 }
 
 /// Fails unless the model repeats the counterexample. Its test would otherwise pass without a fix.

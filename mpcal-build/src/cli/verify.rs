@@ -6,6 +6,7 @@
 mod assumptions;
 #[cfg(feature = "distributed")]
 mod cluster;
+mod configured;
 mod diagnosis;
 mod findings;
 mod hints;

@@ -13,6 +13,7 @@ mod diagnosis;
 pub(crate) mod display;
 pub(crate) mod engine;
 mod generated;
+mod idleness;
 #[cfg(feature = "runtime")]
 pub(crate) mod observer;
 pub(crate) mod scenario;
@@ -30,6 +31,7 @@ use mpcal_compiler::{Compilation, Sources, Span};
 use mpcal_values::EvalError;
 
 use self::engine::Archetypes;
+use self::idleness::Idleness;
 #[cfg(feature = "distributed")]
 use crate::distributed::{self, Cluster, Usage};
 use crate::engine::code::Code;
@@ -96,8 +98,8 @@ pub struct Interpreted {
 pub(crate) struct ModelContext {
     pub(crate) program: Program,
     pub(crate) sources: Sources,
-    /// `true` if the model uses `Requests`, so that a state without steps may be idle.
-    pub(crate) takes_requests: bool,
+    /// The test for idle states, if the model uses `Requests`.
+    pub(crate) idleness: Option<Idleness>,
     /// The local state of each process in the first initial state.
     first: Vec<Process>,
     /// The invariants and action properties, for the states of a running system.
@@ -349,7 +351,7 @@ impl ModelContext {
     /// Creates a context without predicates.
     fn new(program: Program, sources: Sources, first: Vec<Process>) -> Self {
         Self {
-            takes_requests: program.takes_requests(),
+            idleness: Idleness::new(&program),
             program,
             sources,
             first,

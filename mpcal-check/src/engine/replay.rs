@@ -13,6 +13,8 @@ use mpcal_runtime::Model;
 #[cfg(feature = "runtime")]
 use crate::engine::compiled::Compiled;
 #[cfg(feature = "interpret")]
+use crate::engine::interpreted::display::is_departure;
+#[cfg(feature = "interpret")]
 use crate::engine::interpreted::scenario::translation_of;
 use crate::model::report::State;
 use crate::model::system::{StateStatus, System, Worker};
@@ -89,7 +91,7 @@ pub fn replay_model(compilation: &Compilation, behaviour: &str) -> Result<Replay
                     .labels(process)
                     .any(|label| is_step_at(step, archetype, label))
             });
-            is_label || system.action_span(step).is_some()
+            is_label || is_departure(step) || system.action_span(step).is_some()
         })
     })
 }
@@ -139,14 +141,12 @@ fn replay_on(
             alternatives.extend(failed.map(|failure| failure.to_string()));
             for (action, to) in found {
                 let state = State::of(&worker, Some((row, action)), &to);
-                let taken = state
-                    .step
-                    .as_ref()
-                    .map(|(process, label)| match &**process {
-                        "" => label.clone(),
-                        _ => format!("{process} takes {label}"),
-                    });
-                if taken.as_ref() == Some(&step) && matches_text(&state, Some(earlier), &expected) {
+                let taken = state.step.as_ref().map(title);
+
+                // Tests from earlier releases name a departure after the label at which the member leaves.
+                let is_named =
+                    taken.as_ref() == Some(&step) || title(&worker.describe(row, action)) == step;
+                if is_named && matches_text(&state, Some(earlier), &expected) {
                     next.push((to, state));
                 } else {
                     alternatives.insert(format!(
@@ -181,6 +181,13 @@ fn replay_on(
         }
     }
     Ok(last)
+}
+
+fn title((process, label): &(String, String)) -> String {
+    match &**process {
+        "" => label.clone(),
+        _ => format!("{process} takes {label}"),
+    }
 }
 
 fn missed(number: usize, step: &str, expected: &str, alternatives: &BTreeSet<String>) -> String {

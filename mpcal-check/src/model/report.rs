@@ -299,7 +299,7 @@ impl State {
         from: Option<(&StateVector, Action)>,
         state: &StateVector,
     ) -> Self {
-        let step = from.map(|(from, action)| worker.describe(from, action));
+        let step = from.map(|(from, action)| worker.describe_step(from, action, state));
         Self {
             step,
             components: worker.components(state),

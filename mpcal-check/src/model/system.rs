@@ -317,6 +317,17 @@ pub trait Worker {
     /// Returns the process name and the label of the step `action` from `state`, for display.
     fn describe(&self, state: &StateVector, action: Action) -> (String, String);
 
+    /// Describes a step like [`describe`](Self::describe), for a caller that also has the state `next` that it leads to.
+    #[doc(hidden)]
+    fn describe_step(
+        &self,
+        state: &StateVector,
+        action: Action,
+        _next: &StateVector,
+    ) -> (String, String) {
+        self.describe(state, action)
+    }
+
     /// Explains to the user why a counterexample can end in `state`, with no process taking another step.
     ///
     /// Returns lines of text. A line either names the statement at which a process is blocked, or says that a process

@@ -2,6 +2,7 @@
 
 mod added;
 mod branches;
+mod configured;
 pub mod proof;
 mod scenario;
 #[cfg(test)]
@@ -79,6 +80,7 @@ pub struct SpecCompilation {
     added_variables: Vec<Variable>,
     bindings: proof::Bindings,
     remaining_bounds: Vec<String>,
+    configured_assumptions: Vec<String>,
 }
 
 impl SpecCompilation {
@@ -320,6 +322,7 @@ impl SpecCompilation {
                 added_variables,
                 bindings,
                 remaining_bounds,
+                configured_assumptions: Vec::new(),
             };
         }
         let algorithms = sources
@@ -350,6 +353,21 @@ impl SpecCompilation {
         let mut spec = spec.flatten();
         spec.iter_mut()
             .for_each(|spec| invariants::rename(&options.invariants, spec));
+
+        // This needs the formulas as they were written, before the added variables are worked into them.
+        let compared = spec.as_ref().zip(configuration).filter(|_| has_mpcal_block);
+        let configured_assumptions =
+            compared.map_or_else(Vec::new, |(spec, (configuration, _))| {
+                let comparison = configured::Comparison {
+                    spec,
+                    sources: &sources,
+                    configuration,
+                    added: &added_variables,
+                    is_proof: proof.is_some(),
+                };
+                comparison.assumptions()
+            });
+
         if let Some(spec) = &mut spec {
             scenario::extend_view(spec, &added_variables);
             added_variables
@@ -369,6 +387,7 @@ impl SpecCompilation {
             added_variables,
             bindings,
             remaining_bounds,
+            configured_assumptions,
         }
     }
 
@@ -428,6 +447,13 @@ impl SpecCompilation {
     #[must_use]
     pub fn crash_count(&self) -> u8 {
         self.crash_count
+    }
+
+    /// Returns a sentence for each entry of the configuration that replaces the behaviour of a model's translation.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn configured_assumptions(&self) -> &[String] {
+        &self.configured_assumptions
     }
 
     /// Returns the spans of the branches that a translation has taken from standard macros, or has added itself.

@@ -27,6 +27,27 @@ impl Compilation {
         self.crash_count().is_some_and(|count| count > 0) || !self.scenario.capacities.is_empty()
     }
 
+    /// Returns `true` if the archetypes are checked with a view, or with a specification that adds to their own.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn may_replace_behaviour(&self) -> bool {
+        let Some((configuration, checkable)) = self.configuration().zip(self.checkable_model())
+        else {
+            return false;
+        };
+
+        let has_view = configuration
+            .named
+            .iter()
+            .any(|entry| entry.keyword == "VIEW");
+        let properties = checkable.model.questions.as_ref();
+        let specification = properties.and_then(|properties| properties.specification.as_ref());
+        has_view
+            || specification.is_some_and(|added| {
+                !(added.initially.is_empty() && added.idle.is_empty() && added.fair.is_empty())
+            })
+    }
+
     /// Returns the model with its environment steps and its scenario. The caller provides a large stack.
     ///
     /// The properties are left out, because they may use names that only the translation defines.

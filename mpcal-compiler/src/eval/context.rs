@@ -15,6 +15,7 @@ use super::branches::Branch;
 use super::choices::Replay;
 use super::direct::Direct;
 use super::fault::{location, Eval, Fault};
+use super::idle::Offer;
 use super::inputs::Input;
 use super::lower::parameter;
 use super::mismatch::Guard;
@@ -68,6 +69,8 @@ pub(super) struct EvalContext<'r> {
     /// The state that only trace validation needs. A real run has any number of faults, so with this state the standard
     /// macros spend no budget.
     pub(super) replay: Option<Replay>,
+    /// The further requests that the current path may read. Only the test for an idle state sets it.
+    pub(super) offer: Option<Offer<'r>>,
     /// The statement that blocked the current path inside a mapping macro.
     pub(super) macro_guard: Option<Guard>,
     /// The value that a replayed read has yielded instead of the logged one.
@@ -120,6 +123,7 @@ impl<'r> EvalContext<'r> {
             yielded: None,
             matcher: None,
             replay: None,
+            offer: None,
             macro_guard: None,
             other_result: None,
             used_unknown: Cell::new(false),
@@ -243,6 +247,16 @@ impl<'r> EvalContext<'r> {
         let previous = std::mem::replace(&mut self.globals[at as usize], value);
         if self.old_values.iter().all(|(changed, _)| *changed != at) {
             self.old_values.push((at, previous));
+        }
+    }
+
+    /// Makes the rest of the path see the current value of the assigned variable `id` as its value from before the step.
+    pub(super) fn backdate(&mut self, id: VariableId) {
+        let VariableLocation::Global(at) = self.program.location(id) else {
+            return;
+        };
+        if let Some((_, old)) = self.old_values.iter_mut().find(|(other, _)| *other == at) {
+            old.clone_from(&self.globals[usize::from(at)]);
         }
     }
 

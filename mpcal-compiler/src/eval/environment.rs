@@ -42,6 +42,17 @@ impl Program {
             .map(|added| &*self.model.variable(added).name)
     }
 
+    /// Returns the indices of the global variables that change only if a member leaves, or if the departures end.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn departure_variables(&self) -> Vec<usize> {
+        let is_departable = |global| self.model.environment.departable.contains(global);
+        let globals = self.model.globals.iter().enumerate();
+        globals
+            .filter_map(|(at, global)| is_departable(global).then_some(at))
+            .collect()
+    }
+
     /// Returns the program to which [`with_environment`](Self::with_environment) has added steps, or `None` if this
     /// program has no such steps.
     #[must_use]
@@ -53,8 +64,9 @@ impl Program {
 impl<'r> EvalContext<'r> {
     /// Runs the model's own code, which is the first of `arms`, or one of the environment steps that follow it.
     pub(super) fn own_or_environment_step(&mut self, arms: &'r [Block]) -> Result<(), PathStop> {
-        // The report of a blocked process lists only the model's own guards.
-        let arms = if self.blocked_at.is_some() {
+        // The report of a blocked process lists only the model's own guards. Nor does an environment step wake a
+        // process: holding a request that the guard rejects is no progress.
+        let arms = if self.blocked_at.is_some() || self.offer.is_some() {
             &arms[..1]
         } else {
             arms

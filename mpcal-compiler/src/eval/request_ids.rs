@@ -104,16 +104,21 @@ impl EvalContext<'_> {
     }
 }
 
-fn id_of(request: &Value) -> Option<i64> {
+/// Returns the name of the field, as a key of a record.
+pub(super) fn id_key() -> Value {
+    Value::Str(Str::literal(FIELD))
+}
+
+pub(super) fn id_of(request: &Value) -> Option<i64> {
     let Ok(Value::Int(id)) = request.field(FIELD) else {
         return None;
     };
     Some(*id)
 }
 
-fn with_id(request: &Value, id: i64) -> Value {
+pub(super) fn with_id(request: &Value, id: i64) -> Value {
     let mut request = request.clone();
-    if let Ok(field) = value_index_mut(&mut request, &Value::Str(Str::literal(FIELD))) {
+    if let Ok(field) = value_index_mut(&mut request, &id_key()) {
         *field = Value::Int(id);
     }
     request

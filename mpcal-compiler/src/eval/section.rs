@@ -288,7 +288,7 @@ impl<'r> EvalContext<'r> {
     ///
     /// A critical section runs again for each combination of choices. If the previous run reached this choice in the
     /// same way, its elements are normally reused instead of evaluating `set` again.
-    fn pick(
+    pub(super) fn pick(
         &mut self,
         set: &Expr,
         mut keep: impl FnMut(&mut Self, Handle) -> bool,
@@ -562,9 +562,13 @@ impl<'r> EvalContext<'r> {
                 indices,
                 span,
             } => {
-                let value = match self.substitute(*bound, *parameter) {
-                    Some(substitute) => self.read_substitute(substitute, *parameter, indices)?,
-                    None => self.read(*span, *parameter, indices)?,
+                let further = self.read_further_request(*span, *parameter, indices)?;
+                let value = if let Some(request) = further {
+                    Ok(request)
+                } else if let Some(substitute) = self.substitute(*bound, *parameter) {
+                    self.read_substitute(substitute, *parameter, indices)?
+                } else {
+                    self.read(*span, *parameter, indices)?
                 };
                 self.bind_value(
                     *bound,
@@ -659,7 +663,7 @@ impl<'r> EvalContext<'r> {
         self.program.referent(self.process(), parameter)
     }
 
-    fn indices(&self, list: &'r [Expr]) -> Eval<Vec<Value>> {
+    pub(super) fn indices(&self, list: &'r [Expr]) -> Eval<Vec<Value>> {
         list.iter().map(|e| self.eval(e)).collect()
     }
 

@@ -59,13 +59,17 @@ impl<'m> Processes<'m> {
                 ));
             }
         }
-        let actor = next.step.as_ref().and_then(|(name, _)| self.position(name));
+        let actor = next
+            .step
+            .as_ref()
+            .and_then(|step| self.position(actor_name(step)));
         let mut step = match &next.step {
             Some((name, label)) => self.untaken_step(run, listing, name, label),
             None => Step::default(),
         };
         step.values = self.values(run, before, &next.components);
         self.described = actor.map(|actor| (actor, None));
+        step.lane = actor.map(|actor| self.processes[actor].1);
         let Some(actor) = actor else {
             step.lane = self.affected(next).1.first().copied();
             step.is_crash = is_node_crash(next);
@@ -168,9 +172,10 @@ impl<'m> Processes<'m> {
     /// Returns the names and the lanes of the processes whose step leads to `next`. A step of a node, such as
     /// `NodeCrash({1, 3})`, belongs to all its processes.
     pub(super) fn affected(&self, next: &State) -> (Vec<&str>, Vec<LaneId>) {
-        let Some((actor, action)) = &next.step else {
+        let Some(step @ (_, action)) = &next.step else {
             return (Vec::new(), Vec::new());
         };
+        let actor = actor_name(step);
         let call = action
             .strip_suffix(')')
             .and_then(|call| call.split_once('('));
@@ -333,6 +338,11 @@ fn narrate(run: &mut Run, listing: &Listing<'_>, program: &Program, path: &Path,
             && recorded.value == Value::Bool(true)
             && (recorded.is_crash || is_crash_name(&recorded.parameter));
     }
+}
+
+/// Returns the name of the process that takes `step`, or that leaves its open set in it.
+fn actor_name((process, action): &(String, String)) -> &str {
+    action.strip_suffix(" leaves").unwrap_or(process)
 }
 
 /// Returns `true` if the crash of a node leads to `state`, with or without its disk.

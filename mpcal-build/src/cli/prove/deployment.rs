@@ -53,7 +53,8 @@ impl Deployment {
             return Err(Exit::Failure);
         }
 
-        let mut assumptions = with_stack(|| proof_assumptions(&model, spec.crash_count()));
+        let mut assumptions = spec.configured_assumptions().to_vec();
+        assumptions.extend(with_stack(|| proof_assumptions(&model, spec.crash_count())));
         assumptions.extend(with_stack(|| model.unchecked_disks()));
         Ok(Self {
             warnings,

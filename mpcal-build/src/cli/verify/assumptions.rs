@@ -29,6 +29,16 @@ pub(super) struct Assumption {
     message: String,
 }
 
+impl Assumption {
+    /// Creates the assumption of an entry that replaces the translation's behaviour.
+    pub(super) fn configured(message: String) -> Self {
+        Self {
+            kind: "configuration",
+            message,
+        }
+    }
+}
+
 /// The parts of a search that its model does not determine.
 pub(super) struct Scope<'s> {
     pub(super) spec: &'s Spec,

@@ -11,11 +11,11 @@ use mpcal_compiler::diagnostic::Diagnostic;
 use mpcal_compiler::{Source, Sources, SpecCompilation};
 use mpcal_eval::spec::NamedTerm;
 
-use super::assumptions::{self, Scope};
+use super::assumptions::{self, Assumption, Scope};
 use super::findings::Findings;
 use super::hints::Hints;
 use super::reductions::Reductions;
-use super::{output, progress, Verify};
+use super::{configured, output, progress, Verify};
 use crate::cli::compiled::Linked;
 use crate::cli::host::ProcessHost;
 use crate::cli::page::{self, Model};
@@ -414,7 +414,11 @@ impl<'r> Run<'r> {
                 unplaced: &self.config.unplaced,
                 blocked_writes: system.blocked_writes().filter(|_| has_all_steps),
             };
-            findings.assumptions = assumptions::find(model, &scope);
+            let replaced = configured::assumptions(subject, &flags.file, self.config);
+            findings.assumptions = replaced.into_iter().map(Assumption::configured).collect();
+            findings
+                .assumptions
+                .extend(assumptions::find(model, &scope));
         }
 
         // A false symmetry can only hide a violation.

@@ -6,8 +6,14 @@ use mpcal_compiler::{Sources, Span};
 use mpcal_values::Value;
 
 use super::engine::Engine;
-use super::{file_and_line, ModelContext};
+use super::{describe_fault, file_and_line, ModelContext};
 use crate::model::system::{Action, Component, ComponentValue};
+
+/// The end of the title of the step in which a member leaves its open set. The member's name precedes it.
+const LEAVES: &str = " leaves";
+
+/// The title of the step after which the members of an open set stay.
+const DEPARTURES_END: &str = "no more members leave";
 
 impl Engine {
     /// Returns the process and the label of the step `action` from `state`.
@@ -117,32 +123,56 @@ impl ModelContext {
             }
         }
         reasons.dedup();
-        reasons.extend(self.partial_idleness(state));
+        reasons.extend(self.missing_witnesses(state));
         reasons
     }
 
-    /// Names the stuck processes of a state in which others only wait for a further request.
-    fn partial_idleness(&self, state: &State) -> Option<String> {
-        let stuck = self
-            .takes_requests
-            .then(|| self.program.stuck_processes(state))?;
+    /// Returns the reasons why `state` is not idle, as far as the places at which its processes wait do not show them.
+    fn missing_witnesses(&self, state: &State) -> Vec<String> {
+        let idleness = self.idleness.as_ref();
+        let Some(deadlock) = idleness.and_then(|test| test.find_deadlock(&self.program, state))
+        else {
+            return Vec::new();
+        };
+
+        let mut reasons = Vec::new();
         let waiting = state
             .processes
             .iter()
             .filter(|process| !process.has_ended());
-        if stuck.is_empty() || stuck.len() >= waiting.count() {
-            return None;
+        if deadlock.processes.len() < waiting.count() {
+            let stuck = deadlock.processes.iter();
+            let names: Vec<_> = stuck.map(|at| self.name(&state.processes[*at])).collect();
+            reasons.push(format!(
+                "no further requests were found that wake {}; that search tries only short runs",
+                names.join(", ")
+            ));
         }
 
-        let names: Vec<_> = stuck
-            .iter()
-            .map(|index| self.name(&state.processes[*index]))
-            .collect();
-        Some(format!(
-            "no further requests were found that wake {}; that search tries only short runs",
-            names.join(", ")
-        ))
+        reasons.extend(deadlock.fault.map(|fault| {
+            let failure = describe_fault(&self.sources, &fault);
+            format!("a step with further requests, which have new ids, fails at {failure}")
+        }));
+        reasons
     }
+
+    /// Returns the title of the step from `before` to `after`, if a member leaves in it or the departures end.
+    pub(crate) fn departure(&self, before: &State, after: &State) -> Option<String> {
+        let mut variables = self.program.departure_variables().into_iter();
+        variables.find(|at| before.globals[*at] != after.globals[*at])?;
+
+        let mut processes = before.processes.iter().zip(&after.processes);
+        let member = processes.find(|(old, new)| !old.has_ended() && new.has_ended());
+        Some(match member {
+            Some((member, _)) => self.name(member) + LEAVES,
+            None => DEPARTURES_END.to_owned(),
+        })
+    }
+}
+
+/// Returns `true` if `title` is that of a [departure](ModelContext::departure).
+pub(crate) fn is_departure(title: &str) -> bool {
+    title.ends_with(LEAVES) || title == DEPARTURES_END
 }
 
 /// The number of times that one thread has seen each branch taken, by process, label and branch.

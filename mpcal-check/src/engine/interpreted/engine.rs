@@ -259,8 +259,13 @@ impl Engine {
         };
 
         memo.prepare(states, scratch);
+        let mut is_ended = false;
         for state in states {
+            is_ended = is_ended || context.ends_batch(scratch);
             scratch.push(|from, steps| {
+                if is_ended {
+                    return Ok(StateStatus::MayEnd);
+                }
                 if !context.enter(evaluator, state)? {
                     return Ok(StateStatus::Excluded);
                 }

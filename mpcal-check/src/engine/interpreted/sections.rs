@@ -119,6 +119,15 @@ impl Worker for Sections {
         self.0.describe(state, action)
     }
 
+    fn describe_step(
+        &self,
+        state: &StateVector,
+        action: Action,
+        next: &StateVector,
+    ) -> (String, String) {
+        self.0.describe_step(state, action, next)
+    }
+
     fn standstill(&self, state: &StateVector) -> Vec<String> {
         self.0.standstill(state)
     }

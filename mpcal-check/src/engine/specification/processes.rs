@@ -11,6 +11,7 @@ use super::worker::SpecificationWorker;
 use super::{Specification, SpecificationContext};
 use crate::engine::interpreted::view::ProcessView;
 use crate::engine::interpreted::ModelContext;
+use crate::model::expansion::Expansion;
 use crate::model::report::Report;
 use crate::model::system::{ComponentValue, Failure, StateStatus};
 use crate::search::breadth_first::merge_coverage;
@@ -71,10 +72,7 @@ impl Specification {
     /// Returns `true` if the latest search would have accepted such a state.
     #[must_use]
     pub fn may_idle(&self) -> bool {
-        let viewed = self.context.view.get().map(|view| &view.model);
-        let model = viewed.or(self.context.shown_model());
-        model.is_some_and(|model| model.takes_requests)
-            && self.context.checks_deadlock.load(Ordering::Relaxed)
+        self.context.tests_idleness()
     }
 
     /// Starts an interactive walk with all `crash_count` crashes left. The user need not take them, so there is no
@@ -140,6 +138,23 @@ impl SpecificationContext {
         }
     }
 
+    fn tests_idleness(&self) -> bool {
+        let viewed = self.view.get().map(|view| &view.model);
+        let model = viewed.or(self.shown_model());
+        model.is_some_and(|model| model.idleness.is_some())
+            && self.checks_deadlock.load(Ordering::Relaxed)
+    }
+
+    /// Returns `true` if the rest of a batch is not worth expanding after the state that `expansion` has last.
+    ///
+    /// A search ends at the first deadlock of a batch and ignores the later states. Each of those may be a deadlock too,
+    /// for which the idle test would spend its whole effort.
+    #[inline]
+    pub(crate) fn ends_batch(&self, expansion: &Expansion) -> bool {
+        matches!(expansion.statuses.last(), Some((Ok(StateStatus::Goes), 0)))
+            && self.tests_idleness()
+    }
+
     pub(super) fn counts_branches(&self) -> bool {
         self.counts_branches.load(Ordering::Relaxed)
     }
@@ -176,8 +191,12 @@ impl SpecificationContext {
         model: &ModelContext,
         decode: impl FnOnce() -> Option<State>,
     ) -> StateStatus {
-        let is_relevant = model.takes_requests && self.checks_deadlock.load(Ordering::Relaxed);
-        if is_relevant && decode().is_some_and(|state| model.program.is_idle(&state)) {
+        let checks_deadlock = self.checks_deadlock.load(Ordering::Relaxed);
+        let Some(test) = model.idleness.as_ref().filter(|_| checks_deadlock) else {
+            return StateStatus::Goes;
+        };
+
+        if decode().is_some_and(|state| test.find_deadlock(&model.program, &state).is_none()) {
             self.has_idled.store(true, Ordering::Relaxed);
             return StateStatus::MayEnd;
         }

@@ -320,6 +320,25 @@ impl SpecificationWorker {
             .unwrap_or((String::new(), action))
     }
 
+    /// Returns the description of the step from `state` to `next` if it is a departure, which runs no label's code.
+    pub(super) fn describe_departure(
+        &self,
+        state: &StateVector,
+        next: &StateVector,
+    ) -> Option<(String, String)> {
+        let model = self.context.shown_model()?;
+        if model.program.departure_variables().is_empty() {
+            return None;
+        }
+
+        let decode = |state| match self.decoded(state) {
+            Some((_, state)) => Some(state),
+            None => self.viewing(state, ProcessView::decode),
+        };
+        let title = model.departure(&decode(state)?, &decode(next)?)?;
+        Some((String::new(), title))
+    }
+
     /// Runs `work` like [`displaying`](Self::displaying), if reports show the processes behind a translation.
     fn viewing<T>(
         &self,
@@ -466,7 +485,9 @@ impl Worker for SpecificationWorker {
         self.batch.iter_mut().for_each(|batch| batch.steps.clear());
 
         scratch.with_own_deltas(|expansion, deltas| {
+            let mut is_ended = false;
             for state in states {
+                is_ended = is_ended || self.context.ends_batch(expansion);
                 let key = self.key(state);
                 let level = state
                     .get(self.context.program.width())
@@ -474,6 +495,9 @@ impl Worker for SpecificationWorker {
                 expansion.keys.push(key);
                 let first = expansion.steps.as_slice().len();
                 expansion.push(|from, steps| {
+                    if is_ended {
+                        return Ok(StateStatus::MayEnd);
+                    }
                     self.explore(state, |evaluator, parts, at, action, mark| {
                         if wants_actions {
                             actions.push(action);
@@ -635,6 +659,16 @@ impl Worker for SpecificationWorker {
         }
         let action = self.displaying(state, |evaluator| evaluator.describe(action.way as usize));
         self.describe_action(state, action)
+    }
+
+    fn describe_step(
+        &self,
+        state: &StateVector,
+        action: Action,
+        next: &StateVector,
+    ) -> (String, String) {
+        self.describe_departure(state, next)
+            .unwrap_or_else(|| self.describe(state, action))
     }
 
     fn components(&self, state: &StateVector) -> Vec<Component> {

@@ -566,8 +566,9 @@ impl<'s> Walker<'s> {
                     self.worker.describe_action(from, action)
                 }
             };
+            let departure = self.worker.describe_departure(from, &step.state);
             states.push(State {
-                step: Some(name),
+                step: departure.or(Some(name)),
                 ..State::of(&self.worker, None, &step.state)
             });
         }
