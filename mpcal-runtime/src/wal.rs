@@ -22,6 +22,7 @@ mod claims;
 mod compact;
 mod compat;
 mod content;
+mod cut;
 mod deferred;
 mod entry;
 mod extent;
@@ -58,6 +59,7 @@ pub use self::byte_migration::Part;
 use self::catalog::Catalog;
 pub(crate) use self::catalog::{name_in_use, ChangeEmitter, LoggedResource, INTENTION};
 pub(crate) use self::content::ResourceContent;
+pub(crate) use self::cut::{check_records, CutFile, LogEnd, WeakWal};
 use self::deferred::DeferredQueue;
 pub(crate) use self::entry::encode_in_chunks;
 pub use self::entry::Entry;
@@ -168,6 +170,11 @@ trait CompactingStorage: Storage {
         false
     }
 
+    /// Returns the end of the log's files, whose last flushed record is at `position`, or `None` if there are none.
+    fn end(&self, _position: u64) -> Option<LogEnd> {
+        None
+    }
+
     /// Tells a running compaction to give up and free its space. Returns `false` if none has run since the last write.
     fn cancel_compaction(&mut self) -> bool {
         false
@@ -270,6 +277,8 @@ struct WalInner {
     is_paused: AtomicBool,
     /// `true` if the writer thread is to check that the log's files are still in place.
     is_check_due: AtomicBool,
+    /// The number of [holds](cut::FlushHold) that keep the log from starting a write.
+    hold_count: AtomicU64,
     /// The length in bytes of the torn tail that was discarded when the log was opened.
     torn: u64,
     /// The position of the last record that the log had when it was opened.
@@ -693,6 +702,7 @@ impl WalInner {
             has_refused: AtomicBool::new(false),
             is_paused: AtomicBool::new(false),
             is_check_due: AtomicBool::new(false),
+            hold_count: AtomicU64::new(0),
             torn: found.torn,
             recovered: found.last,
             nonce,

@@ -9,6 +9,7 @@ use futures_util::FutureExt;
 use tokio::sync::oneshot::{self, error::TryRecvError};
 
 use super::compact::compact;
+use super::cut::LogEnd;
 use super::files::{is_shortage, ActiveSegment, LogFiles, OpenedLog};
 use super::presence::Presence;
 use super::record::{FileHeader, FILE_HEADER_LEN};
@@ -311,6 +312,10 @@ impl CompactingStorage for LogFile {
 
     fn is_due(&self) -> bool {
         self.compaction.is_some() || self.bytes_since_snapshot >= self.compaction_threshold
+    }
+
+    fn end(&self, position: u64) -> Option<LogEnd> {
+        Some(LogEnd::new(&self.files, &self.active, position))
     }
 
     fn cancel_compaction(&mut self) -> bool {

@@ -147,6 +147,25 @@ impl<R: Read> LogReader<R> {
         Ok(Ok((head, total_length)))
     }
 
+    /// Reads the file from its start, and fails unless its snapshot and its records up to the position `last` are valid.
+    pub(super) fn check_until(&mut self, last: u64) -> io::Result<()> {
+        let header = self.header()?;
+        let snapshot_end = FILE_HEADER_LEN as u64 + header.snapshot_length;
+        let mut position = header.after;
+        while self.at < snapshot_end || position < last {
+            let at = self.at;
+            let is_snapshot = at < snapshot_end;
+            match self.record(header.nonce)? {
+                Ok((head, length)) if is_snapshot || head.position == position + 1 => {
+                    position += u64::from(!is_snapshot);
+                    self.skip(length);
+                }
+                Ok(_) | Err(_) => return Err(damaged(format!("byte {at} starts no valid record"))),
+            }
+        }
+        Ok(())
+    }
+
     /// Scans the bytes after the last valid record.
     ///
     /// `last` is the sequence number of that record. Returns the offset at which the non-zero bytes end, and a flag.

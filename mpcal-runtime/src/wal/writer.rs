@@ -16,6 +16,7 @@ use futures_util::FutureExt;
 use parking_lot::MutexGuard;
 use tokio::time::Instant;
 
+use super::cut::LogEnd;
 use super::files::is_shortage;
 use super::record::RecordBody;
 use super::{CompactingStorage, Wal, WalInner, WriteBuffer};
@@ -50,6 +51,10 @@ impl WalWriter {
             flushes: FlushHistogram::new(),
             is_quick: false,
         }
+    }
+
+    pub(super) fn end(&self, position: u64) -> Option<LogEnd> {
+        self.storage.end(position)
     }
 
     /// Writes and flushes the batch, and then starts a compaction if one is due. `last` is the sequence number of the
@@ -158,7 +163,8 @@ impl WalInner {
                 let (mut pending, mut slot) = (self.pending.lock(), self.writer.lock());
                 let is_idle = pending.bytes.is_empty() || self.is_paused();
                 let is_over = is_idle && pending.closed || self.failed.load(Ordering::Acquire);
-                if let Some(mut writer) = slot.take_if(|_| !is_over && !is_idle) {
+                if let Some(mut writer) = slot.take_if(|_| !is_over && !is_idle && !self.is_held())
+                {
                     let last = pending.take(&mut writer.bytes);
                     return Some((writer, last));
                 }
@@ -202,6 +208,7 @@ impl WalInner {
         let permit = slot
             .as_ref()
             .filter(can_write)
+            .filter(|_| !self.is_held())
             .and_then(|_| host::start_blocking());
         let Some(mut writer) = permit.as_ref().and_then(|_| slot.take()) else {
             drop(slot);
@@ -235,6 +242,9 @@ impl WalInner {
             self.fail(&error);
         }
         *self.writer.lock() = Some(writer);
+        if self.is_held() {
+            self.progress.notify_waiters();
+        }
     }
 
     /// Wakes the writer thread to write the buffered records.
