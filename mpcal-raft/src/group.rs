@@ -59,7 +59,7 @@ pub(crate) struct Group {
     /// The nodes whose digests have differed from this replica's since its start.
     pub disputed: signal::Sender<BTreeSet<i64>>,
     pub pool: BlockingPool,
-    wal: Wal,
+    pub wal: Wal,
     stop_reason: signal::Sender<Option<Error>>,
 }
 

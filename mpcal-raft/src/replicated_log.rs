@@ -31,6 +31,9 @@ const QUEUE_CAPACITY: usize = 1024;
 /// The default number of entries that the group retains for a replica that lags.
 const RETAINED_ENTRIES: usize = 1_000_000;
 
+/// The directory of the snapshots of the only group, within that of the replica.
+const SNAPSHOTS: &str = "snapshots/default";
+
 /// The resource that a generated node opens for the mapping macro `ReplicatedLog`. It reads `R` and appends `W`.
 ///
 /// A model imports the macro with `import ReplicatedLog from mpcal_raft::ReplicatedLog;`, and the program never names
@@ -79,6 +82,7 @@ impl<R: Data, W: Data> LibraryResource for ReplicatedLog<R, W> {
             flushed_reads,
             deliveries,
             acknowledge,
+            offer_to_backups: context.include_in_backups(context.directory().join(SNAPSHOTS)),
         };
         context.spawn(relay.run(config, outbox.load()));
 

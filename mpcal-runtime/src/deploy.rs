@@ -21,12 +21,14 @@
 //! | describe a cluster in Rust | [`Deployment::loopback`], [`Cluster`] |
 //! | start one node, or all of them | [`Deployment::start`], [`Deployment::start_all`], [`Deployment::launch`] |
 //! | add a member of an open set to a running cluster | [`Deployment::discover`] |
+//! | back up a running cluster, and restore it | [`Deployment::backup`], [`Deployment::restore`] |
 //! | run a node in the simulator | [`Deployment::run_node`] |
 //! | reach a process's clients and variables | [`NodeHandle::process`], [`RunningCluster::process`] |
 //! | run many instances of the model on the same nodes | [`Settings::shards`], [`NodeHandle::shard`] |
 //! | run two models on the same nodes | the generated method `embed`, [`Process::embedded`], [`seam`] |
 
 mod aliasing;
+mod backup;
 mod cluster;
 mod embedded;
 mod error;
@@ -63,6 +65,7 @@ use futures_util::future::{try_join_all, BoxFuture, TryFutureExt};
 use tokio::task::JoinSet;
 use tracing::Instrument;
 
+pub use self::backup::Backup;
 #[cfg(feature = "deploy")]
 #[doc(hidden)]
 pub use self::cluster::file::outline::ClusterOutline;
@@ -737,6 +740,7 @@ async fn launch(
 
     // A hook may restore or remove the log, which recovery opens.
     prepare(&core)?;
+    backup::check_restore_finished(&core)?;
     core.open_existing_log()?;
     core.recover_replicated(recovery_limit).await?;
 
@@ -759,6 +763,7 @@ async fn launch(
         tasks.services.spawn(host::task(task.in_current_span()));
     }
 
+    backup::serve(&core)?;
     tasks.has_started = true;
     launches
         .spawns

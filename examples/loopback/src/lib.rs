@@ -20,7 +20,10 @@ pub fn is_workload() -> bool {
     !std::env::args_os().skip(1).any(|argument| {
         let argument = argument.to_string_lossy();
         let flag = argument.split('=').next();
-        matches!(flag, Some("--cluster" | "--node" | "--print-cluster"))
+        matches!(
+            flag,
+            Some("--cluster" | "--node" | "--print-cluster" | "--verify-backup")
+        )
     })
 }
 

@@ -10,6 +10,7 @@ use mpcal_runtime::deploy::BoxError;
 use mpcal_runtime::host;
 use mpcal_runtime::resource::{InputSender, OutputReceiver};
 use mpcal_runtime::value::{Seq, Value};
+use mpcal_runtime::wal::Wal;
 use tokio::sync::watch;
 
 use super::backlog::{Backlog, Cursor, Fragment, Report};
@@ -55,6 +56,8 @@ pub(super) struct Relay {
     pub flushed_reads: OutputReceiver<i64>,
     pub deliveries: InputSender<(bool, Value)>,
     pub acknowledge: watch::Sender<Acknowledgement>,
+    /// The function that adds the Raft server's log to the node's backups.
+    pub offer_to_backups: Box<dyn Fn(&Wal) + Send + Sync>,
 }
 
 impl Relay {
@@ -76,6 +79,7 @@ impl Relay {
 
     async fn serve(&mut self, config: Config, outbox: Seq<Value>) -> Result {
         let replica = self.join(config).await?;
+        (self.offer_to_backups)(&replica.group.wal);
         self.recovered.appended += self.notes.inherited_count.load();
 
         let committed = self.recovered.appended - outbox.len() as i64;
@@ -359,7 +363,7 @@ impl Relay {
 mod tests {
     use mpcal_runtime::host::Listener;
     use mpcal_runtime::resource::{input, output};
-    use mpcal_runtime::wal::{Wal, WalConfig};
+    use mpcal_runtime::wal::WalConfig;
 
     use super::*;
     use crate::transfer;
@@ -401,6 +405,7 @@ mod tests {
             flushed_reads: output(1).1,
             deliveries: input(3).0,
             acknowledge: watch::Sender::default(),
+            offer_to_backups: Box::new(|_| ()),
         };
 
         let upgrade = async {

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use super::backup::LibraryFiles;
 use super::cluster::ResourceSettings;
 use super::error::{BoxError, Error, Result};
 use super::node::{NodeCore, Target};
@@ -112,11 +113,25 @@ impl<'n> ResourceContext<'n> {
     }
 
     /// Returns a directory for the variable's files on this node, which may not exist yet.
+    ///
+    /// A node with files there refuses a [backup](super::Deployment::backup), because it cannot copy them consistently.
+    /// State in the [log](Self::wal) is backed up.
     #[must_use]
     pub fn directory(&self) -> PathBuf {
-        self.core
-            .data()
-            .join(format!("{}.{}.d", self.core.spec().name, self.name()))
+        let name = format!("{}.{}.d", self.core.spec().name, self.name());
+        let directory = self.core.data().join(name);
+        LibraryFiles::of(self.core).note(directory.clone());
+        directory
+    }
+
+    /// Includes the [directory](Self::directory) in backups, which wait until the returned function gets the log in it.
+    ///
+    /// The only other state must be the files in `snapshots` whose names are numbers. Such a file must never change, and
+    /// must exist for as long as the log on disk refers to it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn include_in_backups(&self, snapshots: PathBuf) -> Box<dyn Fn(&Wal) + Send + Sync> {
+        LibraryFiles::of(self.core).expect_log(self.directory(), snapshots)
     }
 
     /// Returns the cluster's settings for this resource.

@@ -23,6 +23,7 @@ mod registration;
 mod registry;
 
 use std::collections::BTreeSet;
+use std::io;
 use std::sync::Arc;
 
 pub(super) use self::directory::Directory;
@@ -30,11 +31,14 @@ pub use self::discovery::Member;
 pub(super) use self::discovery::{constant_values, ConstantValues};
 pub(super) use self::disks::Disks;
 use self::protocol::{Description, Entry, Terms};
+pub(super) use self::registration::reconnection_limit;
 use super::cluster::{NodeSpec, Settings};
 use super::error::{Error, Result};
 use super::node::NodeCore;
 use super::plan::{Placement, Plan};
 use crate::host::{self, Boxed};
+use crate::value::Value;
+use crate::wal::Wal;
 
 /// The channel of a fixed node's port on which members register. No variable has this name.
 const CHANNEL: &str = "mpcal.members";
@@ -128,6 +132,22 @@ impl Membership {
 
         registration::register(entry, disks, settings.mailboxes.clone(), self.directory).await
     }
+}
+
+/// Gives the restored members `ids` the identity `disk` in `wal`, so that fixed nodes expel the originals.
+pub(super) fn renew_disks<'v>(
+    wal: &Wal,
+    ids: impl Iterator<Item = &'v Value>,
+    disk: u64,
+) -> io::Result<()> {
+    let mut ids = ids.peekable();
+    if ids.peek().is_some() {
+        let disks = Disks::open(wal)?;
+        for id in ids {
+            disks.replace(id, disk);
+        }
+    }
+    Ok(())
 }
 
 /// Fails if other machines could join through `node` without authentication.

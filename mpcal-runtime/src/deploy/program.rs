@@ -11,12 +11,12 @@ use std::process::ExitCode;
 
 use futures_util::future::LocalBoxFuture;
 
-use self::arguments::{Command, Join, Remedies};
+use self::arguments::{Command, Join, Remedies, Restore};
 use super::cluster::{file, Cluster};
 use super::error::{list, Error, Result};
 use super::node::NodeHandle;
 use super::wiring::{Console, Wiring};
-use super::{Deployment, Member};
+use super::{Backup, Deployment, Member};
 use crate::exec::node::process;
 use crate::value::Str;
 use crate::{host, logging};
@@ -30,6 +30,9 @@ impl<M: Wiring> Deployment<M> {
     /// | `--print-cluster [--base-port PORT]` | prints a cluster file for this machine |
     /// | `--cluster FILE [--node NAME] [--data DIR]` | runs one node |
     /// | `--join ADDRESS --id ID [--cluster FILE] [--data DIR]` | runs a [new member](Self::discover) of an open set |
+    /// | `--cluster FILE --backup DIR` | [backs up](Self::backup) the running cluster |
+    /// | `--verify-backup DIR` | [verifies](Backup::open) a backup |
+    /// | `--cluster FILE --restore DIR [--node NAME] [--data DIR]` | [restores](Self::restore) all nodes, or one |
     /// | `… --set-aside ID,…` | also [sets durable messages aside](super::Settings::set_aside) |
     /// | `… --accept-loss ID,…` | also [accepts a loss of data](super::Settings::accept_loss) |
     ///
@@ -82,7 +85,29 @@ impl<M: Wiring> Deployment<M> {
                 remedies,
             } => block_on(Box::pin(self.run_one(&cluster, node, data, remedies))),
             Command::Join(join) => block_on(Box::pin(self.run_member(join))),
+            Command::Backup { cluster, directory } => {
+                let cluster = self.load(&cluster)?;
+                write_backup(Box::pin(self.backup(&cluster, directory)))
+            }
+            Command::VerifyBackup(directory) => verify_backup(&directory),
+            Command::Restore(restore) => block_on(Box::pin(self.run_restore(restore))),
         }
+    }
+
+    async fn run_restore(&self, restore: Restore) -> Result<()> {
+        let mut cluster = self.load(&restore.cluster)?;
+        if let Some(data) = restore.data {
+            cluster.settings.data = data;
+            cluster.nodes.iter_mut().for_each(|node| node.data = None);
+        }
+
+        let backup = Backup::open(restore.directory).await?;
+        let nodes = match &restore.node {
+            Some(name) => vec![name.as_str()],
+            None => backup.nodes().collect(),
+        };
+        self.restore(&backup, &cluster, nodes.clone()).await?;
+        print(&format!("restored {} from {backup}\n", list(nodes)))
     }
 
     async fn run_all(&self, data: &Path, remedies: Remedies) -> Result<()> {
@@ -197,6 +222,18 @@ impl<M: Wiring> Deployment<M> {
 /// Runs `program` on a new tokio runtime.
 fn block_on(program: LocalBoxFuture<'_, Result<()>>) -> Result<()> {
     tokio::runtime::Runtime::new()?.block_on(program)
+}
+
+fn write_backup(backup: LocalBoxFuture<'_, Result<Backup>>) -> Result<()> {
+    block_on(Box::pin(async {
+        print(&format!("wrote {}\n", backup.await?))
+    }))
+}
+
+fn verify_backup(directory: &Path) -> Result<()> {
+    block_on(Box::pin(async {
+        print(&format!("verified {}\n", Backup::open(directory).await?))
+    }))
 }
 
 fn print(text: &str) -> Result<()> {

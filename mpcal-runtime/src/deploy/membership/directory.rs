@@ -22,6 +22,7 @@ pub(in crate::deploy) struct Directory {
 #[derive(Default)]
 struct Table {
     ids: BTreeSet<Value>,
+    addresses: BTreeSet<Address>,
     /// The address of each inbox, by the variable of its link and its index.
     inboxes: BTreeMap<(String, Value), Address>,
     subscribers: BTreeMap<String, Vec<Subscriber>>,
@@ -49,6 +50,11 @@ impl Directory {
         self.table.lock().ids.iter().cloned().collect()
     }
 
+    /// Returns the addresses of the registered nodes.
+    pub(in crate::deploy) fn addresses(&self) -> Vec<Address> {
+        self.table.lock().addresses.iter().cloned().collect()
+    }
+
     /// Calls `subscriber` for each current inbox of `link`, and for each later change.
     pub(in crate::deploy) fn subscribe(&self, link: String, subscriber: Subscriber) {
         let mut table = self.table.lock();
@@ -63,9 +69,11 @@ impl Directory {
     /// Replaces the members with `entries`.
     pub(super) fn replace<'e>(&self, entries: impl Iterator<Item = &'e Arc<Entry>>) {
         let mut ids = BTreeSet::new();
+        let mut addresses = BTreeSet::new();
         let mut inboxes = BTreeMap::new();
         for entry in entries {
             ids.extend(entry.ids.iter().cloned());
+            addresses.insert(entry.address.clone());
             for inbox in &entry.inboxes {
                 inboxes.insert(inbox.clone(), entry.address.clone());
             }
@@ -83,6 +91,7 @@ impl Directory {
         }
 
         table.ids = ids;
+        table.addresses = addresses;
         table.inboxes = inboxes;
     }
 }

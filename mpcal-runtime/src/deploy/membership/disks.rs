@@ -57,10 +57,26 @@ impl Disks {
 
     /// Stores `disk` as the identity for `id`, unless that already has one.
     pub(in crate::deploy) fn record(&self, id: &Value, disk: u64) {
+        self.store_if(id, disk, |known| known.is_none());
+    }
+
+    /// Stores `disk` as the identity for `id`, and returns the previous one.
+    pub(in crate::deploy) fn replace(&self, id: &Value, disk: u64) -> Option<u64> {
+        self.store_if(id, disk, |known| known != Some(disk))
+    }
+
+    /// Stores `disk` if `is_due` holds for the previous identity, and returns that.
+    fn store_if(
+        &self,
+        id: &Value,
+        disk: u64,
+        is_due: impl FnOnce(Option<u64>) -> bool,
+    ) -> Option<u64> {
         let _guard = self.header.outside_change();
         let mut table = self.table.lock();
-        if table.get(id).is_some() {
-            return;
+        let known = table.get(id).copied();
+        if !is_due(known) {
+            return known;
         }
 
         // The log needs a whole value before any delta.
@@ -71,6 +87,7 @@ impl Disks {
         entry.add(id, Some(&encode(&disk)));
         let position = self.wal.append(&[entry]);
         self.header.add_dependency(&self.wal, position);
+        known
     }
 
     /// Waits until the table is on disk. Fails if the log does.

@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::future::try_join_all;
 use parking_lot::Mutex;
@@ -22,6 +23,14 @@ use crate::resource::{Control, MailboxConfig};
 
 /// The number of times that the delay before reconnecting doubles.
 const MAX_DOUBLINGS: u32 = 6;
+
+/// Returns the time within which a running member notices that a fixed node has restarted, and connects again.
+pub(in crate::deploy) fn reconnection_limit(config: &MailboxConfig) -> Duration {
+    let longest_delay = config.reconnect_after.saturating_mul(1 << MAX_DOUBLINGS);
+    config
+        .heartbeat
+        .saturating_add(longest_delay.saturating_mul(2))
+}
 
 /// A fixed node's reason not to admit this member.
 struct Refusal {

@@ -13,6 +13,7 @@ use super::disks::Disks;
 use super::history::History;
 use super::protocol::{Continuity, Description, Entry, Request, Response, Roster, Terms};
 use super::{Directory, CHANNEL};
+use crate::deploy::backup::take_restored_marker;
 use crate::deploy::error::{list, Error, Result};
 use crate::deploy::node::NodeCore;
 use crate::host::{self, Address, Boxed, HandshakeStage};
@@ -35,6 +36,8 @@ struct Registry {
     next_serial: AtomicU64,
     /// The address from which each id was last admitted.
     holders: Mutex<History<Address>>,
+    /// `true` in the first run after a restore, in which `holders` has every member that the node has ever admitted.
+    is_newly_restored: bool,
     /// The members' disk identities, or `None` until this node or a member has a log.
     disks: Mutex<Option<Arc<Disks>>>,
     /// The sender of an error of the log, which stops the node.
@@ -67,6 +70,7 @@ pub(super) fn serve(
         changed: Notify::new(),
         next_serial: AtomicU64::new(0),
         holders: Mutex::new(History::new()),
+        is_newly_restored: take_restored_marker(core)?,
         disks: Mutex::new(disks),
         failure,
     });
@@ -218,6 +222,12 @@ impl Registry {
         // A restarted process may have moved, but one that reconnects has run alongside the other holder.
         let holders = self.holders.lock();
         for id in entry.ids.iter().filter(|_| continuity.is_reconnecting) {
+            if self.is_newly_restored && holders.get(id).is_none() {
+                return Err(format!(
+                    "the cluster was restored from a backup while the process {id} ran: start it from that backup, or \
+                     with a new id"
+                ));
+            }
             if let Some(other) = holders.get(id).filter(|last| **last != entry.address) {
                 return Err(format!(
                     "a second process {id} joined from {other} while this one was disconnected: give each its own id"

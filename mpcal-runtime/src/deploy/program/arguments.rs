@@ -17,9 +17,12 @@ Usage:
   PROGRAM --print-cluster [--base-port PORT]         Print a cluster file for this machine
   PROGRAM --cluster FILE [--node NAME] [--data DIR]  Run one node of a cluster
   PROGRAM --join ADDRESS --id ID [--data DIR]        Run a new member of an open set
+  PROGRAM --cluster FILE --backup DIR                Back up the running cluster
+  PROGRAM --verify-backup DIR                        Check a backup without restoring it
+  PROGRAM --cluster FILE --restore DIR               Create the nodes' data from a backup
 
 Options:
-  --node NAME        The node to run [default: $MPCAL_NODE, or the host name]
+  --node NAME        The node to run [default: $MPCAL_NODE, or the host name], or to restore [default: all]
   --data DIR         The directory of the logs [default: as in FILE, `data` for --join, or else a temporary one]
   --base-port PORT   The port of the first node [default: 7000]
   --set-aside IDS    Move the durable messages with these comma-separated ids to files
@@ -51,6 +54,21 @@ pub(super) enum Command {
         remedies: Remedies,
     },
     Join(Join),
+    Backup {
+        cluster: PathBuf,
+        directory: PathBuf,
+    },
+    VerifyBackup(PathBuf),
+    Restore(Restore),
+}
+
+/// The arguments of `--restore`.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Restore {
+    pub(super) cluster: PathBuf,
+    pub(super) directory: PathBuf,
+    pub(super) node: Option<String>,
+    pub(super) data: Option<PathBuf>,
 }
 
 /// The flags with which an operator lets a failed node continue.
@@ -103,7 +121,8 @@ impl Flags {
                 Long(name @ "print-cluster") => (name.to_owned(), OsString::new()),
                 Long(
                     name @ ("cluster" | "node" | "data" | "base-port" | "set-aside" | "accept-loss"
-                    | "join" | "id" | "process" | "address"),
+                    | "join" | "id" | "process" | "address" | "backup" | "verify-backup"
+                    | "restore"),
                 ) => {
                     let name = name.to_owned();
                     match parser.value() {
@@ -128,7 +147,33 @@ impl Flags {
             return Ok(Command::PrintCluster { base_port });
         }
 
+        if let Some(directory) = self.take("verify-backup") {
+            self.reject_rest("with `--verify-backup`")?;
+            return Ok(Command::VerifyBackup(directory.into()));
+        }
+        if let Some(directory) = self.take("backup") {
+            let cluster = self.take("cluster").ok_or("`--backup` needs `--cluster`")?;
+            self.reject_rest("with `--backup`")?;
+            return Ok(Command::Backup {
+                cluster: cluster.into(),
+                directory: directory.into(),
+            });
+        }
+
         let data = self.take("data").map(PathBuf::from);
+        if let Some(directory) = self.take("restore") {
+            let cluster = self
+                .take("cluster")
+                .ok_or("`--restore` needs `--cluster`")?;
+            let restore = Restore {
+                cluster: cluster.into(),
+                directory: directory.into(),
+                node: self.take_text("node"),
+                data,
+            };
+            self.reject_rest("with `--restore`")?;
+            return Ok(Command::Restore(restore));
+        }
         if let Some(contact) = self.take_address("join")? {
             let join = Join {
                 contact,
@@ -259,6 +304,11 @@ mod tests {
         for (line, message) in [
             ("--node a", "`--node` cannot be used on its own"),
             ("--join a:1", "`--join` needs `--id`"),
+            ("--backup b", "`--backup` needs `--cluster`"),
+            (
+                "--cluster c --backup b --node a",
+                "`--node` cannot be used with `--backup`",
+            ),
             ("--cluster", "`--cluster` needs a value"),
             ("--data a --data b", "`--data` is given twice"),
             (

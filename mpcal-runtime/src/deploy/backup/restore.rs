@@ -1,0 +1,255 @@
+//! The creation of a node's files from a backup.
+//!
+//! The file `NODE.wal.restoring` exists from before the first file is copied until the log has its new identity, and
+//! keeps the node from starting. For a fixed node of a model with an open set, it then becomes `NODE.wal.restored`, which
+//! lasts until the node's first start.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use super::manifest::{self, FileWriter, StoredFile, StoredNode};
+use super::{names_in, of_file, run_apart, Backup, Layout};
+use crate::deploy::error::{list, Error, Result};
+use crate::deploy::node::NodeCore;
+use crate::deploy::{identity, membership};
+use crate::host::{self, Access, Boxed};
+use crate::wal::Wal;
+
+const RESTORING: &str = "wal.restoring";
+const RESTORED: &str = "wal.restored";
+
+/// Fails if the node's files come from a restore that has not finished.
+pub(in crate::deploy) fn check_restore_finished(core: &NodeCore) -> Result<()> {
+    // A node without durable state may have no access to the data directory.
+    let marker = core.log_path().with_extension(RESTORING);
+    if !host::disk().exists(&marker).unwrap_or(false) {
+        return Ok(());
+    }
+
+    Err(Error::new(format!(
+        "the restore of `{}` has not finished, because {} exists: restore the node again, into an empty directory",
+        core.spec().name,
+        marker.display()
+    )))
+}
+
+/// Returns `true` if this is the first start of a restored node that admits members.
+pub(in crate::deploy) fn take_restored_marker(core: &NodeCore) -> Result<bool> {
+    let disk = host::disk();
+    let marker = core.log_path().with_extension(RESTORED);
+    if !disk.exists(&marker).unwrap_or(false) {
+        return Ok(false);
+    }
+
+    disk.remove(&marker).map_err(of_file(&marker))?;
+    disk.sync_directory(parent(&marker))?;
+    Ok(true)
+}
+
+/// Restores the nodes `names`. The future is boxed so that it is compiled here, and not in each model's crate.
+pub(super) fn restore(
+    backup: Backup,
+    layout: Result<Layout>,
+    names: BTreeSet<String>,
+) -> Boxed<Result<()>> {
+    Box::pin(run_apart(async move {
+        let layout = layout?;
+        let subject = format!("cannot restore {}", backup.directory.display());
+
+        // Nothing is written unless all nodes pass the checks.
+        let targets = targets(&backup, &layout, &names).map_err(|error| error.about(&subject))?;
+        for target in targets {
+            let restored = target.restore(&backup, &layout).await;
+            restored.map_err(|error| error.about(&subject))?;
+        }
+        Ok(())
+    }))
+}
+
+/// Checks that `backup` fits `layout`, and returns a vacant place for each of the nodes `names`.
+fn targets<'b>(
+    backup: &'b Backup,
+    layout: &Layout,
+    names: &BTreeSet<String>,
+) -> Result<Vec<Target<'b>>> {
+    let manifest = &backup.manifest;
+    if manifest.model != layout.model {
+        return Err(Error::new(format!(
+            "it is a backup of the model `{}`, not of `{}`",
+            manifest.model, layout.model
+        )));
+    }
+
+    let fixed = manifest.nodes.iter().filter(|node| node.is_fixed());
+    let stored: BTreeSet<_> = fixed.map(|node| &node.name).collect();
+    let listed: BTreeSet<_> = layout.fixed_nodes.iter().map(|node| &node.name).collect();
+    if stored != listed {
+        return Err(Error::new(format!(
+            "its fixed nodes are {}, but the cluster's are {}: list the same names",
+            list(stored),
+            list(listed)
+        )));
+    }
+
+    let target = |name: &String| {
+        let node = manifest.nodes.iter().find(|node| node.name == *name);
+        let node = node.ok_or_else(|| {
+            let nodes = list(backup.nodes());
+            Error::new(format!("it has no node `{name}`; its nodes are {nodes}"))
+        })?;
+
+        let spec = layout.cluster.nodes.iter().find(|node| node.name == *name);
+        let data = spec.and_then(|spec| spec.data.as_ref());
+        let data = data.unwrap_or(&layout.cluster.settings.data).clone();
+        let target = Target { node, data };
+        target.check_vacant().map(|()| target)
+    };
+    names.iter().map(target).collect()
+}
+
+impl StoredNode {
+    fn is_fixed(&self) -> bool {
+        self.member_ids.is_none()
+    }
+
+    fn log_name(&self) -> String {
+        format!("{}.wal", self.name)
+    }
+
+    fn has_log(&self) -> bool {
+        let log = [self.log_name()];
+        self.files.iter().any(|file| file.entry.path == log)
+    }
+}
+
+/// A node of a backup, and the data directory into which it is restored.
+struct Target<'b> {
+    node: &'b StoredNode,
+    data: PathBuf,
+}
+
+impl Target<'_> {
+    fn log_path(&self) -> PathBuf {
+        self.data.join(self.node.log_name())
+    }
+
+    fn path(&self, file: &StoredFile) -> PathBuf {
+        self.data.join(PathBuf::from_iter(&file.entry.path))
+    }
+
+    /// Returns the directories of the node's library resources, and those of their snapshots.
+    fn subdirectories(&self) -> BTreeSet<PathBuf> {
+        let files = self.node.files.iter();
+        let nested = files.filter(|file| file.entry.path.len() > 1);
+        nested
+            .map(|file| parent(&self.path(file)).to_owned())
+            .collect()
+    }
+
+    /// Fails if the node has any file. Other nodes may share its data directory.
+    fn check_vacant(&self) -> Result<()> {
+        let log = self.log_path();
+        let log_name = self.node.log_name();
+        let prefix = format!("{log_name}.");
+        let mut names = names_in(parent(&log))?;
+        names.retain(|name| {
+            let is_listed = |file: &StoredFile| file.entry.path == [name.as_str()];
+            *name == log_name || name.starts_with(&prefix) || self.node.files.iter().any(is_listed)
+        });
+
+        let mut existing = Vec::from_iter(names.iter().map(|name| self.data.join(name)));
+        for directory in self.subdirectories() {
+            if !names_in(&directory)?.is_empty() {
+                existing.push(directory);
+            }
+        }
+
+        match existing.first() {
+            None => Ok(()),
+            Some(path) => Err(Error::new(format!(
+                "the node `{}` already has {}: choose another data directory, or move this one away",
+                self.node.name,
+                path.display()
+            ))),
+        }
+    }
+
+    async fn restore(&self, backup: &Backup, layout: &Layout) -> Result<()> {
+        let admits_members = layout.has_open_set && self.node.is_fixed();
+        if self.node.files.is_empty() && !admits_members {
+            return Ok(());
+        }
+
+        let disk = host::disk();
+        let marker = self.log_path().with_extension(RESTORING);
+        let data = parent(&marker);
+        disk.create_directory(data).map_err(of_file(data))?;
+        FileWriter::open(marker.clone(), Access::Create)?.finish()?;
+        disk.sync_directory(data)?;
+        disk.sync_ancestors(data)?;
+
+        self.copy_files(&backup.directory)?;
+        disk.sync_directory(data)?;
+        if self.node.has_log() {
+            self.renew_identities(backup, layout).await?;
+        }
+
+        if admits_members {
+            disk.rename(&marker, &self.log_path().with_extension(RESTORED))?;
+        } else {
+            disk.remove(&marker)?;
+        }
+        Ok(disk.sync_directory(data)?)
+    }
+
+    fn copy_files(&self, backup: &Path) -> Result<()> {
+        let disk = host::disk();
+        let directories = self.subdirectories();
+        for directory in &directories {
+            disk.create_directory(directory)
+                .map_err(of_file(directory))?;
+        }
+
+        // The backup may have changed since it was verified, so `read` checks each file again.
+        for (index, file) in self.node.files.iter().enumerate() {
+            let source = manifest::path(backup, &self.node.name, index);
+            let mut writer = FileWriter::open(self.path(file), Access::Create)?;
+            file.read(&source, &mut |bytes| writer.write(bytes))?;
+            writer.finish()?;
+        }
+
+        for directory in &directories {
+            disk.sync_directory(directory)?;
+            disk.sync_ancestors(directory)?;
+        }
+        Ok(())
+    }
+
+    /// Replaces the identities in the node's log. They depend only on the backup, so nodes can be restored separately.
+    async fn renew_identities(&self, backup: &Backup, layout: &Layout) -> Result<()> {
+        let manifest = &backup.manifest;
+        let path = self.log_path();
+        let opened = Wal::open_with_watermark(&path, &layout.cluster.settings.log);
+        let wal = opened.map_err(of_file(&path))?;
+
+        let renewed = match &self.node.member_ids {
+            Some(ids) => membership::renew_disks(&wal, ids.iter(), manifest.id),
+            None => {
+                let fixed = manifest.nodes.iter().filter(|node| node.is_fixed());
+                let with_logs = fixed.filter(|node| node.has_log());
+                let names = Vec::from_iter(with_logs.map(|node| node.name.clone()));
+                let members = manifest.nodes.iter().flat_map(|node| &node.member_ids);
+
+                identity::restore(&wal, manifest.id, &self.node.name, &names)
+                    .and_then(|()| membership::renew_disks(&wal, members.flatten(), manifest.id))
+            }
+        };
+        renewed.and(wal.close().await).map_err(of_file(&path))
+    }
+}
+
+/// Returns the directory of the file `path`.
+fn parent(path: &Path) -> &Path {
+    let parent = path.parent().filter(|path| !path.as_os_str().is_empty());
+    parent.unwrap_or(Path::new("."))
+}
