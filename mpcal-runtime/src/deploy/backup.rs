@@ -37,7 +37,7 @@ use super::Deployment;
 use crate::host::{self, Boxed};
 
 /// The number of bytes in one read, write or message.
-const CHUNK_BYTES: usize = 256 << 10;
+const CHUNK_BYTES: usize = 64 << 10;
 
 /// A verified backup of a cluster, which [`Deployment::backup`] has written. Its `Display` output is a summary.
 ///
