@@ -1,15 +1,15 @@
-//! A cluster of operating-system processes, which are killed or upgraded while jobs arrive.
+//! A cluster of operating-system processes, which are killed, upgraded or backed up while jobs arrive.
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::io::Write;
-use std::path::PathBuf;
-use std::process::Stdio;
+use std::path::{Path, PathBuf};
+use std::process::{Output, Stdio};
 use std::sync::mpsc::{channel, Receiver, Sender};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use mpcal_test_support::{command, forward_lines, Cluster, Releases};
+use mpcal_test_support::{command, forward_lines, Cluster, CommandExt, OutputExt, Releases};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_scheduler");
 
@@ -30,6 +30,13 @@ struct Jobs {
 
 impl Jobs {
     fn start(program: PathBuf) -> Self {
+        let mut jobs = Self::new(program);
+        jobs.spawn_all();
+        jobs
+    }
+
+    /// Writes the file of a cluster whose nodes are all down.
+    fn new(program: PathBuf) -> Self {
         let cluster = Cluster::new(5);
         let mut file = include_str!("../cluster.toml").to_owned();
         for (port, address) in (7001..=7003).zip(&cluster.addresses) {
@@ -37,15 +44,23 @@ impl Jobs {
         }
         fs::write(cluster.path("cluster.toml"), file).unwrap();
 
-        let mut jobs = Self {
+        Self {
             cluster,
             program,
             output: channel(),
             accepted: BTreeSet::new(),
             executed: BTreeSet::new(),
-        };
-        (0..5).for_each(|slot| jobs.spawn(slot, 10 + slot));
-        jobs
+        }
+    }
+
+    fn spawn_all(&mut self) {
+        (0..5).for_each(|slot| self.spawn(slot, 10 + slot));
+    }
+
+    /// Runs the program in the cluster's directory until it exits.
+    fn run(&self, arguments: &str, backup: &Path) -> Output {
+        let mut program = command(&self.program, arguments);
+        program.arg(backup).run_in(self.cluster.path(""))
     }
 
     fn spawn(&mut self, slot: usize, worker_id: usize) {
@@ -98,6 +113,23 @@ impl Jobs {
         self.run_job(slot, number);
     }
 
+    /// Runs large jobs until Raft has taken its first snapshot, which it does after 8 MiB.
+    fn run_jobs_until_snapshot(&mut self) {
+        let padding = "x".repeat(3 << 20);
+        for number in 1..=3 {
+            let request = format!(r#"{{"payload": "{padding} {number}", "requestId": {number}}}"#);
+            self.cluster.node(0).send(&request).unwrap();
+            self.wait_until(|jobs| jobs.executed.iter().any(|(_, request)| *request == number));
+        }
+        mpcal_test_support::wait_until(Duration::from_secs(120), || self.has_snapshot());
+    }
+
+    fn has_snapshot(&self) -> bool {
+        let files = fs::read_dir(self.cluster.path("data/c1.log.d/snapshots/default"));
+        let mut files = files.into_iter().flatten().flatten();
+        files.any(|file| file.file_name().to_string_lossy().parse::<u64>().is_ok())
+    }
+
     /// Submits a job, and waits until it has been accepted and has run.
     fn run_job(&mut self, coordinator: usize, number: u64) {
         self.submit(coordinator, number);
@@ -110,6 +142,10 @@ impl Jobs {
     /// Waits until every accepted job has run, and checks that no id was used twice.
     fn finish(&mut self) {
         self.wait_until(|jobs| jobs.accepted.is_subset(&jobs.executed));
+        self.assert_unique_ids();
+    }
+
+    fn assert_unique_ids(&self) {
         let ids: BTreeSet<_> = self.executed.iter().map(|(job, _)| job).collect();
         assert_eq!(ids.len(), self.executed.len(), "two jobs have one id");
     }
@@ -124,15 +160,25 @@ impl Jobs {
                     &self.accepted - &self.executed
                 );
             };
+            self.record(&line);
+        }
+    }
 
-            if let ["ran", "job", job, .., number] = line.split(' ').collect::<Vec<_>>()[..] {
-                self.executed
-                    .insert((job.parse().unwrap(), number.parse().unwrap()));
-            } else {
-                let reply: serde_json::Value = serde_json::from_str(&line).unwrap();
-                let [job, number] = ["job", "requestId"].map(|key| reply[key].as_u64().unwrap());
-                self.accepted.insert((job, number));
-            }
+    /// Records the output that the nodes have printed so far.
+    fn read_output(&mut self) {
+        while let Ok(line) = self.output.1.try_recv() {
+            self.record(&line);
+        }
+    }
+
+    fn record(&mut self, line: &str) {
+        if let ["ran", "job", job, .., number] = line.split(' ').collect::<Vec<_>>()[..] {
+            self.executed
+                .insert((job.parse().unwrap(), number.parse().unwrap()));
+        } else {
+            let reply: serde_json::Value = serde_json::from_str(line).unwrap();
+            let [job, number] = ["job", "requestId"].map(|key| reply[key].as_u64().unwrap());
+            self.accepted.insert((job, number));
         }
     }
 }
@@ -175,6 +221,78 @@ fn no_accepted_job_is_lost() {
         "{} jobs were accepted and ran, through {kill_count} kills and three outages",
         jobs.accepted.len()
     );
+}
+
+#[test]
+fn a_backup_under_load_has_every_accepted_job() {
+    let is_nightly = std::env::var_os("MPCAL_NIGHTLY").is_some();
+    let mut jobs = Jobs::start(PROGRAM.into());
+
+    for round in 1..=if is_nightly { 15 } else { 1 } {
+        if round == 15 {
+            jobs.run_jobs_until_snapshot();
+        }
+
+        // The backup begins while some jobs wait for a worker, and others for their acceptance.
+        let first = 1000 * round;
+        (first..first + 60).for_each(|number| jobs.submit(number as usize % 3, number));
+        let goal = jobs.accepted.len() + 20;
+        jobs.wait_until(|jobs| jobs.accepted.len() >= goal);
+        let accepted = jobs.accepted.clone();
+
+        let mut copy = Jobs::new(PROGRAM.into());
+        let backup = copy.cluster.path("backup");
+        jobs.run("--cluster cluster.toml --backup", &backup)
+            .assert_exit(0, "from `c1`, `c2`, `c3`\n");
+        jobs.read_output();
+        copy.run("--verify-backup", &backup)
+            .assert_exit(0, "verified backup");
+
+        let restore = "--cluster cluster.toml --restore";
+        copy.run(restore, &backup).assert_success();
+        copy.run(restore, &backup).assert_exit(1, "already has");
+        assert_eq!(copy.has_snapshot(), round == 15);
+
+        // Each job runs in the copy, unless it ran before the backup ended. No id gets a second meaning.
+        copy.executed = &jobs.executed & &accepted;
+        copy.spawn_all();
+        (0..3).for_each(|slot| copy.run_job(slot, first + 100 + slot as u64));
+        copy.wait_until(|copy| accepted.is_subset(&copy.executed));
+        copy.assert_unique_ids();
+
+        // The original has gone on beside its copy.
+        jobs.run_job(0, first + 200);
+    }
+    jobs.finish();
+}
+
+/// Copies the directory `from`, with all that it contains, to the new directory `to`.
+fn copy_directory(from: &Path, to: &Path) {
+    fs::create_dir(to).unwrap();
+    for entry in fs::read_dir(from).unwrap().map(Result::unwrap) {
+        let target = to.join(entry.file_name());
+        if entry.path().is_dir() {
+            copy_directory(&entry.path(), &target);
+        } else {
+            fs::copy(entry.path(), target).unwrap();
+        }
+    }
+}
+
+#[test]
+fn a_copy_of_the_data_of_stopped_nodes_is_a_backup() {
+    let mut jobs = Jobs::start(PROGRAM.into());
+    jobs.run_job(0, 1);
+    (0..5).for_each(|slot| jobs.kill(slot));
+
+    let [data, backup] = ["data", "backup"].map(|name| jobs.cluster.path(name));
+    copy_directory(&data, &backup);
+    fs::remove_dir_all(&data).unwrap();
+    copy_directory(&backup, &data);
+
+    jobs.spawn_all();
+    jobs.run_job(1, 2);
+    assert_eq!(jobs.accepted, [(1, 1), (2, 2)].into());
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! Tests of the path from a model to a running cluster.
 
+mod backups;
 mod clients;
 mod cluster_file;
 mod constants;

@@ -20,7 +20,7 @@ mod crew {
     mpcal_runtime::include_model!("crew");
 }
 
-mod tenure {
+pub(crate) mod tenure {
     mpcal_runtime::include_model!("tenure");
 }
 
