@@ -322,6 +322,45 @@ fn a_node_beyond_loopback_gives_its_data_only_to_authenticated_callers() {
     });
 }
 
+#[test]
+fn an_old_node_and_a_restored_cluster_leave_each_other_alone() {
+    warnings_of(async {
+        let layouts = [layout(7000, "data"), layout(8000, "restored")];
+        let original = deployment().start_all(&layouts[0]).await?;
+        order(&original.nodes()[2], 2, 60 * SECOND).await?;
+        sleep(SECOND).await;
+        let backup = deployment().backup(&layouts[0], "backup").await?;
+        let restored = deployment().restore(&backup, &layouts[1], backup.nodes());
+        restored.await?;
+        let clusters = [original, deployment().start_all(&layouts[1]).await?];
+        sleep(5 * SECOND).await;
+
+        // Till 3 reports its sales to till 1, for which it now has the address of the other cluster.
+        for (own, other, price) in [(0, 1, 3), (1, 0, 5)] {
+            let mut mixed = layouts[own].clone();
+            mixed.nodes[0] = layouts[other].nodes[0].clone();
+            let till = &clusters[own].nodes()[2];
+            till.update_peers(&mixed)?;
+            sleep(5 * SECOND).await;
+            order(till, price, 60 * SECOND).await?;
+        }
+        sleep(10 * SECOND).await;
+
+        for (own, total) in [(0, 5), (1, 7)] {
+            let tills = clusters[own].nodes();
+            assert_eq!(order(&tills[0], 0, 60 * SECOND).await?[2], 2);
+
+            tills[2].update_peers(&layouts[own])?;
+            sleep(20 * SECOND).await;
+            assert_eq!(order(&tills[0], 0, 60 * SECOND).await?[2], total);
+        }
+        for cluster in clusters {
+            cluster.shut_down().await?;
+        }
+        Ok(())
+    });
+}
+
 /// Starts the worker `id` of the `tenure` model with the directory `data`, beside the hub of `cluster`.
 async fn join(
     cluster: &Cluster<tenure::Constants>,
