@@ -1,5 +1,7 @@
 //! Tests that a state is idle only if accepted requests with fresh ids wake each process, in steps that do not fail.
 
+use std::time::{Duration, Instant};
+
 use super::{PASSED, ROUTES};
 use crate::project::Project;
 
@@ -130,9 +132,9 @@ fn a_failure_wakes_no_process() {
         ),
         ("slots[r.requestId] := 1", COUNTED, fails),
     ] {
-        for flags in ROUTES {
-            server(step, choices, 2).expect(&format!("verify {flags} m.tla"), 1, reason);
-        }
+        let project = server(step, choices, 2);
+        project.expect("verify m.tla", 1, reason);
+        project.expect("verify --as-tla m.tla", 1, DEADLOCK);
     }
 }
 
@@ -147,7 +149,7 @@ fn a_back_end_is_idle_only_if_a_request_with_a_new_id_reaches_it() {
     pipeline(relay_puts, &deduplicate("r.id"), scripted).expect("verify m.tla", 0, PASSED);
 }
 
-/// The model has dozens of stuck states in one level, and the search for a witness takes its whole effort in each.
+/// The last level has dozens of stuck states, and the search for a witness takes its whole effort in each.
 #[test]
 fn a_search_ends_at_its_first_stuck_state() {
     let project = pipeline(
@@ -156,7 +158,11 @@ fn a_search_ends_at_its_first_stuck_state() {
         "1..6",
     );
     for flags in ROUTES {
-        let verify = format!("verify {flags} --threads 1 --max-time 30 m.tla");
+        let verify = format!("verify {flags} --threads 1 m.tla");
+        let start = Instant::now();
         project.expect(&verify, 1, DEADLOCK);
+
+        // One state takes two seconds, and all of them over a minute.
+        assert!(start.elapsed() < Duration::from_secs(45), "{verify}");
     }
 }

@@ -797,6 +797,10 @@ impl System for Specification {
         self.archetypes().is_none()
     }
 
+    fn has_slow_deadlocks(&self) -> bool {
+        self.may_idle()
+    }
+
     fn finds_cut_offs(&self) -> bool {
         // A reduced graph has cycles that no behaviour has, and further evaluations could change the registers.
         self.finds_vacuity && self.has_exact_keys() && self.has_constrained_liveness()

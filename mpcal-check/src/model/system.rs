@@ -126,6 +126,12 @@ pub trait System: Sync {
         false
     }
 
+    /// Returns `true` if each deadlock is slow to confirm, so that a search should expand no state after the first.
+    #[doc(hidden)]
+    fn has_slow_deadlocks(&self) -> bool {
+        false
+    }
+
     /// Returns `true` if a successful liveness check should go on to look for behaviours that a
     /// [constraint cuts off](Worker::cutting_constraint). Default: `false`.
     fn finds_cut_offs(&self) -> bool {

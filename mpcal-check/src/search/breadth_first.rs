@@ -602,6 +602,8 @@ where
                     failure,
                 );
             }
+            let is_deadlock = failed.is_some_and(|at| view.expansion.statuses[at].0.is_ok());
+            let ends_block = is_deadlock && self.system.has_slow_deadlocks();
             let last = failed.filter(|_| self.system.checks_states_on_discovery());
             if let Some(at) = last {
                 self.unchecked
@@ -623,7 +625,7 @@ where
                     .filter(|(_, (is, _))| *is != Ok(StateStatus::Excluded));
                 admitted.for_each(|(state, _)| dump.lock().push(&worker.variables(state)));
             }
-            done = if last.is_some() {
+            done = if last.is_some() || ends_block {
                 block.len()
             } else {
                 done + states.len()

@@ -37,6 +37,10 @@ impl System for Interpreted {
         self.specification().checks_states_on_discovery()
     }
 
+    fn has_slow_deadlocks(&self) -> bool {
+        self.specification().has_slow_deadlocks()
+    }
+
     fn is_step_predicate(&self, predicate: usize) -> bool {
         self.specification().is_step_predicate(predicate)
     }

@@ -163,7 +163,7 @@ fn fallback<'t>(
         };
         refuted
             .last()
-            .filter(|_| tags.iter().all(&is_refuted) && !is_for_message())
+            .filter(|_| tags.iter().all(is_refuted) && !is_for_message())
     })?;
     Some(Omission {
         span: Some(last_test.span),
