@@ -164,8 +164,10 @@ impl RecoveredMailbox {
                 let is_next = number == *last + messages.len() as u64 + 1;
                 return is_next.then(|| messages.push_back(Bytes::copy_from_slice(message)));
             }
-            let count =
-                usize::try_from(number.checked_sub(std::mem::replace(last, number))?).ok()?;
+
+            // A step that has waited for replicas can log an older watermark than a snapshot from that time has.
+            let count = usize::try_from(number.saturating_sub(*last)).ok()?;
+            *last = number.max(*last);
             if let Some(messages) = messages.get_mut(&sender) {
                 messages.drain(..count.min(messages.len()));
             }
@@ -262,5 +264,23 @@ impl MailboxDelta {
 
     pub(in crate::resource) fn into_entry(self) -> Entry {
         self.0
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_outdated_watermark_is_ignored() {
+        let mut delta = MailboxDelta(Entry::entries(&"net to 1".into(), true));
+        delta.taken(LOCAL_SENDER, 5);
+        delta.taken(LOCAL_SENDER, 3);
+        delta.sent(LOCAL_SENDER, 6, b"six");
+
+        let content = ResourceContent::whole(&delta.into_entry());
+        let recovered = RecoveredMailbox::read(&content).unwrap();
+        assert_eq!(recovered.taken[&LOCAL_SENDER], 5);
+        assert_eq!(recovered.messages[&LOCAL_SENDER], [&b"six"[..]]);
     }
 }
