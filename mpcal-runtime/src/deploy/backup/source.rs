@@ -82,7 +82,7 @@ pub(in crate::deploy) fn serve(core: &Arc<NodeCore>) -> Result<()> {
 
     // The roster is not stored, so a backup just after a restart would silently lack the members.
     let has_run = || match core.opened_wal() {
-        Some(wal) => wal.flushed() > 0,
+        Some(wal) => wal.recovered() > 0,
         None => has_log_file(core),
     };
     let mut ready_at = host::now();
