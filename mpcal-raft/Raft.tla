@@ -54,7 +54,7 @@ ASSUME WindowBytes > 0 /\ BatchBytes > 0 /\ KeepBytes >= 0
 Servers == 1..NumServers
 Clients == (NumServers + 1)..(NumServers + NumClients)
 
-\* Server roles. A halted server has been removed, or has found that its disk is not the one that the cluster knows.
+\* Server roles. A halted server has been removed, or has found that its disk and the cluster's disagree.
 Follower == "follower"
 Candidate == "candidate"
 Leader == "leader"
@@ -65,6 +65,7 @@ Dismissed == "dismissed"
 OtherDisk == "other-disk"
 OldCopy == "old-copy"
 OtherCluster == "other-cluster"
+LostCommit == "lost-commit"
 
 \* The operations that an operator can request. A server that is added with `AddVoter` is a learner until it has caught
 \* up. `Describe` changes a member's details, such as its address.
@@ -200,6 +201,36 @@ ConfigurationAt(snapshot, log, index) ==
 Holds(snapshot, log, index, entries) ==
   /\ index + Len(entries) <= Last(snapshot, log)
   /\ \A i \in 1..Len(entries) : log[index - snapshot.from + i].term = entries[i].term
+
+\* TRUE if a leader's log, in which `entries` follow entry `previous` of term `previousTerm`, differs from this log at or
+\* before the index `committed`. By log matching, the last index that both show decides. A compacted entry's term is at
+\* most the snapshot's.
+Contradicts(snapshot, log, committed, previous, previousTerm, entries) ==
+  LET index == Min(Min(committed, Last(snapshot, log)), previous + Len(entries))
+  IN IF index < previous THEN FALSE
+     ELSE LET theirs == IF index = previous THEN previousTerm ELSE entries[index - previous].term
+          IN IF index < snapshot.from THEN theirs > snapshot.term ELSE theirs # TermAt(snapshot, log, index)
+
+\* TRUE if the leader of `term` reports the index `reported`, although it has earlier reported the greater index `known`.
+\* Links are FIFO, so this is a second leader of that term, elected by an old copy that has forgotten its vote. Its
+\* entries cannot be told from the first leader's by their terms.
+Regresses(snapshot, log, term, known, reported) ==
+  /\ reported < known /\ snapshot.from <= known /\ known <= Last(snapshot, log)
+  /\ term = TermAt(snapshot, log, known)
+
+\* TRUE if the leader that has sent `m` lacks an entry that the server with the given variables knows to be committed.
+\* A snapshot travels outside the order of the link, so a commit index that comes from one is no evidence.
+HasLostCommit(m, snapshot, log, commit, held, disk) ==
+  LET committed == Max(commit, Reached(held, disk))
+  IN IF m.kind = InstallSnapshot THEN Contradicts(snapshot, log, committed, m.snapshot.index, m.snapshot.term, <<>>)
+     ELSE \/ Contradicts(snapshot, log, committed, m.previous, m.previousTerm, m.entries)
+          \/ commit > snapshot.index /\ Regresses(snapshot, log, m.term, commit, m.commit)
+          \/ Reached(m.held, disk) > 0 /\ Regresses(snapshot, log, m.term, Reached(held, disk), Reached(m.held, disk))
+
+\* The cluster to which a server belongs for good, or 0. A restarted server may have applied nothing, but the entry that
+\* founded its cluster is committed if its disk has `held` any committed entry.
+ClusterOf(settled, configuration, held, disk) ==
+  IF settled.cluster = 0 /\ Reached(held, disk) > 0 THEN configuration.cluster ELSE settled.cluster
 
 \* The commit index of a server which knew `commit`, and learns that the leader of `term` had committed `index`. An
 \* entry of that term shows that the log is the same as that leader's up to the entry.
@@ -455,7 +486,8 @@ RedirectFor(request, leader) ==
     with (outgoing = messages) {
       send := [peer \in DOMAIN outgoing |->
                  [message |-> outgoing[peer], disk |-> identity.disk,
-                  cluster |-> IF role = Leader THEN configuration.cluster ELSE settled.cluster,
+                  cluster |-> IF role = Leader THEN configuration.cluster
+                              ELSE ClusterOf(settled, configuration, held, identity.disk),
                   yourDisk |-> DiskOf(configuration, peer),
                   yourIndex |-> Max(Reached(held, DiskOf(configuration, peer)),
                                     IF outgoing[peer].term = 0 THEN 0 ELSE Reached(match, peer))]];
@@ -888,25 +920,29 @@ RedirectFor(request, leader) ==
 
   \* Compares an envelope with this server's own state, and handles its message only if they agree. A peer may not have
   \* learned that this member was added again with a new disk, so a server that a leader has accepted ignores the peer's
-  \* opinion of its disk.
+  \* opinion of its disk. A leader lacks a committed entry only if other servers have lost data, and this server may
+  \* then hold the last copy of that entry.
   macro Receive(envelope) {
-    with (message = envelope.message) {
+    with (message = envelope.message; cluster = ClusterOf(settled, configuration, held, identity.disk)) {
       if (message.kind = Hello) {
         Send(message.from :>
                [kind |-> Standing, from |-> self, term |-> 0,
                 configuration |-> [settled EXCEPT !.retired = IF message.from \in DOMAIN configuration.members THEN {} ELSE @]]);
       };
-      if (envelope.cluster # settled.cluster /\ envelope.cluster # 0 /\ settled.cluster # 0) {
+      if (envelope.cluster # cluster /\ envelope.cluster # 0 /\ cluster # 0) {
         strangers := strangers \cup {message.from};
-        if (IsQuorum(strangers, configuration.voters)) {
+        if (leader = Nobody /\ IsQuorum(strangers, configuration.voters)) {
           Halt(OtherCluster);
         };
       } else if (/\ envelope.yourDisk # identity.disk /\ envelope.yourDisk # 0 /\ leader = Nobody
-                 /\ settled.cluster = 0 \/ DiskOf(configuration, self) # identity.disk) {
+                 /\ cluster = 0 \/ DiskOf(configuration, self) # identity.disk) {
         Halt(OtherDisk);
       } else if (/\ envelope.yourDisk = identity.disk /\ envelope.yourIndex > Last(snapshot, log)
                  /\ message.term = 0 \/ message.term >= term) {
         Halt(OldCopy);
+      } else if (/\ message.term >= term /\ message.kind \in {AppendEntries, InstallSnapshot}
+                 /\ HasLostCommit(message, snapshot, log \o fresh, commit, held, identity.disk)) {
+        Halt(LostCommit);
       } else {
         if (message.from \in strangers) {
           strangers := strangers \ {message.from};

@@ -242,6 +242,7 @@ ReadFor(machine, index, request) ==
     OtherDisk == "other-disk"
     OldCopy == "old-copy"
     OtherCluster == "other-cluster"
+    LostCommit == "lost-commit"
     AddVoter == "add-voter"
     AddLearner == "add-learner"
     Promote == "promote"
@@ -321,6 +322,22 @@ ReadFor(machine, index, request) ==
     Holds(snapshot, log, index, entries) ==
       /\ index + Len(entries) <= Last(snapshot, log)
       /\ \A i \in 1..Len(entries) : log[index - snapshot.from + i].term = entries[i].term
+    Contradicts(snapshot, log, committed, previous, previousTerm, entries) ==
+      LET index == Min(Min(committed, Last(snapshot, log)), previous + Len(entries))
+      IN IF index < previous THEN FALSE
+         ELSE LET theirs == IF index = previous THEN previousTerm ELSE entries[index - previous].term
+              IN IF index < snapshot.from THEN theirs > snapshot.term ELSE theirs # TermAt(snapshot, log, index)
+    Regresses(snapshot, log, term, known, reported) ==
+      /\ reported < known /\ snapshot.from <= known /\ known <= Last(snapshot, log)
+      /\ term = TermAt(snapshot, log, known)
+    HasLostCommit(m, snapshot, log, commit, held, disk) ==
+      LET committed == Max(commit, Reached(held, disk))
+      IN IF m.kind = InstallSnapshot THEN Contradicts(snapshot, log, committed, m.snapshot.index, m.snapshot.term, <<>>)
+         ELSE \/ Contradicts(snapshot, log, committed, m.previous, m.previousTerm, m.entries)
+              \/ commit > snapshot.index /\ Regresses(snapshot, log, m.term, commit, m.commit)
+              \/ Reached(m.held, disk) > 0 /\ Regresses(snapshot, log, m.term, Reached(held, disk), Reached(m.held, disk))
+    ClusterOf(settled, configuration, held, disk) ==
+      IF settled.cluster = 0 /\ Reached(held, disk) > 0 THEN configuration.cluster ELSE settled.cluster
     Learned(snapshot, log, commit, index, term) ==
       LET known == Min(index, Last(snapshot, log))
       IN IF known > commit /\ TermAt(snapshot, log, known) = term THEN known ELSE commit
@@ -422,7 +439,8 @@ ReadFor(machine, index, request) ==
                                      [peer \in DOMAIN outgoing |->
                                        [message |-> outgoing[peer], disk |-> identity.disk,
                                         cluster |-> IF state.role = Leader THEN state.configuration.cluster
-                                                    ELSE state.settled.cluster,
+                                                    ELSE ClusterOf(state.settled, state.configuration, state.held,
+                                                                   identity.disk),
                                         yourDisk |-> DiskOf(state.configuration, peer),
                                         yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, peer)),
                                                           IF outgoing[peer].term = 0 THEN 0
@@ -474,7 +492,8 @@ ReadFor(machine, index, request) ==
                                      [peer \in DOMAIN outgoing |->
                                        [message |-> outgoing[peer], disk |-> identity.disk,
                                         cluster |-> IF state.role = Leader THEN state.configuration.cluster
-                                                    ELSE state.settled.cluster,
+                                                    ELSE ClusterOf(state.settled, state.configuration, state.held,
+                                                                   identity.disk),
                                         yourDisk |-> DiskOf(state.configuration, peer),
                                         yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, peer)),
                                                           IF outgoing[peer].term = 0 THEN 0
@@ -515,7 +534,8 @@ ReadFor(machine, index, request) ==
                                      [peer \in DOMAIN outgoing |->
                                        [message |-> outgoing[peer], disk |-> identity.disk,
                                         cluster |-> IF state.role = Leader THEN state.configuration.cluster
-                                                    ELSE state.settled.cluster,
+                                                    ELSE ClusterOf(state.settled, state.configuration, state.held,
+                                                                   identity.disk),
                                         yourDisk |-> DiskOf(state.configuration, peer),
                                         yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, peer)),
                                                           IF outgoing[peer].term = 0 THEN 0
@@ -550,7 +570,8 @@ ReadFor(machine, index, request) ==
                                      [peer \in DOMAIN outgoing |->
                                        [message |-> outgoing[peer], disk |-> identity.disk,
                                         cluster |-> IF state.role = Leader THEN state.configuration.cluster
-                                                    ELSE state.settled.cluster,
+                                                    ELSE ClusterOf(state.settled, state.configuration, state.held,
+                                                                   identity.disk),
                                         yourDisk |-> DiskOf(state.configuration, peer),
                                         yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, peer)),
                                                           IF outgoing[peer].term = 0 THEN 0
@@ -662,7 +683,8 @@ ReadFor(machine, index, request) ==
                                      [peer \in DOMAIN outgoing |->
                                        [message |-> outgoing[peer], disk |-> identity.disk,
                                         cluster |-> IF state.role = Leader THEN state.configuration.cluster
-                                                    ELSE state.settled.cluster,
+                                                    ELSE ClusterOf(state.settled, state.configuration, state.held,
+                                                                   identity.disk),
                                         yourDisk |-> DiskOf(state.configuration, peer),
                                         yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, peer)),
                                                           IF outgoing[peer].term = 0 THEN 0
@@ -751,7 +773,8 @@ ReadFor(machine, index, request) ==
                                      [peer \in DOMAIN outgoing |->
                                        [message |-> outgoing[peer], disk |-> identity.disk,
                                         cluster |-> IF state.role = Leader THEN state.configuration.cluster
-                                                    ELSE state.settled.cluster,
+                                                    ELSE ClusterOf(state.settled, state.configuration, state.held,
+                                                                   identity.disk),
                                         yourDisk |-> DiskOf(state.configuration, peer),
                                         yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, peer)),
                                                           IF outgoing[peer].term = 0 THEN 0
@@ -900,7 +923,8 @@ ReadFor(machine, index, request) ==
                                      [peer \in DOMAIN outgoing |->
                                        [message |-> outgoing[peer], disk |-> identity.disk,
                                         cluster |-> IF state.role = Leader THEN state.configuration.cluster
-                                                    ELSE state.settled.cluster,
+                                                    ELSE ClusterOf(state.settled, state.configuration, state.held,
+                                                                   identity.disk),
                                         yourDisk |-> DiskOf(state.configuration, peer),
                                         yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, peer)),
                                                           IF outgoing[peer].term = 0 THEN 0
@@ -962,7 +986,8 @@ ReadFor(machine, index, request) ==
                                      [peer \in DOMAIN outgoing |->
                                        [message |-> outgoing[peer], disk |-> identity.disk,
                                         cluster |-> IF state.role = Leader THEN state.configuration.cluster
-                                                    ELSE state.settled.cluster,
+                                                    ELSE ClusterOf(state.settled, state.configuration, state.held,
+                                                                   identity.disk),
                                         yourDisk |-> DiskOf(state.configuration, peer),
                                         yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, peer)),
                                                           IF outgoing[peer].term = 0 THEN 0
@@ -1073,23 +1098,24 @@ ReadFor(machine, index, request) ==
 
                       \* Macro Receive: Compares an envelope with this server's own state, and handles its message only
                       \* if they agree. A peer may not have learned that this member was added again with a new disk, so
-                      \* a server that a leader has accepted ignores the peer's opinion of its disk.
+                      \* a server that a leader has accepted ignores the peer's opinion of its disk. A leader lacks a
+                      \* committed entry only if other servers have lost data, and this server may then hold the last
+                      \* copy of that entry.
                       Receive(state, envelope) ==
                         LET message == envelope.message
+                            cluster == ClusterOf(state.settled, state.configuration, state.held, identity.disk)
                             afterSend == IF message.kind = Hello THEN Send(state, message) ELSE {state}
-                        IN UNION {IF /\ envelope.cluster # state.settled.cluster
-                                     /\ envelope.cluster # 0
-                                     /\ state.settled.cluster # 0
-                                  THEN
+                        IN UNION {IF envelope.cluster # cluster /\ envelope.cluster # 0 /\ cluster # 0 THEN
                                     LET state3 == [state2 EXCEPT !.strangers = state.strangers \cup {message.from}]
-                                    IN {IF IsQuorum(state3.strangers, state.configuration.voters) THEN
+                                    IN {IF /\ state.leader = Nobody
+                                           /\ IsQuorum(state3.strangers, state.configuration.voters)
+                                        THEN
                                           Halt(state3, OtherCluster)
                                         ELSE state3}
                                   ELSE IF /\ envelope.yourDisk # identity.disk
                                           /\ envelope.yourDisk # 0
                                           /\ state.leader = Nobody
-                                          /\ \/ state.settled.cluster = 0
-                                             \/ DiskOf(state.configuration, self) # identity.disk
+                                          /\ cluster = 0 \/ DiskOf(state.configuration, self) # identity.disk
                                   THEN
                                     {Halt(state2, OtherDisk)}
                                   ELSE IF /\ envelope.yourDisk = identity.disk
@@ -1097,6 +1123,12 @@ ReadFor(machine, index, request) ==
                                           /\ message.term = 0 \/ message.term >= state.term
                                   THEN
                                     {Halt(state2, OldCopy)}
+                                  ELSE IF /\ message.term >= state.term
+                                          /\ message.kind \in {AppendEntries, InstallSnapshot}
+                                          /\ HasLostCommit(message, state.snapshot, state.log \o state.fresh,
+                                                           state.commit, state.held, identity.disk)
+                                  THEN
+                                    {Halt(state2, LostCommit)}
                                   ELSE
                                     LET state3 == IF message.from \in state.strangers THEN
                                                     [state2 EXCEPT !.strangers = state.strangers \ {message.from}]
@@ -1188,7 +1220,7 @@ ReadFor(machine, index, request) ==
                                    [peer \in DOMAIN outgoing |->
                                      [message |-> outgoing[peer], disk |-> identity.disk,
                                       cluster |-> IF state.role = Leader THEN state.configuration.cluster
-                                                  ELSE settled.cluster,
+                                                  ELSE ClusterOf(settled, state.configuration, held, identity.disk),
                                       yourDisk |-> DiskOf(state.configuration, peer),
                                       yourIndex |-> Max(Reached(held, DiskOf(state.configuration, peer)),
                                                         IF outgoing[peer].term = 0 THEN 0
@@ -1222,7 +1254,7 @@ ReadFor(machine, index, request) ==
                                    [peer \in DOMAIN outgoing |->
                                      [message |-> outgoing[peer], disk |-> identity.disk,
                                       cluster |-> IF state.role = Leader THEN state.configuration.cluster
-                                                  ELSE settled.cluster,
+                                                  ELSE ClusterOf(settled, state.configuration, held, identity.disk),
                                       yourDisk |-> DiskOf(state.configuration, peer),
                                       yourIndex |-> Max(Reached(held, DiskOf(state.configuration, peer)),
                                                         IF outgoing[peer].term = 0 THEN 0
@@ -1368,7 +1400,8 @@ ReadFor(machine, index, request) ==
               \* Write send via Post
               with (value = [peer \in DOMAIN outgoing |->
                               [message |-> outgoing[peer], disk |-> identity.disk,
-                               cluster |-> IF role = Leader THEN configuration.cluster ELSE settled.cluster,
+                               cluster |-> IF role = Leader THEN configuration.cluster
+                                           ELSE ClusterOf(settled, configuration, held, identity.disk),
                                yourDisk |-> DiskOf(configuration, peer),
                                yourIndex |-> Max(Reached(held, DiskOf(configuration, peer)),
                                                  IF outgoing[peer].term = 0 THEN 0 ELSE Reached(match, peer))]];
@@ -1401,7 +1434,8 @@ ReadFor(machine, index, request) ==
                 \* Write send via Post
                 with (value = [peer \in DOMAIN outgoing |->
                                 [message |-> outgoing[peer], disk |-> identity.disk,
-                                 cluster |-> IF role = Leader THEN configuration.cluster ELSE settled.cluster,
+                                 cluster |-> IF role = Leader THEN configuration.cluster
+                                             ELSE ClusterOf(settled, configuration, held, identity.disk),
                                  yourDisk |-> DiskOf(configuration, peer),
                                  yourIndex |-> Max(Reached(held, DiskOf(configuration, peer)),
                                                    IF outgoing[peer].term = 0 THEN 0 ELSE Reached(match, peer))]];
@@ -1468,7 +1502,8 @@ ReadFor(machine, index, request) ==
                           \* Write send via Post
                           with (value = [peer \in DOMAIN outgoing |->
                                           [message |-> outgoing[peer], disk |-> identity.disk,
-                                           cluster |-> IF role = Leader THEN configuration.cluster ELSE settled.cluster,
+                                           cluster |-> IF role = Leader THEN configuration.cluster
+                                                       ELSE ClusterOf(settled, configuration, held, identity.disk),
                                            yourDisk |-> DiskOf(configuration, peer),
                                            yourIndex |-> Max(Reached(held, DiskOf(configuration, peer)),
                                                              IF outgoing[peer].term = 0 THEN 0
@@ -1500,7 +1535,8 @@ ReadFor(machine, index, request) ==
                       \* Write send via Post
                       with (value = [peer \in DOMAIN outgoing |->
                                       [message |-> outgoing[peer], disk |-> identity.disk,
-                                       cluster |-> IF role = Leader THEN configuration.cluster ELSE settled.cluster,
+                                       cluster |-> IF role = Leader THEN configuration.cluster
+                                                   ELSE ClusterOf(settled, configuration, held, identity.disk),
                                        yourDisk |-> DiskOf(configuration, peer),
                                        yourIndex |-> Max(Reached(held, DiskOf(configuration, peer)),
                                                          IF outgoing[peer].term = 0 THEN 0 ELSE Reached(match, peer))]];
@@ -1559,7 +1595,8 @@ ReadFor(machine, index, request) ==
                   \* Write send via Post
                   with (value = [peer \in DOMAIN outgoing |->
                                   [message |-> outgoing[peer], disk |-> identity.disk,
-                                   cluster |-> IF role = Leader THEN configuration.cluster ELSE settled.cluster,
+                                   cluster |-> IF role = Leader THEN configuration.cluster
+                                               ELSE ClusterOf(settled, configuration, held, identity.disk),
                                    yourDisk |-> DiskOf(configuration, peer),
                                    yourIndex |-> Max(Reached(held, DiskOf(configuration, peer)),
                                                      IF outgoing[peer].term = 0 THEN 0 ELSE Reached(match, peer))]];
@@ -1635,7 +1672,7 @@ ReadFor(machine, index, request) ==
                                    [peer \in DOMAIN outgoing |->
                                      [message |-> outgoing[peer], disk |-> identity.disk,
                                       cluster |-> IF state.role = Leader THEN configuration.cluster
-                                                  ELSE state.settled.cluster,
+                                                  ELSE ClusterOf(state.settled, configuration, held, identity.disk),
                                       yourDisk |-> DiskOf(configuration, peer),
                                       yourIndex |-> Max(Reached(held, DiskOf(configuration, peer)),
                                                         IF outgoing[peer].term = 0 THEN 0
@@ -1651,7 +1688,7 @@ ReadFor(machine, index, request) ==
                                    [peer \in DOMAIN outgoing |->
                                      [message |-> outgoing[peer], disk |-> identity.disk,
                                       cluster |-> IF state.role = Leader THEN configuration.cluster
-                                                  ELSE state.settled.cluster,
+                                                  ELSE ClusterOf(state.settled, configuration, held, identity.disk),
                                       yourDisk |-> DiskOf(configuration, peer),
                                       yourIndex |-> Max(Reached(held, DiskOf(configuration, peer)),
                                                         IF outgoing[peer].term = 0 THEN 0
@@ -1672,7 +1709,7 @@ ReadFor(machine, index, request) ==
                                    [peer \in DOMAIN outgoing |->
                                      [message |-> outgoing[peer], disk |-> identity.disk,
                                       cluster |-> IF state.role = Leader THEN configuration.cluster
-                                                  ELSE state.settled.cluster,
+                                                  ELSE ClusterOf(state.settled, configuration, held, identity.disk),
                                       yourDisk |-> DiskOf(configuration, peer),
                                       yourIndex |-> Max(Reached(held, DiskOf(configuration, peer)),
                                                         IF outgoing[peer].term = 0 THEN 0
@@ -1701,7 +1738,7 @@ ReadFor(machine, index, request) ==
                                    [peer \in DOMAIN outgoing |->
                                      [message |-> outgoing[peer], disk |-> identity.disk,
                                       cluster |-> IF state.role = Leader THEN configuration.cluster
-                                                  ELSE state.settled.cluster,
+                                                  ELSE ClusterOf(state.settled, configuration, held, identity.disk),
                                       yourDisk |-> DiskOf(configuration, peer),
                                       yourIndex |-> Max(Reached(held, DiskOf(configuration, peer)),
                                                         IF outgoing[peer].term = 0 THEN 0
@@ -1816,7 +1853,8 @@ ReadFor(machine, index, request) ==
                 \* Write send via Post
                 with (value = [peer \in DOMAIN outgoing |->
                                 [message |-> outgoing[peer], disk |-> identity.disk,
-                                 cluster |-> IF role = Leader THEN configuration.cluster ELSE settled.cluster,
+                                 cluster |-> IF role = Leader THEN configuration.cluster
+                                             ELSE ClusterOf(settled, configuration, held, identity.disk),
                                  yourDisk |-> DiskOf(configuration, peer),
                                  yourIndex |-> Max(Reached(held, DiskOf(configuration, peer)),
                                                    IF outgoing[peer].term = 0 THEN 0 ELSE Reached(match, peer))]];
@@ -1875,7 +1913,7 @@ ReadFor(machine, index, request) ==
                                    [peer \in DOMAIN outgoing |->
                                      [message |-> outgoing[peer], disk |-> identity.disk,
                                       cluster |-> IF role = Leader THEN state.configuration.cluster
-                                                  ELSE settled.cluster,
+                                                  ELSE ClusterOf(settled, state.configuration, held, identity.disk),
                                       yourDisk |-> DiskOf(state.configuration, peer),
                                       yourIndex |-> Max(Reached(held, DiskOf(state.configuration, peer)),
                                                         IF outgoing[peer].term = 0 THEN 0
@@ -1911,7 +1949,7 @@ ReadFor(machine, index, request) ==
                                    [peer \in DOMAIN outgoing |->
                                      [message |-> outgoing[peer], disk |-> identity.disk,
                                       cluster |-> IF role = Leader THEN state.configuration.cluster
-                                                  ELSE settled.cluster,
+                                                  ELSE ClusterOf(settled, state.configuration, held, identity.disk),
                                       yourDisk |-> DiskOf(state.configuration, peer),
                                       yourIndex |-> Max(Reached(held, DiskOf(state.configuration, peer)),
                                                         IF outgoing[peer].term = 0 THEN 0
@@ -1995,7 +2033,7 @@ ReadFor(machine, index, request) ==
                                    [peer \in DOMAIN outgoing |->
                                      [message |-> outgoing[peer], disk |-> identity.disk,
                                       cluster |-> IF role = Leader THEN state.configuration.cluster
-                                                  ELSE settled.cluster,
+                                                  ELSE ClusterOf(settled, state.configuration, held, identity.disk),
                                       yourDisk |-> DiskOf(state.configuration, peer),
                                       yourIndex |-> Max(Reached(held, DiskOf(state.configuration, peer)),
                                                         IF outgoing[peer].term = 0 THEN 0
@@ -2036,7 +2074,8 @@ ReadFor(machine, index, request) ==
               \* Write send via Post
               with (value = [peer \in DOMAIN outgoing |->
                               [message |-> outgoing[peer], disk |-> identity.disk,
-                               cluster |-> IF role = Leader THEN configuration.cluster ELSE settled.cluster,
+                               cluster |-> IF role = Leader THEN configuration.cluster
+                                           ELSE ClusterOf(settled, configuration, held, identity.disk),
                                yourDisk |-> DiskOf(configuration, peer),
                                yourIndex |-> Max(Reached(held, DiskOf(configuration, peer)),
                                                  IF outgoing[peer].term = 0 THEN 0 ELSE Reached(match, peer))]];
@@ -2233,6 +2272,12 @@ OnlyLossesHalt == HaltsAreJustifiedBy({})
 LossIsNotHidden ==
   [][\A a, b \in Servers :
        role[a] = Leader /\ term[a] = term[b] /\ Reached(match[a], b) > End(b) => End(b)' <= End(b)]_vars
+
+\* A server keeps each entry that it knows to be committed, even if a leader has lost it. This assumes no compaction.
+CommittedEntriesStay ==
+  [][losses' = losses =>
+       \A s \in Servers : LET count == Min(commit[s], Len(log[s]))
+                          IN count <= Len(log'[s]) /\ SubSeq(log'[s], 1, count) = SubSeq(log[s], 1, count)]_vars
 
 \* With two servers and no heartbeats or clients, a leader gets one response, so it survives only one quorum check.
 UnheardLeaderStepsDown == checks = 0 => \A s \in Servers : role[s] # Leader

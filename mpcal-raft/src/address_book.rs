@@ -1,14 +1,16 @@
 //! The addresses of a node's peers, which follow the memberships of all its groups.
 //!
-//! A peer's own messages determine its address. A silent peer is sought in turns at its address in the node's settings and
-//! at that in the membership, because either may be outdated.
+//! A peer's own messages determine its address, once they have passed the [screen](crate::parts::screen). A silent peer is
+//! sought at its address in the node's settings. If that is known to have been the peer's, the peer may have moved on, and
+//! is sought in turns there and at its address in the membership. Any other setting overrides the membership, so that a
+//! copy of a cluster with addresses of its own never dials the original.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use mpcal_runtime::host::{self, Address};
 use mpcal_runtime::resource::Peers;
-use mpcal_runtime::value::Str;
+use mpcal_runtime::value::{Function, Str};
 use tokio::time::Instant;
 
 use crate::model::Configuration;
@@ -19,6 +21,8 @@ const GRACE: Duration = Duration::from_secs(3);
 pub(crate) struct AddressBook {
     pub peers: Peers<i64>,
     configured: BTreeMap<i64, Address>,
+    /// The configured addresses that a membership has held, or that a peer has left. The node stores them.
+    pub replaceable: Function<i64, Str>,
     /// The address in each peer's last message, and the time of that message.
     heard: BTreeMap<i64, (Str, Instant)>,
     needed_at: BTreeMap<i64, Instant>,
@@ -30,6 +34,7 @@ impl AddressBook {
         Self {
             peers: configured.clone().into_iter().collect(),
             needed_at: configured.keys().map(|id| (*id, host::now())).collect(),
+            replaceable: Function::new(),
             heard: BTreeMap::new(),
             created_at: host::now(),
             configured,
@@ -44,6 +49,9 @@ impl AddressBook {
         let earlier = self.heard.insert(id, (address.clone(), now));
         if earlier.is_none_or(|(earlier, _)| earlier != *address) {
             if let Ok(address) = address.as_str().parse() {
+                if self.configured.get(&id) != Some(&address) {
+                    self.allow_replacement(id);
+                }
                 self.assign(id, address);
             }
         }
@@ -62,13 +70,19 @@ impl AddressBook {
         let now = host::now();
         for (id, member) in configuration.members.iter() {
             self.needed_at.insert(id, now);
+
+            let configured = self.configured.get(&id).cloned();
+            let stored = member.details.as_str().parse().ok();
+            if configured == stored {
+                self.allow_replacement(id);
+            }
+
             if self.is_heard(id) {
                 continue;
             }
             self.heard.remove(&id);
 
-            let configured = self.configured.get(&id).cloned();
-            let stored = member.details.as_str().parse().ok();
+            let stored = stored.filter(|_| !self.is_overridden(id));
             let turn = (now - self.created_at).as_secs() / GRACE.as_secs();
             let address = if turn.is_multiple_of(2) {
                 configured.or(stored)
@@ -88,6 +102,20 @@ impl AddressBook {
             self.peers.remove(&id);
             self.heard.remove(&id);
         }
+    }
+
+    fn allow_replacement(&mut self, id: i64) {
+        if self.is_overridden(id) {
+            let configured = self.configured[&id].to_string();
+            self.replaceable.insert(id, configured.into());
+        }
+    }
+
+    fn is_overridden(&self, id: i64) -> bool {
+        self.configured.get(&id).is_some_and(|configured| {
+            let replaceable = self.replaceable.get(&id);
+            replaceable.is_none_or(|address| address.as_str() != configured.to_string())
+        })
     }
 
     fn holder(&self, address: &Address) -> Option<i64> {
@@ -124,6 +152,35 @@ impl AddressBook {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::model::{self, Member};
+
+    /// Returns the addresses at which `book` seeks the silent peer 2, whose record has the address `stored`.
+    async fn sought(book: &mut AddressBook, stored: &str) -> [String; 2] {
+        let mut configuration = model::constants(0).no_configuration().unwrap();
+        let member = Member {
+            disk: 1,
+            promotes: false,
+            details: stored.into(),
+        };
+        configuration.members.insert(2, member);
+
+        let mut addresses = [String::new(), String::new()];
+        for address in &mut addresses {
+            book.follow(&configuration);
+            *address = book.peers.get(&2).unwrap().to_string();
+            host::sleep(GRACE).await;
+        }
+        addresses
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_stored_address_replaces_only_a_setting_that_was_once_right() {
+        let mut book = AddressBook::new([(2, "own:1".parse().unwrap())].into());
+        assert_eq!(sought(&mut book, "other:1").await, ["own:1", "own:1"]);
+
+        sought(&mut book, "own:1").await;
+        assert_eq!(sought(&mut book, "moved:1").await, ["own:1", "moved:1"]);
+    }
 
     #[tokio::test(start_paused = true)]
     async fn a_silent_peer_outside_all_groups_is_forgotten() {

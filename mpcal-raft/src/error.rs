@@ -9,6 +9,9 @@ pub(crate) const DIVERGENCE_CAUSES: &str =
     "`apply` is not deterministic, a snapshot omits part of the state, or the program has changed without a new \
      `StateMachine::VERSION`";
 
+/// The words that follow the file's name and fate in the error of a log whose files were deleted or replaced.
+const LOST_LOG: &str = " while the log was open";
+
 /// The result of an operation on a node or a replica.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 
@@ -48,8 +51,8 @@ pub enum Error {
     Removed,
     /// The data directory was wiped, damaged or replaced, so using it could lose acknowledged commands.
     #[error(
-        "{0}. Remove this member and add one with a new id and an empty directory; if no majority is left, call \
-         `Node::recover` on an intact member"
+        "{0}. Move the directory aside, call `Replica::remove` for this member, and add one with a new id; if no \
+         majority is left, call `Node::recover` on the member with the newest data"
     )]
     DataLoss(String),
     /// A stored command, output or snapshot does not fit this program's types.
@@ -81,8 +84,16 @@ impl fmt::Debug for Error {
 }
 
 impl Error {
+    /// Returns the error for a failure of the disk, the port or a task.
     pub(crate) fn failed(cause: impl Display) -> Self {
-        Self::Failed(cause.to_string())
+        let message = cause.to_string();
+
+        // The log's failure reaches every task that uses it, and only as text. Its remedy is replaced by this crate's.
+        let Some((loss, _)) = message.split_once(LOST_LOG) else {
+            return Self::Failed(message);
+        };
+        let (_, loss) = loss.rsplit_once("has failed: ").unwrap_or(("", loss));
+        Self::DataLoss(format!("{loss} while this node ran"))
     }
 
     /// Returns the error for a failure to perform `action` on a file.

@@ -1,5 +1,6 @@
 //! The state that the tasks and handles of one replica share. It does not depend on the user's types.
 
+mod identity;
 mod screening;
 mod snapshotting;
 

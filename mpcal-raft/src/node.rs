@@ -20,6 +20,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpcal_runtime::host;
+use mpcal_runtime::resource::Durable;
+use mpcal_runtime::value::Function;
 use mpcal_runtime::wal::Wal;
 use tokio::sync::Mutex;
 use tokio::task::JoinSet;
@@ -84,6 +86,12 @@ impl Node {
 
         let mut tasks = JoinSet::new();
         if let Some(transport) = &transport {
+            let replaceable = Durable::new(&wal, "replaceable_addresses", Function::new())
+                .map_err(Error::failed)?;
+            transport.book.lock().replaceable = replaceable.load();
+
+            tasks.spawn(host::task(transport.clone().store_replaceable(replaceable)));
+            tasks.spawn(host::task(transport.clone().answer_inquiries()));
             tasks.spawn(host::task(transport.clone().demultiplex()));
             tasks.spawn(host::task(transport.clone().prune()));
             tasks.spawn(host::task(transport.clone().keep_alive()));
@@ -127,8 +135,8 @@ impl Node {
     /// A name has 1 to 64 lowercase letters, digits, `-` and `_`.
     ///
     /// # Errors
-    /// Fails if the name is invalid or already running, or if the stored data is damaged, belongs to another node or
-    /// does not fit `S`.
+    /// Fails if the name is invalid or already running, or if the stored data is damaged, belongs to another node,
+    /// has been refused by the group or does not fit `S`.
     pub async fn replica<S: StateMachine>(&self, name: &str) -> Result<Replica<S>> {
         self.replica_among(name, &self.settings.founders).await
     }
@@ -158,12 +166,15 @@ impl Node {
         let mut running = self.running.lock().await;
         let running = running.as_mut().ok_or(Error::ShutDown)?;
         let group = running.open_group(name).await?;
+        group.check_evidence().await?;
+        running.check_original(&group).await?;
+
         let applier = Applier::open(&group, backend).await?;
         running.note_start(&group).await?;
 
         let server = running.start_server(&group, founders)?;
         running.spawn(&group, applier.run(server.updates));
-        running.spawn(&group, watch_directory(self.settings.clone()));
+        running.spawn(&group, watch_log(running.wal.clone()));
 
         Ok(Replica {
             node: self.clone(),
@@ -225,6 +236,28 @@ impl RunningNode {
         Group::open(name, &self.settings, &self.wal, &self.pool).await
     }
 
+    /// Fails if the peers' messages for this node reach another process with the same data.
+    async fn check_original(&self, group: &Group) -> Result<()> {
+        let Some(transport) = &self.transport else {
+            return Ok(());
+        };
+        let Some(listening) = transport.listening else {
+            return Ok(());
+        };
+
+        let address = &self.settings.addresses[&self.settings.id];
+        let name = group.name.as_str().into();
+        let disk = group.storage.identity.load().disk;
+        let inquiries = &transport.inquiries;
+        if inquiries
+            .finds_original(address, listening, &name, disk)
+            .await
+        {
+            return Err(group.copy_refusal(transport.address.as_str()));
+        }
+        Ok(())
+    }
+
     /// Runs `task` until the group stops. An error or a panic of the task stops the group.
     fn spawn(
         &mut self,
@@ -257,19 +290,9 @@ fn check_name(name: &str) -> Result<()> {
     Ok(())
 }
 
-/// Fails if the data directory is deleted. Writes to the open log would still succeed, but would not be durable.
-async fn watch_directory(settings: Arc<Settings>) -> Result<()> {
-    while host::is_os() {
-        host::sleep(2 * settings.election_timeout).await;
-
-        if let Ok(false) = host::disk().exists(&settings.directory) {
-            let directory = settings.directory.display();
-            return Err(Error::DataLoss(format!(
-                "{directory} was deleted while this node ran"
-            )));
-        }
-    }
-    Ok(())
+/// Fails when the log does, so that an idle replica also stops if its files are deleted.
+async fn watch_log(wal: Wal) -> Result<()> {
+    Err(Error::failed(wal.failure().await))
 }
 
 struct StopOnPanic<'g>(&'g Group);

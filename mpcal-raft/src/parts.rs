@@ -4,11 +4,15 @@
 
 mod backoff;
 pub mod compaction;
+pub mod evidence;
 pub mod followers;
+pub mod founding;
 pub mod heartbeat;
+pub mod inquiry;
 pub mod keepalive;
 pub mod link;
 pub mod recovery;
+pub mod screen;
 pub mod signal;
 pub mod timer;
 

@@ -1,14 +1,15 @@
-//! The three links that all groups of a node share: for Raft's messages, for keepalives, and for the chunks of snapshots.
+//! The links that all groups of a node share: for Raft's messages, keepalives, inquiries, and the chunks of snapshots.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use mpcal_runtime::host::{self, Address, Channels, Listener};
-use mpcal_runtime::resource::{Delivery, MailboxConfig, Mailboxes, Peers, Rpc};
-use mpcal_runtime::value::Str;
-use mpcal_runtime::Identity;
+use mpcal_runtime::resource::{Delivery, Durable, MailboxConfig, Mailboxes, Peers, Rpc};
+use mpcal_runtime::value::{Function, Str};
+use mpcal_runtime::{atomically, Identity, MappingMacro};
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
 
@@ -18,8 +19,10 @@ use crate::config::{Config, Port, Settings};
 use crate::error::{Error, Result};
 use crate::group::Group;
 use crate::model::{Envelope, Message};
+use crate::parts::inquiry::Inquiries;
 use crate::parts::keepalive::{GroupView, Keepalive};
 use crate::parts::link::{Link, RaftEnvelope};
+use crate::parts::screen::Screen;
 use crate::parts::timer::{ElectionTimer, HEARTBEATS_PER_TIMEOUT};
 use crate::resources::inbox::InboxSender;
 
@@ -43,16 +46,20 @@ pub(crate) struct Route {
     /// The queue for `InstallSnapshot`, which reaches the inbox after its file has been downloaded.
     pub downloads: mpsc::Sender<Envelope>,
     pub timer: ElectionTimer,
+    pub screen: Arc<Screen>,
 }
 
 pub(crate) struct Transport {
     pub id: i64,
     pub address: Str,
+    /// The address of the listener that the user has supplied, if any.
+    pub listening: Option<SocketAddr>,
+    pub inquiries: Arc<Inquiries>,
     pub mailboxes: Mailboxes<i64, Packet>,
     pub chunks: Rpc<i64, ChunkRequest, Result<Encoded, String>>,
     keepalive: Keepalive,
     heartbeat_interval: Duration,
-    peers: Peers<i64>,
+    pub peers: Peers<i64>,
     pub book: Mutex<AddressBook>,
     pub routes: Mutex<BTreeMap<String, Arc<Route>>>,
     /// The groups that this run of the node has deleted, and has not started again.
@@ -65,6 +72,10 @@ impl Transport {
         let id = settings.id;
         let Some(address) = settings.addresses.get(&id) else {
             return Ok(None);
+        };
+        let listening = match &config.port {
+            Port::Listener(listener) => listener.local_addr().ok(),
+            Port::OwnAddress | Port::Channel(..) => None,
         };
         let (port, name) = match config.port {
             Port::OwnAddress => (
@@ -105,10 +116,20 @@ impl Transport {
             &book.peers,
             &config,
         );
+        let address = Str::from(address.to_string());
+        let inquiries = Inquiries::open(
+            (id, address.clone()),
+            &port,
+            &format!("{name}-inquiries"),
+            &book.peers,
+            &config,
+        );
 
         Ok(Some(Arc::new(Self {
             id,
-            address: address.to_string().into(),
+            address,
+            listening,
+            inquiries: Arc::new(inquiries.map_err(Error::failed)?),
             mailboxes: mailboxes.map_err(Error::failed)?,
             chunks: chunks.map_err(Error::failed)?,
             keepalive: keepalive.map_err(Error::failed)?,
@@ -154,16 +175,46 @@ impl Transport {
             return;
         };
 
+        let is_foreign = envelope.is_foreign_to(route.screen.cluster());
+        if !route.screen.admits(&address, &envelope.claims()) {
+            if is_foreign {
+                route.group.warn_of_former_cluster(&envelope);
+            }
+            return;
+        }
+
         // A node that has a member's id but not its disk must not divert that member's messages.
         let from = *envelope.message.from();
         let disk = route
             .group
             .configuration
             .inspect(|now| now.members.get(&from).map_or(0, |member| member.disk));
-        if [0, envelope.disk].contains(&disk) {
+        if !is_foreign && [0, envelope.disk].contains(&disk) {
             self.book.lock().learn(from, &address);
         }
-        route.deliver(envelope);
+        route.deliver(envelope, is_foreign);
+    }
+
+    /// Answers the peers' inquiries. Never returns.
+    pub(crate) async fn answer_inquiries(self: Arc<Self>) {
+        let screen = |name: &str| self.route(name).map(|route| route.screen.clone());
+        self.inquiries.serve(screen).await;
+    }
+
+    /// Keeps the address book's knowledge of replaceable addresses in `stored`. Never returns.
+    pub(crate) async fn store_replaceable(
+        self: Arc<Self>,
+        mut stored: Durable<Function<i64, Str>>,
+    ) {
+        loop {
+            host::sleep(self.heartbeat_interval).await;
+
+            // A failed log stops the groups.
+            let current = self.book.lock().replaceable.clone();
+            if current != stored.load() {
+                let _ = atomically(|section| stored.write(section, &(), current.clone())).await;
+            }
+        }
     }
 
     /// Prevents timeouts while heartbeats wait behind data. Never returns.
@@ -243,23 +294,11 @@ impl Route {
     }
 
     /// Queues a message for the server. The model tolerates its loss, so a full queue drops it.
-    fn deliver(&self, envelope: Envelope) {
+    fn deliver(&self, envelope: Envelope, is_foreign: bool) {
         let group = &self.group;
-        let settled = group.settled.load();
-        let is_foreign = envelope.is_foreign_to(settled.cluster);
-
-        let Some(envelope) = group.screen(envelope) else {
+        let Some(envelope) = group.screen(envelope, is_foreign) else {
             return;
         };
-
-        // A sole founder that was wiped founds a second cluster, in which no quorum of peers can contradict it.
-        if is_foreign && envelope.your_disk != 0 && settled.members.len() == 1 {
-            return group.stop(&Error::DataLoss(format!(
-                "node {} knows this node from another cluster than the one in {}",
-                envelope.message.from(),
-                group.settings.directory.display()
-            )));
-        }
 
         if !is_foreign {
             envelope.report_to(&group.followers);
@@ -282,7 +321,7 @@ mod tests {
     /// If the model changes, decide whether old and new nodes can work together, and otherwise raise `PROTOCOL`.
     #[test]
     fn the_protocol_belongs_to_this_model() {
-        let expected = mpcal_runtime::generated::model_hash(0xed2a_7940_bbcb_e2d8);
+        let expected = mpcal_runtime::generated::model_hash(0x13f9_1ba2_7c87_077a);
         assert_eq!((super::PROTOCOL, crate::model::MODEL_HASH), (1, expected));
     }
 }

@@ -538,7 +538,8 @@ impl Wal {
     ///
     /// # Cancel safety
     /// This method is cancel safe.
-    pub(crate) async fn failure(&self) -> Error {
+    #[doc(hidden)]
+    pub async fn failure(&self) -> Error {
         loop {
             let failure = self.0.failure.notified();
             if self.0.failed.load(Ordering::Acquire) {

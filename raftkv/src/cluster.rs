@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use anyhow::{anyhow, bail, ensure, Context, Result};
 use mpcal_raft::parts::heartbeat;
+use mpcal_raft::parts::link::Outbox;
 use mpcal_runtime::host::{self, Address, Channels, Listener};
 use mpcal_runtime::resource::{input, output, InputSender, Shared};
 use mpcal_runtime::{Node, StepLog};
@@ -17,9 +18,10 @@ use crate::consensus::compaction::CatchUpGate;
 use crate::consensus::data_directory::DataDirectory;
 use crate::consensus::fate::Fate;
 use crate::consensus::heartbeat::AdmittedHeartbeats;
+use crate::consensus::identity::{IdentityCheck, ServerView};
 use crate::consensus::members::Details;
 use crate::consensus::orders::Orders;
-use crate::consensus::peers::{self, InboxContext, PeerPort};
+use crate::consensus::peers::{self, Inbox, InboxContext, PeerPort};
 use crate::consensus::readmission::Readmission;
 use crate::consensus::recovery::RecoveryGate;
 use crate::consensus::requests::{Answers, Requests};
@@ -88,8 +90,9 @@ impl Server {
     /// explanation if the peers know that the directory has been wiped or replaced.
     ///
     /// # Errors
-    /// Fails if the settings are invalid, if the server's addresses or write-ahead log cannot be opened, or if the
-    /// server is to join a cluster that has not added it.
+    /// Fails if the settings are invalid, if the server's addresses or write-ahead log cannot be opened, if the
+    /// server is to join a cluster that has not added it, or if its directory has been refused or is a copy of a
+    /// running member's.
     pub async fn start(settings: &Settings) -> Result<Self> {
         Self::start_with(
             settings,
@@ -111,6 +114,7 @@ impl Server {
         check_timeouts(settings)?;
         let mut data = DataDirectory::open(settings, &constants)?;
         let listener = listen(&settings.listen_peers, settings).await?;
+        let listening = listener.local_addr()?;
         let channels = Arc::new(Channels::new(listener).with_advice(peers::FOREIGN_PEER_ADVICE));
         let port = PeerPort::new(settings, &channels, defaults::identity(&constants));
         let (id, mut this_member) = identify(settings, &data, &port).await?;
@@ -127,6 +131,7 @@ impl Server {
             .members
             .get(&id)
             .map_or_else(|| Details::initial(&this_member, settings), Details::of);
+        let configured_address = this_member.peers.clone();
         if let Some(peers) = details.peers().filter(|_| this_member.id.is_none()) {
             this_member.peers = peers;
         }
@@ -141,6 +146,30 @@ impl Server {
         }
 
         port.update(&last);
+        let disk = origin.0.identity.disk;
+        let (removed, is_removed) = signal::channel(false);
+        let fate = Fate::new(id, disk, settings, &data.raft_log, removed);
+        fate.check_evidence()?;
+
+        // A server that is not at its recorded address says so, or its peers would take a copy for the original.
+        let is_listed = settings.this_member().is_ok();
+        let own_address = if is_listed && !details.is_updated {
+            configured_address
+        } else {
+            port.peers.get(&id).unwrap_or(this_member.peers.clone())
+        };
+        let identity_check = IdentityCheck::open(id, &own_address, &port)?;
+        if stored.last() > 0 {
+            let expected = if details.is_updated {
+                &own_address
+            } else {
+                &this_member.peers
+            };
+            identity_check
+                .refuse_copy(expected, listening, disk, &fate)
+                .await?;
+        }
+
         let is_alone = last.voters.iter().eq([&id]);
         let timer = ElectionTimer::new(
             settings.heartbeat_interval,
@@ -161,23 +190,44 @@ impl Server {
             port.followers.clone(),
             beat.clone(),
         );
+        let clients = this_member.clients.as_ref().map(Address::to_string);
+        let header = (
+            own_address.to_string().into(),
+            clients.unwrap_or_default().into(),
+        );
+        let link = peers::link(&port, id, header, &all.storage)?;
+        let failure = Arc::default();
+        let view = ServerView {
+            fate: fate.clone(),
+            was_empty: stored.last() == 0,
+            term: data.term.clone(),
+            held: data.held.clone(),
+            leader: leader.clone(),
+            configuration: configuration.clone(),
+            settled: settled.clone(),
+            mailboxes: link.mailboxes.clone(),
+            header: link.header.clone(),
+            failure: Arc::clone(&failure),
+        };
+        let (screen, screening) = identity_check.screen(view, &port, settings);
         let context = InboxContext {
+            screen,
+            failure: Arc::clone(&failure),
             timer: timer.clone(),
             roll_call: roll_call.clone(),
             leader: leader.clone(),
             configuration: configuration.clone(),
             settled: settled.clone(),
-            readmission: Readmission::new(settings, id, origin.0.identity.disk),
+            readmission: Readmission::new(settings, id, disk),
         };
-        let (inbox, send) = peers::link(&port, id, &this_member, &all.storage, context)?;
+        let inbox = Inbox::new(&link, &port, context);
 
-        let applied =
-            AppliedFile::open(&settings.data, origin.0.identity.disk).with_context(|| {
-                format!(
-                    "cannot open {}",
-                    AppliedFile::path(&settings.data).display()
-                )
-            })?;
+        let applied = AppliedFile::open(&settings.data, disk).with_context(|| {
+            format!(
+                "cannot open {}",
+                AppliedFile::path(&settings.data).display()
+            )
+        })?;
         let gate = RecoveryGate::new(
             settings,
             &data.raft_log.load(),
@@ -193,7 +243,6 @@ impl Server {
         let (transfer, transfers) = input(1);
         let (change, wishes) = input(1);
         let (order, orders) = input(MAX_ORDERS);
-        let (removed, is_removed) = signal::channel(false);
         let sessions = Arc::new(Sessions::new(constants.clone(), requests.clone()));
         let parts = HandleParts {
             leases: std::sync::OnceLock::new(),
@@ -231,6 +280,7 @@ impl Server {
         };
         tasks.spawn(linger);
         tasks.spawn(confirm_changes);
+        tasks.spawn(screening);
         tasks.spawn(pacemaker::start(id, &port, &leader, &timer)?);
         tasks.spawn(keepalive::start(
             id,
@@ -258,7 +308,6 @@ impl Server {
             backlog: inbox.backlog.clone(),
             settings: settings.clone(),
         };
-        let failure = inbox.failure.clone();
         tasks.spawn(async move {
             let outcome = id_check.run().await;
             let _ = failure.set(outcome.unwrap_or_else(|error| format!("{error:#}")));
@@ -291,7 +340,7 @@ impl Server {
         let admission = inbox.admission(id);
         let parameters = ServerParameters {
             inbox,
-            send,
+            send: Outbox(Some(link)),
             requests: Requests {
                 queue,
                 admission,
@@ -321,11 +370,7 @@ impl Server {
             loss: input(1).1,
             origin,
             mark,
-            fate: Fate {
-                id,
-                data: settings.data.clone(),
-                is_removed: removed,
-            },
+            fate,
             identity: data.identity,
             term: data.term,
             vote: data.vote,

@@ -9,6 +9,7 @@ pub(crate) mod compaction;
 pub(crate) mod data_directory;
 pub(crate) mod fate;
 pub(crate) mod heartbeat;
+pub(crate) mod identity;
 pub(crate) mod join;
 pub(crate) mod keepalive;
 pub(crate) mod members;

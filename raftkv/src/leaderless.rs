@@ -48,7 +48,7 @@ fn advice(is_new: bool, settings: &ConsensusSettings) -> String {
         (false, _) => majority.to_owned(),
         (true, false) => format!("{majority}. A new server also waits for `raftkv members --add`"),
         (true, true) => format!(
-            "{majority}. After `etcdctl member add`, delete {} and start with `--initial-cluster-state existing`",
+            "{majority}. After `etcdctl member add`, move {} aside and start with `--initial-cluster-state existing`",
             settings.data.display()
         ),
     }

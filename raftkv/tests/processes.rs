@@ -69,6 +69,27 @@ fn membership_changes_and_leadership_transfer_work() {
 }
 
 #[test]
+fn a_server_exits_if_its_log_is_deleted() {
+    let mut cluster = Cluster::start();
+    let directories = fs::read_dir(cluster.path("data")).expect("the servers have created it");
+    for directory in directories.flatten() {
+        fs::remove_file(directory.path().join("log")).expect("the log exists");
+    }
+
+    // One server is told to stop before it may have noticed.
+    cluster.signal(0, "TERM");
+    for server in 0..3 {
+        let status = cluster.servers.node(server).wait_within(cluster::TIMEOUT);
+        let log = fs::read_to_string(cluster.path(&format!("server-{server}.log")));
+        let log = log.expect("the server's output is captured");
+
+        assert_eq!(status.and_then(|status| status.code()), Some(1), "{log}");
+        assert!(log.contains("was deleted or moved"), "{log}");
+        assert!(!log.contains("all data is on disk"), "{log}");
+    }
+}
+
+#[test]
 fn a_transaction_branches_on_its_conditions() {
     let cluster = Cluster::start();
     let take = |name| {

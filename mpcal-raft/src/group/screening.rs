@@ -9,14 +9,12 @@ use mpcal_runtime::host;
 use super::Group;
 use crate::control::DEMOTE;
 use crate::model::{Envelope, Message, Order, PROMOTE, REMOVE};
-use crate::parts::link::RaftEnvelope;
 use crate::parts::timer::ElectionTimer;
 
 impl Group {
-    /// Returns the envelope for the server, or `None` if it is dropped.
-    pub(crate) fn screen(&self, mut envelope: Envelope) -> Option<Envelope> {
+    /// Returns the envelope for the server, or `None` if it is dropped. `is_foreign` means that it names another cluster.
+    pub(crate) fn screen(&self, mut envelope: Envelope, is_foreign: bool) -> Option<Envelope> {
         let disk = self.storage.identity.load().disk;
-        let is_foreign = envelope.is_foreign_to(self.settled.inspect(|now| now.cluster));
         let is_unbound = envelope.your_disk == 0;
 
         if !is_unbound && envelope.your_disk != disk && self.is_former_disk(envelope.your_disk) {
@@ -134,11 +132,18 @@ impl Group {
     }
 
     /// Returns `true` if this node may have given up `disk` on purpose: by a deletion, a removal or a recovery.
-    fn is_former_disk(&self, disk: i64) -> bool {
+    pub(super) fn is_former_disk(&self, disk: i64) -> bool {
         self.storage.was_erased.load()
             || self
                 .configuration
                 .inspect(|now| now.retired.contains(&disk))
+    }
+
+    /// Warns once if `envelope`, which is from another cluster, shows that this node has left that cluster behind.
+    pub(crate) fn warn_of_former_cluster(&self, envelope: &Envelope) {
+        if envelope.your_disk != 0 && self.is_former_disk(envelope.your_disk) {
+            self.warn_if_still_member(&envelope.message, true);
+        }
     }
 
     /// Warns once if `message`, which is meant for a former disk, shows that this empty replica would wait forever, or

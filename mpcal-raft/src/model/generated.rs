@@ -29,7 +29,7 @@ mod model {
     const _: () = rt::assert_version("0.1.5");
 
     /// The hash that identifies this model. A node rejects peers whose hash differs.
-    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0xed2a_7940_bbcb_e2d8);
+    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0x13f9_1ba2_7c87_077a);
     pub use self::opaque_types::*;
     mod opaque_types {
         use ::mpcal_runtime::generated as rt;
@@ -64,28 +64,31 @@ mod model {
     /// `OldCopy == "old-copy"`, Raft.tla:66
     pub const OLD_COPY: rt::Str = rt::Str::literal("old-copy");
 
-    /// `Promote == "promote"`, Raft.tla:73
+    /// `LostCommit == "lost-commit"`, Raft.tla:68
+    pub const LOST_COMMIT: rt::Str = rt::Str::literal("lost-commit");
+
+    /// `Promote == "promote"`, Raft.tla:74
     pub const PROMOTE: rt::Str = rt::Str::literal("promote");
 
-    /// `MoveLeader == "move-leader"`, Raft.tla:76
+    /// `MoveLeader == "move-leader"`, Raft.tla:77
     pub const MOVE_LEADER: rt::Str = rt::Str::literal("move-leader");
 
     /// The operations that an operator can request. A server that is added with `AddVoter` is a learner until it has caught
     /// up. `Describe` changes a member's details, such as its address.
     ///
-    /// `AddVoter == "add-voter"`, Raft.tla:71
+    /// `AddVoter == "add-voter"`, Raft.tla:72
     pub const ADD_VOTER: rt::Str = rt::Str::literal("add-voter");
 
-    /// `AddLearner == "add-learner"`, Raft.tla:72
+    /// `AddLearner == "add-learner"`, Raft.tla:73
     pub const ADD_LEARNER: rt::Str = rt::Str::literal("add-learner");
 
-    /// `Remove == "remove"`, Raft.tla:74
+    /// `Remove == "remove"`, Raft.tla:75
     pub const REMOVE: rt::Str = rt::Str::literal("remove");
 
-    /// `Describe == "describe"`, Raft.tla:75
+    /// `Describe == "describe"`, Raft.tla:76
     pub const DESCRIBE: rt::Str = rt::Str::literal("describe");
 
-    /// `Redirect == "redirect"`, Raft.tla:93
+    /// `Redirect == "redirect"`, Raft.tla:94
     pub const REDIRECT: rt::Str = rt::Str::literal("redirect");
 
     /// The model's constants, with its operators as methods. A method fails wherever TLC reports an error.
@@ -262,7 +265,7 @@ mod model {
 
         /// The progress of the state machine: the index and term of the last applied entry, and the commit index.
         ///
-        /// `NoMark == [index |-> 0, term |-> 0, commit |-> 0]`, Raft.tla:231
+        /// `NoMark == [index |-> 0, term |-> 0, commit |-> 0]`, Raft.tla:262
         pub fn no_mark(&self) -> Mark {
             Mark {
                 index: 0,
@@ -273,7 +276,7 @@ mod model {
 
         /// An operator's request. It applies only to the configuration with the index `base`, unless that is 0.
         ///
-        /// `NewOrder`, Raft.tla:150
+        /// `NewOrder`, Raft.tla:151
         pub fn new_order(&self, operation: &rt::Str, server: i64) -> Order {
             Order {
                 operation: operation.clone(),
@@ -287,7 +290,7 @@ mod model {
         /// voter by itself if it `promotes`. A member's `disk` is 0 until a leader has reached it. Its `details` are for the
         /// surrounding program. `retired` holds the disks of removed members.
         ///
-        /// `NewMember == [disk |-> 0, promotes |-> FALSE, details |-> ""]`, Raft.tla:121
+        /// `NewMember == [disk |-> 0, promotes |-> FALSE, details |-> ""]`, Raft.tla:122
         pub fn new_member(&self) -> Member {
             Member {
                 disk: 0,
@@ -296,14 +299,14 @@ mod model {
             }
         }
 
-        /// `NoneReached == [x \in {} |-> 0]`, Raft.tla:100
+        /// `NoneReached == [x \in {} |-> 0]`, Raft.tla:101
         pub fn none_reached(&self) -> rt::Eval<rt::Function<i64, i64>> {
             rt::function(&rt::Set::<i64>::new(), |x_2| Ok(0))
         }
 
         /// The identity of a disk, the server that owns it, and the identity that this server gives to a cluster without one.
         ///
-        /// `NoIdentity == [server |-> Nobody, disk |-> 0, cluster |-> 0]`, Raft.tla:113
+        /// `NoIdentity == [server |-> Nobody, disk |-> 0, cluster |-> 0]`, Raft.tla:114
         pub fn no_identity(&self) -> Identity {
             Identity {
                 server: NOBODY,
@@ -312,7 +315,7 @@ mod model {
             }
         }
 
-        /// `NoConfiguration`, Raft.tla:123
+        /// `NoConfiguration`, Raft.tla:124
         pub fn no_configuration(&self) -> rt::Eval<Configuration> {
             Ok(Configuration {
                 index: 0,
@@ -329,7 +332,7 @@ mod model {
         /// The commit index of a server which knew `commit`, and learns that the leader of `term` had committed `index`. An
         /// entry of that term shows that the log is the same as that leader's up to the entry.
         ///
-        /// `Learned`, Raft.tla:206
+        /// `Learned`, Raft.tla:237
         pub fn learned(
             &self,
             snapshot: &Snapshot,
@@ -354,17 +357,17 @@ mod model {
         /// An entry's `origin` is the server that answers its request, and its `end` is the total size of all entries up to it.
         /// Its `change` is empty, or holds a new configuration.
         ///
-        /// `Last(snapshot, log) == snapshot.from + Len(log)`, Raft.tla:171
+        /// `Last(snapshot, log) == snapshot.from + Len(log)`, Raft.tla:172
         pub fn last(&self, snapshot: &Snapshot, log: &rt::Seq<Entry>) -> rt::Eval<i64> {
             rt::add(snapshot.from, rt::len(log))
         }
 
-        /// `Min(a, b) == IF a < b THEN a ELSE b`, Raft.tla:95
+        /// `Min(a, b) == IF a < b THEN a ELSE b`, Raft.tla:96
         pub fn min(&self, a: i64, b: i64) -> i64 {
             if a < b { a } else { b }
         }
 
-        /// `TermAt`, Raft.tla:172
+        /// `TermAt`, Raft.tla:173
         pub fn term_at(
             &self,
             snapshot: &Snapshot,
@@ -380,7 +383,7 @@ mod model {
             )
         }
 
-        /// `Newest`, Raft.tla:192
+        /// `Newest`, Raft.tla:193
         pub fn newest(
             &self,
             configuration: &Configuration,
@@ -401,12 +404,12 @@ mod model {
 
         /// The newest among `configuration` and those in `entries`.
         ///
-        /// `IsChange(entry) == entry.change # <<>>`, Raft.tla:191
+        /// `IsChange(entry) == entry.change # <<>>`, Raft.tla:192
         pub fn is_change(&self, entry: &Entry) -> bool {
             !entry.change.is_empty()
         }
 
-        /// `ConfigurationAt`, Raft.tla:196
+        /// `ConfigurationAt`, Raft.tla:197
         pub fn configuration_at(
             &self,
             snapshot: &Snapshot,
@@ -419,7 +422,7 @@ mod model {
             )
         }
 
-        /// `Entries(snapshot, log, from, to) == SubSeq(log, from - snapshot.from, to - snapshot.from)`, Raft.tla:175
+        /// `Entries(snapshot, log, from, to) == SubSeq(log, from - snapshot.from, to - snapshot.from)`, Raft.tla:176
         pub fn entries(
             &self,
             snapshot: &Snapshot,
@@ -434,7 +437,35 @@ mod model {
             )
         }
 
-        /// `DiskOf`, Raft.tla:125
+        /// The cluster to which a server belongs for good, or 0. A restarted server may have applied nothing, but the entry that
+        /// founded its cluster is committed if its disk has `held` any committed entry.
+        ///
+        /// `ClusterOf`, Raft.tla:232
+        pub fn cluster_of(
+            &self,
+            settled: &Configuration,
+            configuration: &Configuration,
+            held: &rt::Function<i64, i64>,
+            disk: i64,
+        ) -> i64 {
+            if settled.cluster == 0 && self.reached(held, disk) > 0 {
+                configuration.cluster
+            } else {
+                settled.cluster
+            }
+        }
+
+        /// The value of the function `f` at `x`, or 0 outside its domain.
+        ///
+        /// `Reached(f, x) == IF x \in DOMAIN f THEN f[x] ELSE 0`, Raft.tla:100
+        pub fn reached(&self, f: &rt::Function<i64, i64>, x_2: i64) -> i64 {
+            match f.get(&x_2) {
+                Some(tested) => *tested,
+                None => 0,
+            }
+        }
+
+        /// `DiskOf`, Raft.tla:126
         pub fn disk_of(&self, configuration: &Configuration, s: i64) -> rt::Eval<i64> {
             Ok(
                 if configuration.members.get(&s).is_some() {
@@ -445,22 +476,12 @@ mod model {
             )
         }
 
-        /// The value of the function `f` at `x`, or 0 outside its domain.
-        ///
-        /// `Reached(f, x) == IF x \in DOMAIN f THEN f[x] ELSE 0`, Raft.tla:99
-        pub fn reached(&self, f: &rt::Function<i64, i64>, x_2: i64) -> i64 {
-            match f.get(&x_2) {
-                Some(tested) => *tested,
-                None => 0,
-            }
-        }
-
-        /// `Max(a, b) == IF a > b THEN a ELSE b`, Raft.tla:96
+        /// `Max(a, b) == IF a > b THEN a ELSE b`, Raft.tla:97
         pub fn max(&self, a: i64, b: i64) -> i64 {
             if a > b { a } else { b }
         }
 
-        /// `IsQuorum(servers, members) == 2 * Cardinality(servers \cap members) > Cardinality(members)`, Raft.tla:102
+        /// `IsQuorum(servers, members) == 2 * Cardinality(servers \cap members) > Cardinality(members)`, Raft.tla:103
         pub fn is_quorum(
             &self,
             servers: &rt::Set<i64>,
@@ -472,7 +493,146 @@ mod model {
             )
         }
 
-        /// `LastTerm(snapshot, log) == TermAt(snapshot, log, Last(snapshot, log))`, Raft.tla:173
+        /// TRUE if the leader that has sent `m` lacks an entry that the server with the given variables knows to be committed.
+        /// A snapshot travels outside the order of the link, so a commit index that comes from one is no evidence.
+        ///
+        /// `HasLostCommit`, Raft.tla:223
+        pub fn has_lost_commit(
+            &self,
+            m: &Message,
+            snapshot: &Snapshot,
+            log: &rt::Seq<Entry>,
+            commit: i64,
+            held: &rt::Function<i64, i64>,
+            disk: i64,
+        ) -> rt::Eval<bool> {
+            let committed = self.max(commit, self.reached(held, disk));
+            Ok(
+                match m {
+                    Message::InstallSnapshot { snapshot: m_snapshot, .. } => {
+                        self.contradicts(
+                            snapshot,
+                            log,
+                            committed,
+                            m_snapshot.index,
+                            m_snapshot.term,
+                            &rt::Seq::<Entry>::new(),
+                        )?
+                    }
+                    Message::Hello { term: m_term, .. }
+                    | Message::TimeoutNow { term: m_term, .. }
+                    | Message::Forward { term: m_term, .. }
+                    | Message::Standing { term: m_term, .. }
+                    | Message::Propose { term: m_term, .. }
+                    | Message::Vote { term: m_term, .. }
+                    | Message::Committed { term: m_term, .. }
+                    | Message::Appended { term: m_term, .. }
+                    | Message::RequestVote { term: m_term, .. }
+                    | Message::AppendEntries { term: m_term, .. } => {
+                        ({
+                            let snapshot_2 = snapshot;
+                            let log_2 = log;
+                            let committed_2 = committed;
+                            let previous = *m.previous()?;
+                            let previous_term = rt::lazy(|| -> rt::Eval<i64> {
+                                Ok(*m.previous_term()?)
+                            });
+                            let entries = m.entries()?;
+                            let index = self
+                                .min(
+                                    self.min(committed_2, self.last(snapshot_2, log_2)?),
+                                    rt::add(previous, rt::len(entries))?,
+                                );
+                            if index < previous {
+                                false
+                            } else {
+                                let theirs = if index == previous {
+                                    previous_term.clone()?
+                                } else {
+                                    entries.at(rt::subtract(index, previous)?)?.term
+                                };
+                                if index < snapshot_2.from {
+                                    theirs > snapshot_2.term
+                                } else {
+                                    theirs != self.term_at(snapshot_2, log_2, index)?
+                                }
+                            }
+                        })
+                            || (commit > snapshot.index
+                                && self
+                                    .regresses(snapshot, log, *m_term, commit, *m.commit()?)?)
+                            || (self.reached(m.held()?, disk) > 0
+                                && self
+                                    .regresses(
+                                        snapshot,
+                                        log,
+                                        *m_term,
+                                        self.reached(held, disk),
+                                        self.reached(m.held()?, disk),
+                                    )?)
+                    }
+                },
+            )
+        }
+
+        /// TRUE if a leader's log, in which `entries` follow entry `previous` of term `previousTerm`, differs from this log at or
+        /// before the index `committed`. By log matching, the last index that both show decides. A compacted entry's term is at
+        /// most the snapshot's.
+        ///
+        /// `Contradicts`, Raft.tla:208
+        pub fn contradicts(
+            &self,
+            snapshot: &Snapshot,
+            log: &rt::Seq<Entry>,
+            committed: i64,
+            previous: i64,
+            previous_term: i64,
+            entries: &rt::Seq<Entry>,
+        ) -> rt::Eval<bool> {
+            let index = self
+                .min(
+                    self.min(committed, self.last(snapshot, log)?),
+                    rt::add(previous, rt::len(entries))?,
+                );
+            Ok(
+                if index < previous {
+                    false
+                } else {
+                    let theirs = if index == previous {
+                        previous_term
+                    } else {
+                        entries.at(rt::subtract(index, previous)?)?.term
+                    };
+                    if index < snapshot.from {
+                        theirs > snapshot.term
+                    } else {
+                        theirs != self.term_at(snapshot, log, index)?
+                    }
+                },
+            )
+        }
+
+        /// TRUE if the leader of `term` reports the index `reported`, although it has earlier reported the greater index `known`.
+        /// Links are FIFO, so this is a second leader of that term, elected by an old copy that has forgotten its vote. Its
+        /// entries cannot be told from the first leader's by their terms.
+        ///
+        /// `Regresses`, Raft.tla:217
+        pub fn regresses(
+            &self,
+            snapshot: &Snapshot,
+            log: &rt::Seq<Entry>,
+            term: i64,
+            known: i64,
+            reported: i64,
+        ) -> rt::Eval<bool> {
+            Ok(
+                reported < known && snapshot.from <= known
+                    && known <= self.last(snapshot, log)?
+                    && term == self.term_at(snapshot, log, known)?,
+            )
+        }
+
+        /// `LastTerm(snapshot, log) == TermAt(snapshot, log, Last(snapshot, log))`, Raft.tla:174
         pub fn last_term(
             &self,
             snapshot: &Snapshot,
@@ -483,7 +643,7 @@ mod model {
 
         /// TRUE if the vote of server `s` with the given disk counts. In the election that founds a cluster, any disk does.
         ///
-        /// `Counts`, Raft.tla:128
+        /// `Counts`, Raft.tla:129
         pub fn counts(
             &self,
             configuration: &Configuration,
@@ -500,7 +660,7 @@ mod model {
 
         /// The configuration with the members in the domain of `disks` bound to those disks.
         ///
-        /// `Bound`, Raft.tla:133
+        /// `Bound`, Raft.tla:134
         pub fn bound(
             &self,
             configuration: Configuration,
@@ -539,7 +699,7 @@ mod model {
             }
         }
 
-        /// `EndAt`, Raft.tla:174
+        /// `EndAt`, Raft.tla:175
         pub fn end_at(
             &self,
             snapshot: &Snapshot,
@@ -555,7 +715,7 @@ mod model {
             )
         }
 
-        /// `Within`, Raft.tla:179
+        /// `Within`, Raft.tla:180
         pub fn within(
             &self,
             snapshot: &Snapshot,
@@ -588,7 +748,7 @@ mod model {
 
         /// The snapshot adjusted for a log that starts after entry `from`.
         ///
-        /// `Behind`, Raft.tla:224
+        /// `Behind`, Raft.tla:255
         pub fn behind(
             &self,
             snapshot: Snapshot,
@@ -606,7 +766,7 @@ mod model {
 
         /// TRUE if the log already contains `entries`, starting after `index`.
         ///
-        /// `Holds`, Raft.tla:200
+        /// `Holds`, Raft.tla:201
         pub fn holds(
             &self,
             snapshot: &Snapshot,
@@ -627,7 +787,7 @@ mod model {
 
         /// The greatest value that a quorum of `members` has reached, where `reached` maps each server to an index or a round.
         ///
-        /// `ByQuorum`, Raft.tla:105
+        /// `ByQuorum`, Raft.tla:106
         pub fn by_quorum(
             &self,
             reached: &rt::Function<i64, i64>,
@@ -674,7 +834,7 @@ mod model {
         /// fsync. Nothing is held back before the index `change` is applied, because that entry may change the quorum. A
         /// `Window` below 16 turns group commit off.
         ///
-        /// `IsFew`, Raft.tla:214
+        /// `IsFew`, Raft.tla:245
         pub fn is_few(&self, fresh: &rt::Seq<Entry>) -> rt::Eval<bool> {
             Ok(
                 rt::len(fresh) < rt::divide(self.window, 8)?
@@ -689,7 +849,7 @@ mod model {
 
         /// The configuration after an operator's `order`.
         ///
-        /// `Reconfigured`, Raft.tla:154
+        /// `Reconfigured`, Raft.tla:155
         pub fn reconfigured(
             &self,
             configuration: Configuration,
@@ -751,7 +911,7 @@ mod model {
             )
         }
 
-        /// `IsWrite(submission) == ~submission.request.command.reads`, Raft.tla:236
+        /// `IsWrite(submission) == ~submission.request.command.reads`, Raft.tla:267
         pub fn is_write(&self, submission: &Submission) -> bool {
             !submission.request.command.reads
         }
@@ -759,12 +919,12 @@ mod model {
         /// A request in a batch. A follower `forwards` it, or else redirects its client. Its `end` is the total size of the
         /// batch's writes up to it.
         ///
-        /// `IsRead(submission) == submission.request.command.reads`, Raft.tla:235
+        /// `IsRead(submission) == submission.request.command.reads`, Raft.tla:266
         pub fn is_read(&self, submission: &Submission) -> bool {
             submission.request.command.reads
         }
 
-        /// `IsHeldBack`, Raft.tla:217
+        /// `IsHeldBack`, Raft.tla:248
         pub fn is_held_back(
             &self,
             snapshot: &Snapshot,
@@ -781,7 +941,7 @@ mod model {
 
         /// The committed index that each bound member's disk holds, given the index that each member has `reached`.
         ///
-        /// `Holdings`, Raft.tla:139
+        /// `Holdings`, Raft.tla:140
         pub fn holdings(
             &self,
             configuration: &Configuration,
@@ -813,19 +973,19 @@ mod model {
             )
         }
 
-        /// `IsForwarded(submission) == submission.forwards`, Raft.tla:237
+        /// `IsForwarded(submission) == submission.forwards`, Raft.tla:268
         pub fn is_forwarded(&self, submission: &Submission) -> bool {
             submission.forwards
         }
 
-        /// `IsRedirected(submission) == ~submission.forwards`, Raft.tla:238
+        /// `IsRedirected(submission) == ~submission.forwards`, Raft.tla:269
         pub fn is_redirected(&self, submission: &Submission) -> bool {
             !submission.forwards
         }
 
         /// The reply of a follower that does not forward a request.
         ///
-        /// `RedirectFor`, Raft.tla:241
+        /// `RedirectFor`, Raft.tla:272
         pub fn redirect_for(&self, request: &Request, leader: i64) -> Replies {
             Replies::Redirect {
                 kind: REDIRECT.clone(),
@@ -868,7 +1028,7 @@ mod model {
 
         /// The server among `servers` that has reached the greatest index.
         ///
-        /// `Best(reached, servers) == CHOOSE s \in servers : \A other \in servers : reached[other] <= reached[s]`, Raft.tla:145
+        /// `Best(reached, servers) == CHOOSE s \in servers : \A other \in servers : reached[other] <= reached[s]`, Raft.tla:146
         pub fn best(
             &self,
             reached: &rt::Function<i64, i64>,
@@ -877,7 +1037,7 @@ mod model {
             rt::scan(servers).least(|s| Ok(Some(rt::Reverse(*reached.at(s)?))))
         }
 
-        /// `NoSnapshot`, Raft.tla:220
+        /// `NoSnapshot`, Raft.tla:251
         pub fn no_snapshot(&self) -> rt::Eval<Snapshot> {
             Ok(Snapshot {
                 index: 0,
@@ -1344,7 +1504,7 @@ mod model {
 
     /// The receiving side of the network: one FIFO link per sender, on which later messages may overtake a snapshot.
     ///
-    /// Mapping macro `Inbox`, Raft.tla:247. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Inbox`, Raft.tla:278. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Inbox`",
         label = "the parameter is mapped via `Inbox`",
@@ -1355,7 +1515,7 @@ mod model {
     /// The sending side of the network. A write maps each recipient to its message. A full link drops the message, and
     /// with `Lossy` any link may.
     ///
-    /// Mapping macro `Post`, Raft.tla:263. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Post`, Raft.tla:294. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Post`",
         label = "the parameter is mapped via `Post`",
@@ -1365,7 +1525,7 @@ mod model {
 
     /// The receiving side of a server's queue of client requests. A read takes all of them as a batch. Each has size 1.
     ///
-    /// Mapping macro `Submitted`, Raft.tla:279. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Submitted`, Raft.tla:310. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Submitted`",
         label = "the parameter is mapped via `Submitted`",
@@ -1376,7 +1536,7 @@ mod model {
     /// An event that can occur at any time, such as a timeout or a crash. The variable bounds its occurrences for the
     /// checker. A write restarts the timer in a deployment, and has no effect in the model.
     ///
-    /// Mapping macro `Sometimes`, Raft.tla:308. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Sometimes`, Raft.tla:339. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Sometimes`",
         label = "the parameter is mapped via `Sometimes`",
@@ -1387,7 +1547,7 @@ mod model {
     /// An event like those of `Sometimes`: a heartbeat, which is regular (TRUE) or early (FALSE). In a deployment, a write
     /// schedules (TRUE) or cancels (FALSE) an early one.
     ///
-    /// Mapping macro `Beat`, Raft.tla:321. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Beat`, Raft.tla:352. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Beat`",
         label = "the parameter is mapped via `Beat`",
@@ -1397,7 +1557,7 @@ mod model {
 
     /// An operator's request to change the membership or the leader.
     ///
-    /// Mapping macro `Wanted`, Raft.tla:335. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Wanted`, Raft.tla:366. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Wanted`",
         label = "the parameter is mapped via `Wanted`",
@@ -1408,7 +1568,7 @@ mod model {
     /// The source of a new identity for an empty disk, and of the initial configuration. The variable counts the disks
     /// that each server has had.
     ///
-    /// Mapping macro `Origin`, Raft.tla:350. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Origin`, Raft.tla:381. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Origin`",
         label = "the parameter is mapped via `Origin`",
@@ -1418,7 +1578,7 @@ mod model {
 
     /// A server's record of its progress. It is written without waiting for the disk, so a crash may lose it.
     ///
-    /// Mapping macro `Marked`, Raft.tla:367. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Marked`, Raft.tla:398. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Marked`",
         label = "the parameter is mapped via `Marked`",
@@ -1428,7 +1588,7 @@ mod model {
 
     /// The reason for which each server has halted.
     ///
-    /// Mapping macro `Reported`, Raft.tla:379. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Reported`, Raft.tla:410. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Reported`",
         label = "the parameter is mapped via `Reported`",
@@ -1439,7 +1599,7 @@ mod model {
     /// The sending side of the replies to clients. A write is a batch of replies, of which each client gets at most its
     /// last. The batch may be lost.
     ///
-    /// Mapping macro `Told`, Raft.tla:390. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Told`, Raft.tla:421. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Told`",
         label = "the parameter is mapped via `Told`",
@@ -1450,7 +1610,7 @@ mod model {
     /// The follower's side of a read lease. A write promises the given leader not to vote or campaign for a while. A read
     /// yields TRUE if all promises have expired, which can happen at any time. Promises survive a crash.
     ///
-    /// Mapping macro `Promise`, Raft.tla:423. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Promise`, Raft.tla:454. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Promise`",
         label = "the parameter is mapped via `Promise`",
@@ -1461,7 +1621,7 @@ mod model {
     /// The leader's side of a read lease: a read yields some of the servers whose promises to this leader still hold. This
     /// is the model's only assumption about clocks: a leader never relies on a promise after it has expired.
     ///
-    /// Mapping macro `Promised`, Raft.tla:440. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Promised`, Raft.tla:471. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Promised`",
         label = "the parameter is mapped via `Promised`",
@@ -1475,11 +1635,11 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `start`, Raft.tla:997
+            /// `start`, Raft.tla:1033
             Start,
-            /// `serve`, Raft.tla:1018
+            /// `serve`, Raft.tla:1054
             Serve,
-            /// `leave`, Raft.tla:1188
+            /// `leave`, Raft.tla:1224
             Leave,
             Done,
         }
@@ -1489,68 +1649,68 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `role = Follower`, Raft.tla:963
+            /// `role = Follower`, Raft.tla:999
             pub role: Role,
             /// The term for which this server is collecting votes: `term` + 1 during a pre-vote, and otherwise `term`.
             ///
-            /// `ballot = 0`, Raft.tla:965
+            /// `ballot = 0`, Raft.tla:1001
             pub ballot: i64,
             /// The disk of each server that has granted its vote.
             ///
-            /// `votes = NoneReached`, Raft.tla:967
+            /// `votes = NoneReached`, Raft.tla:1003
             pub votes: rt::Function<i64, i64>,
             /// Leader only: the unstable entries, which follow `log` and may have been sent but are not yet on the leader's
             /// disk.
             ///
-            /// `fresh = <<>>`, Raft.tla:970
+            /// `fresh = <<>>`, Raft.tla:1006
             pub fresh: rt::Seq<Entry>,
             /// Leader only: nextIndex and matchIndex of each other member.
             ///
-            /// `next = NoneReached`, Raft.tla:972
+            /// `next = NoneReached`, Raft.tla:1008
             pub next: rt::Function<i64, i64>,
-            /// `match = NoneReached`, Raft.tla:973
+            /// `match = NoneReached`, Raft.tla:1009
             pub r#match: rt::Function<i64, i64>,
             /// Leader only: the index of the entry that began this term.
             ///
-            /// `first = 0`, Raft.tla:975
+            /// `first = 0`, Raft.tla:1011
             pub first: i64,
             /// Leader only: the current heartbeat round, and the latest round that each follower has acknowledged.
             ///
-            /// `round = 0`, Raft.tla:977
+            /// `round = 0`, Raft.tla:1013
             pub round: i64,
-            /// `heard = NoneReached`, Raft.tla:978
+            /// `heard = NoneReached`, Raft.tla:1014
             pub heard: rt::Function<i64, i64>,
             /// Leader only: the round of the latest retransmission to each follower, or else of the first transmission.
             ///
-            /// `resent = NoneReached`, Raft.tla:980
+            /// `resent = NoneReached`, Raft.tla:1016
             pub resent: rt::Function<i64, i64>,
             /// Leader only: the members that have responded since the last quorum check, and those that have not responded since
             /// the check before it.
             ///
-            /// `active = {}`, Raft.tla:983
+            /// `active = {}`, Raft.tla:1019
             pub active: rt::Set<i64>,
-            /// `silent = {}`, Raft.tla:984
+            /// `silent = {}`, Raft.tla:1020
             pub silent: rt::Set<i64>,
             /// Leader only: the target of the current leadership transfer. `handing` is TRUE once a target has been told
             /// to start an election, after which the lease must not be used.
             ///
-            /// `heir = Nobody`, Raft.tla:987
+            /// `heir = Nobody`, Raft.tla:1023
             pub heir: i64,
-            /// `handing = FALSE`, Raft.tla:988
+            /// `handing = FALSE`, Raft.tla:1024
             pub handing: bool,
             /// Pending batches of reads, each with the round that confirms it, its read index (`from`) and its `origin`.
             ///
-            /// `reads = <<>>`, Raft.tla:990
+            /// `reads = <<>>`, Raft.tla:1026
             pub reads: rt::Seq<Read>,
             /// The servers whose last message came from another cluster.
             ///
-            /// `strangers = {}`, Raft.tla:992
+            /// `strangers = {}`, Raft.tla:1028
             pub strangers: rt::Set<i64>,
             /// commitIndex and lastApplied.
             ///
-            /// `commit = 0`, Raft.tla:994
+            /// `commit = 0`, Raft.tla:1030
             pub commit: i64,
-            /// `applied = 0`, Raft.tla:995
+            /// `applied = 0`, Raft.tla:1031
             pub applied: i64,
         }
 
@@ -1559,7 +1719,7 @@ mod model {
         /// surrounding program can read them. `configuration` is the last one in the log, which is in effect even if it is not
         /// committed, and `settled` is the last one that is applied.
         ///
-        /// Archetype `Server`, Raft.tla:934
+        /// Archetype `Server`, Raft.tla:970
         pub struct Server {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
@@ -1741,7 +1901,7 @@ mod model {
                 })
             }
 
-            /// `start`, Raft.tla:997
+            /// `start`, Raft.tla:1033
             //   role := Follower || leader := Nobody || ballot := 0 || votes := NoneReached || strangers := {};
             //   fresh := <<>> || reads := <<>> || handing := FALSE || heir := Nobody
             //   || active := {} || silent := {};
@@ -1830,7 +1990,7 @@ mod model {
                 Ok(Label::Serve)
             }
 
-            /// `serve`, Raft.tla:1018
+            /// `serve`, Raft.tla:1054
             fn serve(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 if self.state.role != Role::Halted {
                     match section
@@ -1875,17 +2035,17 @@ mod model {
 
             /// Leave time for the last messages and replies to get out.
             ///
-            /// `leave`, Raft.tla:1188
+            /// `leave`, Raft.tla:1224
             //   await election;
             fn leave(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 let election = self.election.read(section, &())?;
-                section.guard(election, "election", "Raft.tla:1189:13")?;
+                section.guard(election, "election", "Raft.tla:1225:13")?;
                 Ok(Label::Done)
             }
 
             /// Handle one message from another server.
             ///
-            /// A branch of `serve`, Raft.tla:1020
+            /// A branch of `serve`, Raft.tla:1056
             fn handle_one_message(
                 &mut self,
                 section: &mut rt::Section,
@@ -1898,7 +2058,7 @@ mod model {
             /// Election timeout: forget the leader, once any lease promise has expired. A voter then starts a pre-vote or an
             /// election. So does a voter whose removal is not yet committed, because no other log may be good enough.
             ///
-            /// A branch of `serve`, Raft.tla:1025
+            /// A branch of `serve`, Raft.tla:1061
             fn election_timeout(
                 &mut self,
                 section: &mut rt::Section,
@@ -1907,12 +2067,12 @@ mod model {
                     .guard(
                         self.state.role != Role::Leader,
                         "role # Leader",
-                        "Raft.tla:1028:17",
+                        "Raft.tla:1064:17",
                     )?;
                 let election = self.election.read(section, &())?;
-                section.guard(election, "election", "Raft.tla:1029:17")?;
+                section.guard(election, "election", "Raft.tla:1065:17")?;
                 let promise = self.promise.read(section, &())?;
-                section.guard(promise, "promise", "Raft.tla:1030:17")?;
+                section.guard(promise, "promise", "Raft.tla:1066:17")?;
                 self.election.write(section, &(), true)?;
                 self.step_down(section)?;
                 let configuration = self.configuration.read(section, &())?;
@@ -1939,16 +2099,16 @@ mod model {
 
             /// Check the quorum: step down unless one has responded since the last check. Abandon any transfer.
             ///
-            /// A branch of `serve`, Raft.tla:1047
+            /// A branch of `serve`, Raft.tla:1083
             fn check_quorum(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 section
                     .guard(
                         self.state.role == Role::Leader,
                         "role = Leader",
-                        "Raft.tla:1049:17",
+                        "Raft.tla:1085:17",
                     )?;
                 let quorum = self.quorum.read(section, &())?;
-                section.guard(quorum, "quorum", "Raft.tla:1050:17")?;
+                section.guard(quorum, "quorum", "Raft.tla:1086:17")?;
                 let configuration = self.configuration.read(section, &())?;
                 if rt::multiply(
                     2,
@@ -1979,13 +2139,13 @@ mod model {
 
             /// Send a heartbeat. A regular one also records how far each member's disk has come.
             ///
-            /// A branch of `serve`, Raft.tla:1057
+            /// A branch of `serve`, Raft.tla:1093
             fn send_heartbeat(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 section
                     .guard(
                         self.state.role == Role::Leader,
                         "role = Leader",
-                        "Raft.tla:1059:17",
+                        "Raft.tla:1095:17",
                     )?;
                 let regular = self.heartbeat.read(section, &())?;
                 if regular {
@@ -2047,13 +2207,13 @@ mod model {
 
             /// Greet the other members while there is no leader.
             ///
-            /// A branch of `serve`, Raft.tla:1069
+            /// A branch of `serve`, Raft.tla:1105
             fn greet_other_members_while_there(
                 &mut self,
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
                 let leader = self.leader.read(section, &())?;
-                section.guard(leader == NOBODY, "leader = Nobody", "Raft.tla:1071:17")?;
+                section.guard(leader == NOBODY, "leader = Nobody", "Raft.tla:1107:17")?;
                 let regular = self.heartbeat.read(section, &())?;
                 if regular {
                     let configuration = self.configuration.read(section, &())?;
@@ -2074,7 +2234,7 @@ mod model {
 
             /// Handle all queued client requests.
             ///
-            /// A branch of `serve`, Raft.tla:1077
+            /// A branch of `serve`, Raft.tla:1113
             fn handle_all_queued_client_requests(
                 &mut self,
                 section: &mut rt::Section,
@@ -2083,7 +2243,7 @@ mod model {
                     .guard(
                         self.state.heir == NOBODY,
                         "heir = Nobody",
-                        "Raft.tla:1079:17",
+                        "Raft.tla:1115:17",
                     )?;
                 let batch = rt::read_for_later(|| {
                     self.requests.read(section, &self.id)
@@ -2099,7 +2259,7 @@ mod model {
             /// Persist the leader's unstable entries, in parallel with their replication. With group commit, first send
             /// them to each follower whose window has room.
             ///
-            /// A branch of `serve`, Raft.tla:1087
+            /// A branch of `serve`, Raft.tla:1123
             fn persist_leader_unstable_entries(
                 &mut self,
                 section: &mut rt::Section,
@@ -2108,7 +2268,7 @@ mod model {
                     .guard(
                         !self.state.fresh.is_empty(),
                         "fresh # <<>>",
-                        "Raft.tla:1090:17",
+                        "Raft.tla:1126:17",
                     )?;
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
@@ -2126,7 +2286,7 @@ mod model {
                     .guard(
                         condition,
                         "~IsHeldBack(snapshot, log, fresh, applied, Max(first, configuration.index))",
-                        "Raft.tla:1091:17",
+                        "Raft.tla:1127:17",
                     )?;
                 self.heartbeat.write(section, &(), false)?;
                 let log = self.log.read(section, &())?;
@@ -2179,7 +2339,7 @@ mod model {
 
             /// Apply a batch of committed entries, and answer this server's clients. The leader tells the other origins.
             ///
-            /// A branch of `serve`, Raft.tla:1104
+            /// A branch of `serve`, Raft.tla:1140
             fn apply_batch_of_committed_entries(
                 &mut self,
                 section: &mut rt::Section,
@@ -2188,7 +2348,7 @@ mod model {
                     .guard(
                         self.state.applied < self.state.commit,
                         "applied < commit",
-                        "Raft.tla:1106:17",
+                        "Raft.tla:1142:17",
                     )?;
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
@@ -2301,7 +2461,7 @@ mod model {
             /// Answer the oldest batch of reads, or return it to its origin, once its round is confirmed and its read index
             /// is applied. A read with round 0 needs no confirmation.
             ///
-            /// A branch of `serve`, Raft.tla:1126
+            /// A branch of `serve`, Raft.tla:1162
             fn answer_oldest_batch_of_reads(
                 &mut self,
                 section: &mut rt::Section,
@@ -2310,7 +2470,7 @@ mod model {
                     .guard(
                         !self.state.reads.is_empty(),
                         "reads # <<>>",
-                        "Raft.tla:1129:17",
+                        "Raft.tla:1165:17",
                     )?;
                 let read = rt::head(&self.state.reads)?;
                 let configuration = self.configuration.read(section, &())?;
@@ -2332,13 +2492,13 @@ mod model {
                     .guard(
                         condition,
                         "IF read.round = 0 THEN TRUE ELSE ByQuorum((self :> round) @@ heard, configuration.voters) >= read.round",
-                        "Raft.tla:1131:19",
+                        "Raft.tla:1167:19",
                     )?;
                 section
                     .guard(
                         self.state.applied >= read.from,
                         "applied >= read.from",
-                        "Raft.tla:1133:19",
+                        "Raft.tla:1169:19",
                     )?;
                 self.state.reads = rt::tail(&self.state.reads)?;
                 if read.origin == self.id {
@@ -2369,7 +2529,7 @@ mod model {
             /// Take a snapshot and compact the log. This is frequent, because an old snapshot keeps replaced values in
             /// memory.
             ///
-            /// A branch of `serve`, Raft.tla:1142
+            /// A branch of `serve`, Raft.tla:1178
             fn take_snapshot_and_compact_log(
                 &mut self,
                 section: &mut rt::Section,
@@ -2382,7 +2542,7 @@ mod model {
                     .guard(
                         condition,
                         "applied <= Last(snapshot, log)",
-                        "Raft.tla:1145:17",
+                        "Raft.tla:1181:17",
                     )?;
                 let end: rt::Eval<i64> = rt::deferred(|| {
                     self.constants.end_at(&snapshot, &log, self.state.applied)
@@ -2397,7 +2557,7 @@ mod model {
                     .guard(
                         condition,
                         "applied - snapshot.from > 2 * Keep \\/ end - EndAt(snapshot, log, snapshot.index) > KeepBytes \\div 64",
-                        "Raft.tla:1147:19",
+                        "Raft.tla:1183:19",
                     )?;
                 let from = self
                     .constants
@@ -2441,7 +2601,7 @@ mod model {
 
             /// Handle an operator's request. A follower forwards one that cannot take effect twice.
             ///
-            /// A branch of `serve`, Raft.tla:1156
+            /// A branch of `serve`, Raft.tla:1192
             fn handle_operator_request(
                 &mut self,
                 section: &mut rt::Section,
@@ -2454,7 +2614,7 @@ mod model {
                     .guard(
                         condition,
                         "role = Leader => commit >= Max(first, configuration.index)",
-                        "Raft.tla:1158:17",
+                        "Raft.tla:1194:17",
                     )?;
                 let order = self.change.read(section, &())?;
                 if self.state.role == Role::Leader {
@@ -2479,7 +2639,7 @@ mod model {
 
             /// Transfer leadership to the voter with the longest log.
             ///
-            /// A branch of `serve`, Raft.tla:1166
+            /// A branch of `serve`, Raft.tla:1202
             fn transfer_leadership_to_voter(
                 &mut self,
                 section: &mut rt::Section,
@@ -2492,10 +2652,10 @@ mod model {
                     .guard(
                         condition,
                         "role = Leader /\\ heir = Nobody /\\ configuration.voters # {self}",
-                        "Raft.tla:1168:17",
+                        "Raft.tla:1204:17",
                     )?;
                 let transfer = self.transfer.read(section, &())?;
-                section.guard(transfer, "transfer", "Raft.tla:1169:17")?;
+                section.guard(transfer, "transfer", "Raft.tla:1205:17")?;
                 let to = rt::scan(&configuration.voters)
                     .least(|s| Ok(
                         if !(*s == self.id) {
@@ -2510,22 +2670,22 @@ mod model {
 
             /// Crash and restart, which resets all volatile state.
             ///
-            /// A branch of `serve`, Raft.tla:1171
+            /// A branch of `serve`, Raft.tla:1207
             fn crash_and_restart(
                 &mut self,
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
                 let crash = self.crash.read(section, &())?;
-                section.guard(crash, "crash", "Raft.tla:1173:17")?;
+                section.guard(crash, "crash", "Raft.tla:1209:17")?;
                 Ok(Label::Start)
             }
 
             /// Lose the disk, and restart with an empty one or with a copy that lacks the log.
             ///
-            /// A branch of `serve`, Raft.tla:1175
+            /// A branch of `serve`, Raft.tla:1211
             fn lose_disk(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 let loss = self.loss.read(section, &())?;
-                section.guard(loss, "loss", "Raft.tla:1177:17")?;
+                section.guard(loss, "loss", "Raft.tla:1213:17")?;
                 if self.constants.wipes {
                     self.identity.write(section, &(), self.constants.no_identity())?;
                     self.term.write(section, &(), 0)?;
@@ -2559,7 +2719,7 @@ mod model {
             /// also says what this server knows about the recipient: its disk, and an index that this disk has held. That index
             /// is committed, or was acknowledged in the message's term. A greeting and its response have no term.
             ///
-            /// Macro `Send(messages)`, Raft.tla:454
+            /// Macro `Send(messages)`, Raft.tla:485
             fn send(
                 &mut self,
                 section: &mut rt::Section,
@@ -2578,7 +2738,8 @@ mod model {
                             cluster: if self.state.role == Role::Leader {
                                 configuration.cluster
                             } else {
-                                settled.cluster
+                                self.constants
+                                    .cluster_of(&settled, &configuration, &held, identity.disk)
                             },
                             your_disk: self.constants.disk_of(&configuration, *peer)?,
                             your_index: self
@@ -2606,7 +2767,7 @@ mod model {
             /// heartbeat. A server that needs compacted entries gets the snapshot instead. `next` advances without waiting for a
             /// response (pipelining).
             ///
-            /// Macro `Replicate(to)`, Raft.tla:468
+            /// Macro `Replicate(to)`, Raft.tla:500
             fn replicate(
                 &mut self,
                 section: &mut rt::Section,
@@ -2721,7 +2882,7 @@ mod model {
             /// heartbeat. A server that needs compacted entries gets the snapshot instead. `next` advances without waiting for a
             /// response (pipelining).
             ///
-            /// Macro `Replicate(to)`, Raft.tla:468
+            /// Macro `Replicate(to)`, Raft.tla:500
             fn replicate_2(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let log = self.log.read(section, &())?;
                 let all = rt::concat(&log, &self.state.fresh);
@@ -2825,7 +2986,7 @@ mod model {
             /// Starts a new heartbeat round. Messages carry the round number and responses echo it, so the leader can tell that a
             /// response is to a message sent after this point.
             ///
-            /// Macro `BeginRound()`, Raft.tla:487
+            /// Macro `BeginRound()`, Raft.tla:519
             fn begin_round(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 self.state.round = rt::add(self.state.round, 1)?;
                 if self.constants.lease_reads {
@@ -2841,7 +3002,7 @@ mod model {
             /// Requests votes: a pre-vote if `ballot` is greater than `term`, and a real election if they are equal. `isTransfer`
             /// marks an election for a leadership transfer, which overrides lease promises. The wire format calls it `inSpite`.
             ///
-            /// Macro `RequestVotes(isTransfer)`, Raft.tla:496
+            /// Macro `RequestVotes(isTransfer)`, Raft.tla:528
             fn request_votes(
                 &mut self,
                 section: &mut rt::Section,
@@ -2876,7 +3037,7 @@ mod model {
                 Ok(())
             }
 
-            /// Macro `StartElection(isTransfer)`, Raft.tla:503
+            /// Macro `StartElection(isTransfer)`, Raft.tla:535
             fn start_election(
                 &mut self,
                 section: &mut rt::Section,
@@ -2895,7 +3056,7 @@ mod model {
 
             /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
             ///
-            /// Macro `AppendChange(change)`, Raft.tla:513
+            /// Macro `AppendChange(change)`, Raft.tla:545
             fn append_change(
                 &mut self,
                 section: &mut rt::Section,
@@ -2976,7 +3137,7 @@ mod model {
 
             /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
             ///
-            /// Macro `AppendChange(change)`, Raft.tla:513
+            /// Macro `AppendChange(change)`, Raft.tla:545
             fn append_change_2(
                 &mut self,
                 section: &mut rt::Section,
@@ -3072,7 +3233,7 @@ mod model {
 
             /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
             ///
-            /// Macro `AppendChange(change)`, Raft.tla:513
+            /// Macro `AppendChange(change)`, Raft.tla:545
             fn append_change_3(
                 &mut self,
                 section: &mut rt::Section,
@@ -3173,7 +3334,7 @@ mod model {
 
             /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
             ///
-            /// Macro `AppendChange(change)`, Raft.tla:513
+            /// Macro `AppendChange(change)`, Raft.tla:545
             fn append_change_4(
                 &mut self,
                 section: &mut rt::Section,
@@ -3263,7 +3424,7 @@ mod model {
             /// Becomes the leader and appends an entry, whose commit also commits the entries of earlier terms. The first leader
             /// uses this entry to give the cluster its identity, and to bind the members that have elected it.
             ///
-            /// Macro `BecomeLeader()`, Raft.tla:532
+            /// Macro `BecomeLeader()`, Raft.tla:564
             fn become_leader(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 self.state.role = Role::Leader;
                 self.leader.write(section, &(), self.id)?;
@@ -3302,7 +3463,7 @@ mod model {
 
             /// Becomes a follower without a leader. A deposed leader persists its unstable entries, which it may have sent.
             ///
-            /// Macro `StepDown()`, Raft.tla:544
+            /// Macro `StepDown()`, Raft.tla:576
             fn step_down(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 if self.state.role == Role::Leader {
                     self.election.write(section, &(), true)?;
@@ -3326,7 +3487,7 @@ mod model {
 
             /// Steps down to follower in a newer term.
             ///
-            /// Macro `UpdateTerm(newer)`, Raft.tla:557
+            /// Macro `UpdateTerm(newer)`, Raft.tla:589
             fn update_term(
                 &mut self,
                 section: &mut rt::Section,
@@ -3338,7 +3499,7 @@ mod model {
                 Ok(())
             }
 
-            /// Macro `Halt(reason)`, Raft.tla:563
+            /// Macro `Halt(reason)`, Raft.tla:595
             fn halt(
                 &mut self,
                 section: &mut rt::Section,
@@ -3355,7 +3516,7 @@ mod model {
             /// entries. Only an entry of the current term is committed by counting replicas, because an election could still
             /// overwrite an entry of an earlier term (figure 8 of the paper).
             ///
-            /// Macro `Commit()`, Raft.tla:573
+            /// Macro `Commit()`, Raft.tla:605
             fn commit(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let log = self.log.read(section, &())?;
                 let all = rt::concat(&log, &self.state.fresh);
@@ -3425,7 +3586,7 @@ mod model {
             /// Grants a vote or pre-vote if the candidate's log is up to date and no lease promise forbids it. A pre-vote changes
             /// no persistent state, and is granted only by a server that knows of no leader.
             ///
-            /// Macro `HandleRequestVote(m)`, Raft.tla:584
+            /// Macro `HandleRequestVote(m)`, Raft.tla:616
             fn handle_request_vote(
                 &mut self,
                 section: &mut rt::Section,
@@ -3477,7 +3638,7 @@ mod model {
             /// Counts a vote or pre-vote. The comparison of terms keeps a pre-vote, granted in the previous term, from being
             /// counted as a vote.
             ///
-            /// Macro `HandleVote(m, disk)`, Raft.tla:604
+            /// Macro `HandleVote(m, disk)`, Raft.tla:636
             fn handle_vote(
                 &mut self,
                 section: &mut rt::Section,
@@ -3515,7 +3676,7 @@ mod model {
                 Ok(())
             }
 
-            /// Macro `FollowLeader(m)`, Raft.tla:617
+            /// Macro `FollowLeader(m)`, Raft.tla:649
             fn follow_leader(
                 &mut self,
                 section: &mut rt::Section,
@@ -3535,7 +3696,7 @@ mod model {
 
             /// Records the committed index that each member's disk is known to have held, so that an old copy can be recognized.
             ///
-            /// Macro `Witness(indices)`, Raft.tla:629
+            /// Macro `Witness(indices)`, Raft.tla:661
             fn witness(
                 &mut self,
                 section: &mut rt::Section,
@@ -3564,7 +3725,7 @@ mod model {
             /// is a hint: the leader should resume after that entry. A round of an earlier term is not echoed, because the same
             /// server may lead the current term.
             ///
-            /// Macro `HandleAppendEntries(m)`, Raft.tla:640
+            /// Macro `HandleAppendEntries(m)`, Raft.tla:672
             fn handle_append_entries(
                 &mut self,
                 section: &mut rt::Section,
@@ -3658,7 +3819,7 @@ mod model {
                 Ok(())
             }
 
-            /// Macro `HandleInstallSnapshot(m)`, Raft.tla:666
+            /// Macro `HandleInstallSnapshot(m)`, Raft.tla:698
             fn handle_install_snapshot(
                 &mut self,
                 section: &mut rt::Section,
@@ -3724,7 +3885,7 @@ mod model {
 
             /// Tells the target of a leadership transfer to start an election, once its log is complete.
             ///
-            /// Macro `SendTimeoutNow()`, Raft.tla:688
+            /// Macro `SendTimeoutNow()`, Raft.tla:720
             fn send_timeout_now(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
@@ -3749,7 +3910,7 @@ mod model {
 
             /// Begins a leadership transfer. The leader takes no requests until its next quorum check, so that `to` catches up.
             ///
-            /// Macro `TransferLeadership(to)`, Raft.tla:696
+            /// Macro `TransferLeadership(to)`, Raft.tla:728
             fn transfer_leadership(
                 &mut self,
                 section: &mut rt::Section,
@@ -3765,7 +3926,7 @@ mod model {
             /// current term are committed, so that the voters of any two leaders differ by at most one server. A learner becomes a
             /// voter only when it has caught up, and a voter is removed only if a quorum of the others responds.
             ///
-            /// Macro `HandleOrder(order)`, Raft.tla:705
+            /// Macro `HandleOrder(order)`, Raft.tla:737
             fn handle_order(
                 &mut self,
                 section: &mut rt::Section,
@@ -3858,7 +4019,7 @@ mod model {
             /// current term are committed, so that the voters of any two leaders differ by at most one server. A learner becomes a
             /// voter only when it has caught up, and a voter is removed only if a quorum of the others responds.
             ///
-            /// Macro `HandleOrder(order)`, Raft.tla:705
+            /// Macro `HandleOrder(order)`, Raft.tla:737
             fn handle_order_2(
                 &mut self,
                 section: &mut rt::Section,
@@ -3934,7 +4095,7 @@ mod model {
             /// current term are committed, so that the voters of any two leaders differ by at most one server. A learner becomes a
             /// voter only when it has caught up, and a voter is removed only if a quorum of the others responds.
             ///
-            /// Macro `HandleOrder(order)`, Raft.tla:705
+            /// Macro `HandleOrder(order)`, Raft.tla:737
             fn handle_order_3(
                 &mut self,
                 section: &mut rt::Section,
@@ -4002,7 +4163,7 @@ mod model {
             /// earlier rounds. Links are FIFO, so only a rejection from that round or a later one means that the retransmission
             /// failed.
             ///
-            /// Macro `HandleAppended(m)`, Raft.tla:733
+            /// Macro `HandleAppended(m)`, Raft.tla:765
             fn handle_appended(
                 &mut self,
                 section: &mut rt::Section,
@@ -4093,7 +4254,7 @@ mod model {
             /// ReadIndex protocol: they wait until a quorum confirms a new heartbeat round. `leads` means that the leader holds a
             /// lease, so no other leader can have committed anything and no round is needed.
             ///
-            /// Macro `HandleRequests(batch, origin)`, Raft.tla:765
+            /// Macro `HandleRequests(batch, origin)`, Raft.tla:797
             fn handle_requests(
                 &mut self,
                 section: &mut rt::Section,
@@ -4197,7 +4358,7 @@ mod model {
             /// ReadIndex protocol: they wait until a quorum confirms a new heartbeat round. `leads` means that the leader holds a
             /// lease, so no other leader can have committed anything and no round is needed.
             ///
-            /// Macro `HandleRequests(batch, origin)`, Raft.tla:765
+            /// Macro `HandleRequests(batch, origin)`, Raft.tla:797
             fn handle_requests_2(
                 &mut self,
                 section: &mut rt::Section,
@@ -4300,7 +4461,7 @@ mod model {
             /// Passes a follower's batch of client requests on to the leader, or redirects their clients. Without a leader the
             /// requests are dropped, and their clients retry.
             ///
-            /// Macro `ForwardRequests(batch)`, Raft.tla:793
+            /// Macro `ForwardRequests(batch)`, Raft.tla:825
             fn forward_requests(
                 &mut self,
                 section: &mut rt::Section,
@@ -4341,7 +4502,7 @@ mod model {
             /// Handles the leader's commit index, which is also the read index of the forwarded reads that come with it. The reads
             /// make the round trip so that a restarted follower cannot take the index for that of later reads.
             ///
-            /// Macro `HandleCommitted(m)`, Raft.tla:806
+            /// Macro `HandleCommitted(m)`, Raft.tla:838
             fn handle_committed(
                 &mut self,
                 section: &mut rt::Section,
@@ -4377,7 +4538,7 @@ mod model {
             /// A learner that returns with a retired disk catches up before it is bound. Until its log has the entry that adds it,
             /// a lagging peer can still dismiss it, and the binding would then lock out the server that replaces it.
             ///
-            /// Macro `HandleResponse(m, disk)`, Raft.tla:821
+            /// Macro `HandleResponse(m, disk)`, Raft.tla:853
             fn handle_response(
                 &mut self,
                 section: &mut rt::Section,
@@ -4420,7 +4581,7 @@ mod model {
             /// a later entry may add it again. A new server that a running cluster has yet to add must not found another one.
             /// A leader keeps its voters even while its only entry is unstable, because `Commit` needs them.
             ///
-            /// Macro `HandleStanding(theirs)`, Raft.tla:841
+            /// Macro `HandleStanding(theirs)`, Raft.tla:873
             fn handle_standing(
                 &mut self,
                 section: &mut rt::Section,
@@ -4457,7 +4618,7 @@ mod model {
 
             /// Starts an election for a leadership transfer. The successor of a removed leader may be the only voter.
             ///
-            /// Macro `HandleTimeoutNow(m)`, Raft.tla:850
+            /// Macro `HandleTimeoutNow(m)`, Raft.tla:882
             fn handle_timeout_now(
                 &mut self,
                 section: &mut rt::Section,
@@ -4476,7 +4637,7 @@ mod model {
 
             /// Handles a message from a server of this cluster, whose disk is `disk`.
             ///
-            /// Macro `HandleMessage(m, disk)`, Raft.tla:860
+            /// Macro `HandleMessage(m, disk)`, Raft.tla:892
             fn handle_message(
                 &mut self,
                 section: &mut rt::Section,
@@ -4528,8 +4689,8 @@ mod model {
                         entries: m_entries,
                         from: m_from,
                         held: m_held,
-                        previous,
-                        previous_term,
+                        previous: m_previous,
+                        previous_term: m_previous_term,
                         round: m_round,
                         term: m_term,
                         ..
@@ -4540,8 +4701,8 @@ mod model {
                             m_entries,
                             *m_from,
                             m_held,
-                            *previous,
-                            *previous_term,
+                            *m_previous,
+                            *m_previous_term,
                             *m_round,
                             *m_term,
                         )?;
@@ -4610,18 +4771,24 @@ mod model {
 
             /// Compares an envelope with this server's own state, and handles its message only if they agree. A peer may not have
             /// learned that this member was added again with a new disk, so a server that a leader has accepted ignores the peer's
-            /// opinion of its disk.
+            /// opinion of its disk. A leader lacks a committed entry only if other servers have lost data, and this server may
+            /// then hold the last copy of that entry.
             ///
-            /// Macro `Receive(envelope)`, Raft.tla:892
+            /// Macro `Receive(envelope)`, Raft.tla:925
             fn receive(
                 &mut self,
                 section: &mut rt::Section,
                 envelope: &Envelope,
             ) -> rt::Step<()> {
                 let message = envelope.message.clone();
+                let settled = self.settled.read(section, &())?;
+                let configuration = self.configuration.read(section, &())?;
+                let held = self.held.read(section, &())?;
+                let identity = self.identity.read(section, &())?;
+                let cluster = self
+                    .constants
+                    .cluster_of(&settled, &configuration, &held, identity.disk);
                 if let Message::Hello { from: message_from, .. } = &message {
-                    let settled = self.settled.read(section, &())?;
-                    let configuration = self.configuration.read(section, &())?;
                     let messages = rt::single(
                         message_from,
                         &Message::Standing {
@@ -4643,15 +4810,14 @@ mod model {
                     );
                     self.send(section, messages)?;
                 }
-                let settled = self.settled.read(section, &())?;
-                if envelope.cluster != settled.cluster && envelope.cluster != 0
-                    && settled.cluster != 0
-                {
+                if envelope.cluster != cluster && envelope.cluster != 0 && cluster != 0 {
                     self.state.strangers.insert(*message.from());
+                    let leader = self.leader.read(section, &())?;
                     let configuration = self.configuration.read(section, &())?;
-                    if self
-                        .constants
-                        .is_quorum(&self.state.strangers, &configuration.voters)?
+                    if leader == NOBODY
+                        && self
+                            .constants
+                            .is_quorum(&self.state.strangers, &configuration.voters)?
                     {
                         self.halt(section, OTHER_CLUSTER.clone())?;
                     }
@@ -4661,7 +4827,7 @@ mod model {
                     let configuration = self.configuration.read(section, &())?;
                     if envelope.your_disk != identity.disk && envelope.your_disk != 0
                         && leader == NOBODY
-                        && (settled.cluster == 0
+                        && (cluster == 0
                             || self.constants.disk_of(&configuration, self.id)?
                                 != identity.disk)
                     {
@@ -4677,13 +4843,31 @@ mod model {
                         {
                             self.halt(section, OLD_COPY.clone())?;
                         } else {
-                            if self.state.strangers.contains(message.from()) {
-                                self.state.strangers = rt::without_element(
-                                    &self.state.strangers,
-                                    message.from(),
-                                );
+                            let held = self.held.read(section, &())?;
+                            if *message.term() >= term
+                                && (message.kind() == MessageKind::AppendEntries
+                                    || message.kind() == MessageKind::InstallSnapshot)
+                                && self
+                                    .constants
+                                    .has_lost_commit(
+                                        &message,
+                                        &snapshot,
+                                        &rt::concat(&log, &self.state.fresh),
+                                        self.state.commit,
+                                        &held,
+                                        identity.disk,
+                                    )?
+                            {
+                                self.halt(section, LOST_COMMIT.clone())?;
+                            } else {
+                                if self.state.strangers.contains(message.from()) {
+                                    self.state.strangers = rt::without_element(
+                                        &self.state.strangers,
+                                        message.from(),
+                                    );
+                                }
+                                self.handle_message(section, &message, envelope.disk)?;
                             }
-                            self.handle_message(section, &message, envelope.disk)?;
                         }
                     }
                 }
@@ -4692,7 +4876,7 @@ mod model {
 
             /// Acts on an applied configuration: tells the removed members, and hands over if the leader itself is one of them.
             ///
-            /// Macro `AnnounceRemovals(before)`, Raft.tla:920
+            /// Macro `AnnounceRemovals(before)`, Raft.tla:956
             fn announce_removals(
                 &mut self,
                 section: &mut rt::Section,
@@ -4889,7 +5073,7 @@ mod model {
                 value_2: Envelope,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                section.assert(false, "FALSE", "Raft.tla:257:14")?;
+                section.assert(false, "FALSE", "Raft.tla:288:14")?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(())
             }
@@ -4918,7 +5102,7 @@ mod model {
             ) -> rt::Step<rt::Function<i64, Envelope>> {
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "Raft.tla:265:14")?;
+                section.assert(false, "FALSE", "Raft.tla:296:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -5003,7 +5187,7 @@ mod model {
                 value_2: rt::Seq<Submission>,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                section.assert(false, "FALSE", "Raft.tla:288:14")?;
+                section.assert(false, "FALSE", "Raft.tla:319:14")?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(())
             }
@@ -5027,7 +5211,7 @@ mod model {
             ) -> rt::Step<rt::Seq<Replies>> {
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "Raft.tla:392:14")?;
+                section.assert(false, "FALSE", "Raft.tla:423:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -5268,7 +5452,7 @@ mod model {
                 value_2: Order,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.clone();
-                section.assert(false, "FALSE", "Raft.tla:344:14")?;
+                section.assert(false, "FALSE", "Raft.tla:375:14")?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }
@@ -5336,7 +5520,7 @@ mod model {
             ) -> rt::Step<()> {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let mut variable = self.variable.view(section)?.clone();
-                section.assert(false, "FALSE", "Raft.tla:362:14")?;
+                section.assert(false, "FALSE", "Raft.tla:393:14")?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }
@@ -5404,7 +5588,7 @@ mod model {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "Raft.tla:381:14")?;
+                section.assert(false, "FALSE", "Raft.tla:412:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 

@@ -16,11 +16,13 @@ use crate::group::{Group, Progress};
 use crate::ledger::Membership;
 use crate::model::{
     Beginning, Configuration, Envelope, Machine, Message, Order, Server, ServerParameters,
-    ADD_LEARNER, DESCRIBE, DISMISSED, NOBODY, OLD_COPY, OTHER_DISK,
+    ADD_LEARNER, DESCRIBE, NOBODY,
 };
 use crate::parts::compaction::GatedSnapshot;
+use crate::parts::founding::Founding;
 use crate::parts::heartbeat;
 use crate::parts::link::Outbox;
+use crate::parts::screen::{LocalServer, Screen};
 use crate::parts::timer::{ElectionTimer, HEARTBEATS_PER_TIMEOUT};
 use crate::requests::Requests;
 use crate::resources::compaction::{FileGate, Marker};
@@ -60,6 +62,7 @@ impl RunningNode {
             )));
         }
 
+        let founding = group.founding(&configuration);
         if configuration.members.is_empty() {
             tracing::info!(
                 group = group.name,
@@ -140,7 +143,7 @@ impl RunningNode {
         };
         self.groups.insert(group.name.clone(), started);
 
-        self.connect(group, inbox, timer.clone(), orders.clone());
+        self.connect(group, inbox, timer.clone(), orders.clone(), founding);
         self.spawn(
             group,
             async move { driver.run().await.map_err(Error::failed) },
@@ -166,16 +169,29 @@ impl RunningNode {
         inbox: InboxSender,
         timer: ElectionTimer,
         orders: InputSender<Order>,
+        founding: Founding,
     ) {
         let Some(transport) = self.transport.clone() else {
             return;
         };
+
+        // The screen judges the first message by the members' addresses.
+        transport.book.lock().follow(&group.configuration.load());
+        let screen = Screen::new(
+            group.clone(),
+            group.name.as_str().into(),
+            transport.inquiries.clone(),
+            transport.peers.clone(),
+            founding,
+        );
+
         let (downloads, offers) = mpsc::channel(1);
         let route = Arc::new(Route {
             group: group.clone(),
             inbox,
             downloads,
             timer,
+            screen: screen.clone(),
         });
         transport
             .routes
@@ -187,6 +203,10 @@ impl RunningNode {
             group,
             repair_membership(group.clone(), transport.address.clone(), orders),
         );
+        self.spawn(group, async move {
+            screen.run().await;
+            Ok(())
+        });
         let outbox = Outbox(Some(transport.link(group)));
         self.spawn(group, send_control_messages(group.clone(), outbox));
         self.spawn(group, leadership::forget_former_members(group.clone()));
@@ -234,21 +254,7 @@ fn first_configuration(group: &Group, founders: &[u64]) -> Result<Configuration>
 /// Waits until the model halts the server, and returns the reason as an error.
 async fn explain_halt(group: Arc<Group>, fates: OutputReceiver<Str>) -> Result<()> {
     let reason = fates.receive().await;
-    if reason == DISMISSED {
-        return Err(Error::Removed);
-    }
-
-    let problem = if reason == OTHER_DISK {
-        "was wiped or replaced since this node last ran, unless the path is wrong"
-    } else if reason == OLD_COPY {
-        "is an old copy, which lacks entries that this node has acknowledged"
-    } else {
-        "belongs to another cluster than most of this node's peers"
-    };
-    Err(Error::DataLoss(format!(
-        "{} {problem}",
-        group.settings.directory.display()
-    )))
+    Err(group.halt(&reason))
 }
 
 /// Sends the messages that do not come from the server. Never returns.
@@ -259,7 +265,7 @@ async fn send_control_messages(group: Arc<Group>, mut outbox: Outbox<Envelope>) 
         let envelope = Envelope {
             message,
             disk: group.storage.identity.load().disk,
-            cluster: group.settled.load().cluster,
+            cluster: group.cluster(),
             your_disk: 0,
             your_index: 0,
         };

@@ -7,6 +7,17 @@ use mpcal_runtime::{Durability, MappingMacro, Section, StepResult};
 use super::followers::Followers;
 use super::forbidden;
 
+/// The fields of an envelope that identify its sender and its recipient.
+pub struct Claims {
+    pub from: i64,
+    pub disk: i64,
+    pub cluster: i64,
+    pub your_disk: i64,
+    pub is_hello: bool,
+    /// `true` for a vote, and for the vote request of a server without entries.
+    pub may_found: bool,
+}
+
 /// An importer's generated type `Envelope`. The macro `impl_raft_envelope!` implements this trait.
 pub trait RaftEnvelope: Data {
     /// Returns the term and the index of an `InstallSnapshot`, or `None` for another message.
@@ -14,6 +25,9 @@ pub trait RaftEnvelope: Data {
 
     /// Returns `true` if the sender is known to belong to another cluster than `cluster`.
     fn is_foreign_to(&self, cluster: i64) -> bool;
+
+    /// Returns the sender's statements about itself and the recipient.
+    fn claims(&self) -> Claims;
 
     /// Records the sender's term and progress.
     fn report_to(&self, followers: &Followers);
@@ -34,6 +48,20 @@ macro_rules! impl_raft_envelope {
 
             fn is_foreign_to(&self, cluster: i64) -> bool {
                 cluster != 0 && ![0, cluster].contains(&self.cluster)
+            }
+
+            fn claims(&self) -> $crate::parts::link::Claims {
+                $crate::parts::link::Claims {
+                    from: *self.message.from(),
+                    disk: self.disk,
+                    cluster: self.cluster,
+                    your_disk: self.your_disk,
+                    is_hello: matches!(self.message, $model::Message::Hello { .. }),
+                    may_found: matches!(
+                        self.message,
+                        $model::Message::Vote { .. } | $model::Message::RequestVote { last: 0, .. }
+                    ),
+                }
             }
 
             fn report_to(&self, followers: &$crate::parts::followers::Followers) {

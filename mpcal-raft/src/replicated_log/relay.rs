@@ -68,7 +68,7 @@ impl Relay {
             ended.map_err(|error| {
                 // The error's usual remedy is for a program that manages its members itself.
                 let reason = if let Some(Error::DataLoss(loss)) = error.downcast_ref() {
-                    format!("{loss}: replace the replica with `mpcal_raft::LogSeed`")
+                    format!("{loss}: move the node's files aside, and replace the replica with `mpcal_raft::LogSeed`")
                 } else {
                     error.to_string()
                 };

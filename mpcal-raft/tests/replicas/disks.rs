@@ -239,5 +239,17 @@ async fn a_node_stops_if_its_directory_vanishes() {
     let [replica] = cluster.found().await;
 
     fs::rename(cluster.directory(1), cluster.directory(2)).unwrap();
-    assert_fails(stopped(&replica).await, "was deleted while this node ran");
+    assert_fails(stopped(&replica).await, "moved while this node ran");
+}
+
+#[tokio::test]
+async fn a_node_stops_if_its_volume_is_emptied() {
+    let cluster = Cluster::new(1);
+    let [replica] = cluster.found().await;
+    fs::remove_file(cluster.directory(1).join("log")).unwrap();
+
+    let reason = stopped(&replica).await;
+    assert!(matches!(reason, Err(Error::DataLoss(_))), "{reason:?}");
+    assert_eq!(replica.propose("late".into()).await.map(drop), reason);
+    assert_eq!(replica.node().shutdown().await, reason);
 }

@@ -11,6 +11,7 @@ mod disks;
 mod divergence;
 mod machine;
 mod members;
+mod mistakes;
 mod operation;
 #[cfg(target_os = "linux")]
 mod processes;

@@ -24,9 +24,9 @@ const SCHEMA: u32 = 2;
 /// The size of the records that may wait to be written, in bytes.
 const MAX_WAITING: usize = 8 << 20;
 /// The advice for a data directory that has lost data.
-pub(super) const REMEDY: &str = "If the other members have a quorum, remove this member, add it again, and start it \
-                                 with an empty directory. Otherwise start an intact member with --force-new-cluster, \
-                                 or use `raftkv snapshot restore`";
+pub(super) const REMEDY: &str = "If the other members have a quorum, move the directory aside, remove this member, \
+                                 and add it again. Otherwise start an intact member with --force-new-cluster, or use \
+                                 `raftkv snapshot restore`";
 
 /// The open data directory of a server.
 pub(crate) struct DataDirectory {

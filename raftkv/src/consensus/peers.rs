@@ -2,7 +2,8 @@
 //!
 //! A member's address comes from the first of these that has one: an operator's update, this server's cluster file, the
 //! replicated configuration, and the member's own messages. The last lets a server answer a leader that joined after
-//! the configuration that the server knows.
+//! the configuration that the server knows. Flags count as a cluster file while they give this server another address
+//! than its record, so that a copy of a cluster with addresses of its own does not dial the original.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -13,6 +14,7 @@ use std::time::Duration;
 use anyhow::Result;
 use mpcal_raft::parts::followers::Followers;
 use mpcal_raft::parts::link::{Link, Outbox, RaftEnvelope};
+use mpcal_raft::parts::screen::Screen;
 use mpcal_runtime::host::{self, Address, Channels};
 use mpcal_runtime::resource::{Delivery, MailboxConfig, Mailboxes, Peers, Shared};
 use mpcal_runtime::value::Str;
@@ -54,6 +56,8 @@ pub(crate) struct PeerPort {
     pub config: MailboxConfig,
     /// The members in this server's cluster file. It is empty if the server was configured with flags.
     pub file: Arc<BTreeMap<i64, InitialMember>>,
+    /// This server's name, and the addresses that flags give to the members' names.
+    flags: Arc<(String, BTreeMap<String, Address>)>,
     /// The greatest id among the founding members that a client of raftkv's own protocol can be redirected to.
     pub founders: Arc<AtomicI64>,
     pub followers: Followers,
@@ -88,6 +92,12 @@ impl PeerPort {
             .iter()
             .filter_map(|(id, member)| Some((*id, member.clients.clone()?)))
             .collect();
+        let flags = settings
+            .initial_cluster
+            .iter()
+            .filter(|member| member.id.is_none())
+            .map(|member| (member.name.clone(), member.peers.clone()))
+            .collect();
         let channels = Arc::downgrade(channels);
         Self {
             channels,
@@ -95,6 +105,7 @@ impl PeerPort {
             clients,
             config,
             file: Arc::new(file),
+            flags: Arc::new((settings.name.clone(), flags)),
             founders: Arc::default(),
             followers: Followers::default(),
         }
@@ -112,14 +123,22 @@ impl PeerPort {
     /// Enters the addresses of the members of `configuration`. A removed member keeps its entry until another member
     /// takes its address, so that it can be told about its removal.
     pub(crate) fn update(&self, configuration: &Configuration) {
+        let (name, flags) = &*self.flags;
+        let is_elsewhere = configuration.members.values().any(|member| {
+            let details = Details::of(member);
+            let is_other = |own| details.peers().as_ref() != Some(own);
+            details.name == *name && !details.is_updated && flags.get(name).is_some_and(is_other)
+        });
+
         let mut founders = 0;
         for (id, member) in configuration.members.iter() {
             let details = Details::of(member);
             let listed = self.file.get(&id);
-            let in_file = listed
+            let in_flags = flags.get(&details.name).filter(|_| is_elsewhere);
+            let configured = listed.map(|listed| &listed.peers).or(in_flags);
+            if let Some(address) = configured
                 .filter(|_| !details.is_updated)
-                .map(|listed| listed.peers.clone());
-            if let Some(address) = in_file
+                .cloned()
                 .or(details.peers())
                 .filter(|new| self.peers.get(&id).as_ref() != Some(new))
             {
@@ -184,7 +203,7 @@ impl PeerPort {
 }
 
 /// A message with its sender's addresses for peers and for clients.
-pub(super) type Packet = (Str, Str, Envelope);
+pub(crate) type Packet = (Str, Str, Envelope);
 
 /// The receiving end of the link between the servers. Each sender's messages arrive in order, except that later
 /// messages overtake a snapshot.
@@ -194,8 +213,6 @@ pub(crate) struct Inbox {
     pub(super) context: InboxContext,
     warned: Option<Instant>,
     pub backlog: Backlog,
-    /// The reason why the server must stop, once a background task has found one. The next read fails with it.
-    pub failure: Arc<OnceLock<String>>,
 }
 
 /// The model's variables and the filters that an [`Inbox`] consults.
@@ -206,16 +223,18 @@ pub(crate) struct InboxContext {
     pub timer: ElectionTimer,
     pub readmission: Readmission,
     pub roll_call: RollCall,
+    pub screen: Arc<Screen>,
+    /// The reason why the server must stop, once a background task has found one. The next read fails with it.
+    pub failure: Arc<OnceLock<String>>,
 }
 
-/// Opens the link of server `id`, whose addresses are in `this_member`.
+/// Opens the link of server `id`. Its messages give the two addresses in `header` as its own.
 pub(crate) fn link(
     port: &PeerPort,
     id: i64,
-    this_member: &InitialMember,
+    header: (Str, Str),
     storage: &StorageSettings,
-    context: InboxContext,
-) -> Result<(Inbox, Outbox<Envelope>)> {
+) -> Result<Link<Envelope>> {
     // A lowered quota must not keep a snapshot of the existing store from being sent.
     let quota = storage
         .quota_bytes
@@ -236,32 +255,26 @@ pub(crate) fn link(
         .local([id])
         .peers(&port.peers)
         .open()?;
-    let clients = this_member
-        .clients
-        .as_ref()
-        .map(Address::to_string)
-        .unwrap_or_default();
-    let addresses = (this_member.peers.to_string().into(), clients.into());
-    let link = Link {
-        mailboxes: mailboxes.clone(),
+    Ok(Link {
+        mailboxes,
         peers: port.peers.clone(),
-        header: addresses,
+        header,
         followers: port.followers.clone(),
-    };
-    Ok((
-        Inbox {
-            mailboxes,
-            port: port.clone(),
-            context,
-            failure: Arc::default(),
-            warned: None,
-            backlog: Backlog::default(),
-        },
-        Outbox(Some(link)),
-    ))
+    })
 }
 
 impl Inbox {
+    /// Returns the receiving end of `link`.
+    pub(crate) fn new(link: &Link<Envelope>, port: &PeerPort, context: InboxContext) -> Self {
+        Self {
+            mailboxes: link.mailboxes.clone(),
+            port: port.clone(),
+            context,
+            warned: None,
+            backlog: Backlog::default(),
+        }
+    }
+
     /// Returns the admission control for a source of work that competes with the inbox of the server `id`.
     pub(crate) fn admission(&self, id: i64) -> Admission {
         Admission::new(id, self.backlog.clone(), self.mailboxes.lengths())
@@ -277,7 +290,7 @@ impl Inbox {
 
         let member = context.configuration.get(section).members.get(&id);
         let is_bound = member.is_some_and(|member| member.disk == disk);
-        !is_bound || context.settled.get(section).cluster == 0
+        !is_bound || context.screen.cluster() == 0
     }
 }
 
@@ -292,6 +305,7 @@ fn without_effect(envelope: Envelope) -> Envelope {
     };
     Envelope {
         message,
+        cluster: 0,
         your_disk: 0,
         ..envelope
     }
@@ -305,7 +319,7 @@ impl MappingMacro for Inbox {
     type Write = Envelope;
 
     fn read(&mut self, section: &mut Section, id: &i64) -> StepResult<Envelope> {
-        if let Some(reason) = self.failure.get() {
+        if let Some(reason) = self.context.failure.get() {
             return Err(Error::Resource(reason.clone()).into());
         }
 
@@ -314,7 +328,7 @@ impl MappingMacro for Inbox {
 
         let (peers, clients, mut envelope) = packet?;
         let from = *envelope.message.from();
-        let ours = self.context.settled.get(section).cluster;
+        let ours = self.context.screen.cluster();
         let is_foreign = envelope.is_foreign_to(ours);
         if is_foreign
             && self
@@ -328,6 +342,10 @@ impl MappingMacro for Inbox {
                 "refusing the server at {address}, which belongs to cluster {theirs:x} and not to {ours:x}: check the \
                  addresses and data directories of both servers"
             );
+        }
+
+        if !self.context.screen.admits(&peers, &envelope.claims()) {
+            return Ok(without_effect(envelope));
         }
 
         // After `--force-new-cluster`, an old member that has applied nothing names no cluster. It would not count this

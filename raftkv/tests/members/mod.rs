@@ -2,6 +2,7 @@
 
 mod corruption;
 mod migration;
+mod mistakes;
 mod operator;
 mod recovery;
 mod stalls;

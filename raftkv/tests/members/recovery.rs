@@ -112,7 +112,7 @@ async fn refusal(operator: &Operator, node: usize) -> Result<Option<String>> {
 }
 
 /// Stops the server on `node`, and returns its files.
-async fn read_files(operator: &Operator, node: usize) -> Result<Files> {
+pub(super) async fn read_files(operator: &Operator, node: usize) -> Result<Files> {
     let (sender, files) = oneshot::channel();
     let read = async move {
         let _ = sender.send(damage::read(Path::new(DATA))?);
@@ -122,7 +122,7 @@ async fn read_files(operator: &Operator, node: usize) -> Result<Files> {
     Ok(files.await?)
 }
 
-async fn write_files(operator: &Operator, node: usize, files: Files) {
+pub(super) async fn write_files(operator: &Operator, node: usize, files: Files) {
     operator
         .execute(
             node,

@@ -190,6 +190,14 @@ const FAULTS: &[Fault] = &[
         violates: "LossIsNotHidden",
     },
     Fault {
+        description: "a leader that has lost a committed entry replaces the last copy",
+        config: "lost-commit",
+        constants: &[],
+        text: "(/\\ message.term >= term",
+        replacement: "(/\\ FALSE",
+        violates: "CommittedEntriesStay",
+    },
+    Fault {
         description: "a follower answers a read before it has applied the read index",
         config: "forwarding",
         constants: &[],

@@ -1,0 +1,371 @@
+//! An operator's mistakes with directories and addresses. All nodes share one simulated machine.
+
+use std::path::Path;
+
+use mpcal_raft::{Config, Error, Node, Replica, Result};
+use mpcal_runtime::host::{self, Access};
+
+use crate::cluster::{append, assert_fails, length, stop, Journal};
+use crate::machine::simulate;
+use crate::operation::{address, ELECTION_TIMEOUT};
+
+/// The ports of the nodes 1, 2 and 3.
+type Ports = [u64; 3];
+const PRODUCTION: Ports = [1, 2, 3];
+const STAGING: Ports = [4, 5, 6];
+
+async fn start(id: u64, directory: &str, ports: Ports) -> Result<Replica<Journal>> {
+    Replica::start(config(id, directory, ports)).await
+}
+
+fn config(id: u64, directory: &str, ports: Ports) -> Config {
+    Config::member(id, directory, (1..).zip(ports.map(address)))
+        .election_timeout(ELECTION_TIMEOUT)
+        .request_timeout(10 * ELECTION_TIMEOUT)
+}
+
+async fn restart(id: u64) -> Result<Replica<Journal>> {
+    start(id, &id.to_string(), PRODUCTION).await
+}
+
+/// Returns three voters with one line, of which the first leads.
+async fn found() -> Result<[Replica<Journal>; 3]> {
+    let replicas = [restart(1).await?, restart(2).await?, restart(3).await?];
+    for id in [3, 2, 1] {
+        replicas[0].transfer_leadership(id).await?;
+    }
+    append(&replicas[0], 1).await;
+    pause(1).await;
+    Ok(replicas)
+}
+
+async fn pause(timeouts: u32) {
+    host::sleep(timeouts * ELECTION_TIMEOUT).await;
+}
+
+/// Copies a directory without snapshots.
+fn copy(from: &str, to: &str) {
+    let disk = host::disk();
+    let [from, to] = [from, to].map(Path::new);
+    disk.create_directory(to).unwrap();
+
+    for name in disk.names(from).unwrap() {
+        if let Ok(mut file) = disk.open(&from.join(&name), Access::Read) {
+            let mut copy = disk.open(&to.join(&name), Access::Create).unwrap();
+            std::io::copy(&mut file, &mut copy).unwrap();
+        }
+    }
+}
+
+async fn refusal(replica: &Replica<Journal>) -> Result<()> {
+    let reason = host::timeout(20 * ELECTION_TIMEOUT, replica.stopped()).await;
+    Err(reason.expect("the replica must stop"))
+}
+
+#[test]
+fn a_copy_of_the_cluster_leaves_the_original_alone() {
+    simulate(|| async {
+        let [one, two, three] = found().await?;
+        copy("1", "copy1");
+        copy("2", "copy2");
+        append(&one, 2).await;
+
+        // The copy knows the third node's address in production, and must not even reach that node while it is alone.
+        stop([one, two]).await;
+        let first = start(1, "copy1", STAGING).await?;
+        let _second = start(2, "copy2", STAGING).await?;
+        append(&first, 20).await;
+        pause(10).await;
+        assert_eq!(three.status().leader, None);
+
+        let _one = restart(1).await?;
+        assert_eq!(length(&three).await, 3);
+        Ok::<_, Error>(())
+    });
+}
+
+#[test]
+fn a_copy_of_the_cluster_with_one_address_of_the_original_is_ignored() {
+    simulate(|| async {
+        let [one, two, three] = found().await?;
+        copy("1", "copy1");
+        copy("2", "copy2");
+
+        // The copies first settle at their own addresses, so that they do not take themselves for copies.
+        let first = start(1, "copy1", STAGING).await?;
+        let second = start(2, "copy2", STAGING).await?;
+        append(&first, 20).await;
+        pause(5).await;
+        stop([first, second]).await;
+
+        let first = start(1, "copy1", [4, 5, 3]).await?;
+        let _second = start(2, "copy2", [4, 5, 3]).await?;
+        append(&first, 1).await;
+        pause(5).await;
+
+        // A copy does not step in for an original that goes down.
+        stop([one]).await;
+        pause(10).await;
+        append(&three, 1).await;
+        assert_eq!(length(&two).await, 2);
+        Ok::<_, Error>(())
+    });
+}
+
+#[test]
+fn a_copy_replaces_a_member_only_after_that_has_stopped() {
+    simulate(|| async {
+        let [one, _two, three] = found().await?;
+        copy("3", "copy");
+
+        let copy = start(3, "copy", [1, 2, 4]).await?;
+        assert_fails(refusal(&copy).await, "still answers at 10.0.0.1:7003");
+        stop([copy]).await;
+        append(&three, 1).await;
+        assert_eq!(one.status().members[&3].address, address(3));
+
+        stop([three]).await;
+        let moved = start(3, "3", [1, 2, 4]).await?;
+        assert_eq!(length(&moved).await, 2);
+        Ok::<_, Error>(())
+    });
+}
+
+#[test]
+fn a_copy_with_the_address_of_a_running_member_does_not_start() {
+    simulate(|| async {
+        let _replicas = found().await?;
+        copy("3", "copy");
+
+        let elsewhere: host::Address = address(4).parse().unwrap();
+        let config = config(3, "copy", PRODUCTION).listener(elsewhere.listen().await.unwrap());
+        assert_fails(Replica::<Journal>::start(config).await, "still answers");
+        Ok::<_, Error>(())
+    });
+}
+
+#[test]
+fn strangers_neither_halt_nor_lead_a_member() {
+    simulate(|| async {
+        let [one, two, three] = found().await?;
+        let first = start(1, "other1", STAGING).await?;
+        let second = start(2, "other2", STAGING).await?;
+        for id in [1, 2, 1, 2, 1, 2] {
+            first.transfer_leadership(id).await?;
+        }
+        append(&first, 5).await;
+        pause(1).await;
+        stop([first, second]).await;
+
+        // After its restart, the member has no leader and has applied nothing.
+        stop([three, two, one]).await;
+        let three = restart(3).await?;
+        let _first = start(1, "other1", [4, 5, 3]).await?;
+        let _second = start(2, "other2", [4, 5, 3]).await?;
+        pause(10).await;
+        assert_eq!(three.status().leader, None);
+
+        let _two = restart(2).await?;
+        assert_eq!(length(&three).await, 1);
+        Ok::<_, Error>(())
+    });
+}
+
+#[test]
+fn a_stranger_does_not_halt_a_single_node() {
+    simulate(|| async {
+        let single = Config::member(3, "single", [(3, address(7))]);
+        let single = Replica::<Journal>::start(single).await?;
+        append(&single, 1).await;
+
+        let [one, two, three] = found().await?;
+        stop([three, two, one]).await;
+        let _one = start(1, "1", [1, 2, 7]).await?;
+        let _two = start(2, "2", [1, 2, 7]).await?;
+        pause(10).await;
+        assert_eq!(length(&single).await, 1);
+        Ok::<_, Error>(())
+    });
+}
+
+#[test]
+fn the_directory_of_another_cluster_is_refused_but_stays_usable() {
+    simulate(|| async {
+        let [_one, _two, three] = found().await?;
+        let other = start(3, "other3", STAGING).await?;
+        let _peer = start(2, "other2", STAGING).await?;
+        append(&other, 5).await;
+        pause(1).await;
+        stop([three, other]).await;
+
+        let misplaced = start(3, "other3", PRODUCTION).await?;
+        assert_fails(refusal(&misplaced).await, "belongs to another cluster");
+        stop([misplaced]).await;
+        assert_eq!(length(&start(3, "other3", STAGING).await?).await, 5);
+        Ok::<_, Error>(())
+    });
+}
+
+#[test]
+fn an_old_copy_stays_refused_after_its_witnesses_have_stopped() {
+    simulate(|| async {
+        let [one, two, three] = found().await?;
+        copy("3", "old");
+        append(&one, 1).await;
+        pause(1).await;
+        stop([three]).await;
+
+        let old = start(3, "old", PRODUCTION).await?;
+        assert_fails(refusal(&old).await, "is an old copy");
+        stop([old, two, one]).await;
+        assert_fails(start(3, "old", PRODUCTION).await, "is an old copy");
+
+        Node::recover::<Journal>(config(3, "old", PRODUCTION), "default").await?;
+        assert_eq!(length(&start(3, "old", PRODUCTION).await?).await, 1);
+        Ok::<_, Error>(())
+    });
+}
+
+#[test]
+fn a_member_keeps_the_committed_entries_that_a_new_leader_lacks() {
+    simulate(|| async {
+        let [one, two, three] = found().await?;
+        copy("2", "old");
+        stop([three]).await;
+        append(&one, 2).await;
+        pause(1).await;
+        stop([two, one]).await;
+
+        // No running node knows of the two lines. The new log is longer, so it does not look like an old copy.
+        let two = start(2, "old", PRODUCTION).await?;
+        let _three = restart(3).await?;
+        append(&two, 10).await;
+
+        let one = restart(1).await?;
+        assert_fails(
+            refusal(&one).await,
+            "committed entries that the leader lacks",
+        );
+        stop([one]).await;
+        assert_fails(restart(1).await, "may be their only copy");
+        assert_eq!(length(&two).await, 11);
+
+        Node::recover::<Journal>(config(1, "1", STAGING), "default").await?;
+        assert_eq!(length(&start(1, "1", STAGING).await?).await, 3);
+        Ok::<_, Error>(())
+    });
+}
+
+#[test]
+fn an_empty_majority_founds_no_cluster_once_it_has_seen_a_member_with_data() {
+    simulate(|| async {
+        let [one, two, three] = found().await?;
+        stop([one, two]).await;
+
+        // In the second round, the member is down. An empty node may wait, halt or refuse to start.
+        for _ in 0..2 {
+            let mut empty_nodes = Vec::new();
+            for id in [1, 2] {
+                empty_nodes.extend(start(id, &format!("empty{id}"), [4, 5, 3]).await);
+            }
+            for node in &empty_nodes {
+                assert!(node.read(|_| ()).await.is_err());
+            }
+            stop(empty_nodes).await;
+            three.node().shutdown().await?;
+        }
+        Ok::<_, Error>(())
+    });
+}
+
+/// Proposes a new line on each replica. Adds those that are acknowledged to `record`.
+async fn write(replicas: &[&Replica<Journal>], record: &mut Vec<String>) {
+    for replica in replicas {
+        let line = host::unique().unwrap().to_string();
+        let proposal = host::timeout(3 * ELECTION_TIMEOUT, replica.propose(line.clone()));
+        if let Ok(Ok(_)) = proposal.await {
+            record.push(line);
+        }
+    }
+}
+
+/// Asserts that each replica that answers has all lines of `record`, in their order. Returns the number of answers.
+async fn judge(replicas: &[&Replica<Journal>], record: &[String], schedule: &[String]) -> usize {
+    let mut answer_count = 0;
+    for replica in replicas {
+        if let Ok(mut lines) = replica.read(|journal| journal.0.clone()).await {
+            lines.retain(|line| record.contains(line));
+            assert_eq!(lines, record, "after {schedule:#?}");
+            answer_count += 1;
+        }
+    }
+    answer_count
+}
+
+/// An operator makes random mistakes while one intact member keeps running, and undoes those that are refused.
+#[test]
+fn no_acknowledged_line_is_lost_to_an_operator() {
+    simulate(|| async {
+        let mut random = fastrand::Rng::with_seed(host::unique().unwrap());
+        let mut members = found().await?;
+        let mut record = Vec::new();
+        let mut schedule = Vec::new();
+
+        for round in 0..4 {
+            let mut ids = [1, 2, 3];
+            random.shuffle(&mut ids);
+            let [victim, other, _] = ids;
+            let [old, empty, second_empty] =
+                ["old", "empty", "void"].map(|name| format!("{name}{round}"));
+
+            // The copy is old once a heartbeat has recorded that the victim has a later line.
+            copy(&victim.to_string(), &old);
+            write(&members.each_ref(), &mut record).await;
+            pause(1).await;
+
+            let mut elsewhere = PRODUCTION;
+            elsewhere[victim as usize - 1] = 4;
+            let mistakes = match random.u8(..6) {
+                0 => vec![(victim, empty, PRODUCTION)],
+                1 => vec![(victim, old, PRODUCTION)],
+                2 => vec![(victim, old, elsewhere)],
+                3 => vec![(victim, empty, elsewhere)],
+                4 => vec![
+                    (victim, empty, PRODUCTION),
+                    (other, second_empty, PRODUCTION),
+                ],
+                _ => vec![
+                    (victim, other.to_string(), PRODUCTION),
+                    (other, victim.to_string(), PRODUCTION),
+                ],
+            };
+            schedule.push(format!("{mistakes:?}"));
+
+            let mut replaced = Vec::new();
+            for (id, _, ports) in &mistakes {
+                if *ports == PRODUCTION {
+                    stop([members[*id as usize - 1].clone()]).await;
+                    replaced.push(*id);
+                }
+            }
+
+            let mut impostors = Vec::new();
+            for (id, directory, ports) in &mistakes {
+                impostors.extend(start(*id, directory, *ports).await);
+                host::sleep(random.u32(..20) * ELECTION_TIMEOUT / 10).await;
+            }
+
+            let all: Vec<_> = impostors.iter().chain(&members).collect();
+            write(&all, &mut record).await;
+            judge(&all, &record, &schedule).await;
+
+            stop(impostors).await;
+            for id in replaced {
+                members[id as usize - 1] = restart(id).await?;
+            }
+            let answer_count = judge(&members.each_ref(), &record, &schedule).await;
+            assert_eq!(answer_count, 3, "after {schedule:#?}");
+        }
+        Ok::<_, Error>(())
+    });
+}

@@ -1,0 +1,303 @@
+//! An operator's mistakes with directories and addresses. Production runs on the nodes 1 to 3.
+
+use std::time::Duration;
+
+use mpcal_runtime::host;
+use raftkv::settings::Settings;
+
+use super::operator::{file_settings, has, put, scenario, scenario_on, settings, Operator};
+use super::recovery::{read_files, write_files};
+use super::SECOND;
+use crate::damage::Files;
+
+/// Returns the settings of `member` in a cluster whose three members run on the given `nodes`.
+fn placed(member: usize, nodes: [usize; 3]) -> Settings {
+    let address = |node| format!("10.0.0.{node}:2380").parse().unwrap();
+    let mut settings = settings(member, 3, "data");
+    settings.consensus.listen_peers = address(nodes[member - 1]);
+    for (listed, node) in settings.consensus.initial_cluster.iter_mut().zip(nodes) {
+        listed.peers = address(node);
+    }
+    settings
+}
+
+async fn restart(operator: &Operator, node: usize) {
+    operator.start(node, settings(node, 3, "data")).await;
+}
+
+/// Returns the files of a member, which is restarted.
+async fn snapshot(operator: &Operator, node: usize) -> Files {
+    let files = read_files(operator, node).await.unwrap();
+    restart(operator, node).await;
+    operator.handle(node).ready().await;
+    files
+}
+
+async fn assert_refused(operator: &Operator, node: usize, expected: &str) {
+    let exit = host::timeout(20 * SECOND, operator.exit(node)).await;
+    let explanation = exit.expect("the server must stop").unwrap_err();
+    assert!(explanation.contains(expected), "{explanation}");
+}
+
+#[test]
+fn a_copy_of_a_running_member_does_not_start() {
+    scenario_on(4, |operator| async move {
+        operator.found().await;
+        write_files(&operator, 4, snapshot(&operator, 3).await).await;
+
+        operator.start(4, placed(3, [1, 2, 4])).await;
+        assert_refused(&operator, 4, "still answers at 10.0.0.3:2380").await;
+        operator.handle(3).run(put("key")).await?;
+
+        // The refusal's advice makes the copy a cluster of its own.
+        let mut forced = placed(3, [1, 2, 4]);
+        forced.consensus.forces_new_cluster = true;
+        operator.start(4, forced).await;
+        operator.handle(4).run(put("staging")).await?;
+        operator.handle(3).read_barrier().await?;
+        assert!(!has(&operator.handle(3), "staging"));
+        Ok(())
+    });
+}
+
+#[test]
+fn a_copy_with_another_cluster_file_is_refused_by_the_peers() {
+    scenario_on(4, |operator| async move {
+        for node in 1..=3 {
+            operator.start(node, file_settings(node, 3)).await;
+        }
+        operator.handle(3).run(put("key")).await?;
+        write_files(&operator, 4, read_files(&operator, 3).await?).await;
+        operator.start(3, file_settings(3, 3)).await;
+
+        let mut copy = file_settings(3, 3);
+        copy.consensus.listen_peers = "10.0.0.4:2380".parse()?;
+        copy.consensus.initial_cluster[2].peers = "10.0.0.4:2380".parse()?;
+        operator.start(4, copy).await;
+        assert_refused(&operator, 4, "still answers at 10.0.0.3:2380").await;
+        operator.handle(3).run(put("later")).await?;
+        Ok(())
+    });
+}
+
+#[test]
+fn a_copy_of_the_cluster_uses_only_its_own_addresses() {
+    scenario_on(5, |operator| async move {
+        operator.found().await;
+        for member in 1..=2 {
+            write_files(&operator, member + 3, read_files(&operator, member).await?).await;
+        }
+        for member in 1..=2 {
+            operator.start(member + 3, placed(member, [4, 5, 6])).await;
+        }
+        operator.handle(4).run(put("staging")).await?;
+        host::sleep(5 * SECOND).await;
+
+        restart(&operator, 1).await;
+        operator.handle(3).run(put("production")).await?;
+        assert!(!has(&operator.handle(3), "staging"));
+        Ok(())
+    });
+}
+
+#[test]
+fn strangers_do_not_halt_a_member_even_without_a_leader() {
+    scenario_on(5, |operator| async move {
+        operator.found().await;
+        operator.handle(3).run(put("production")).await?;
+        operator.stop(3).await;
+        for member in 1..=2 {
+            operator.start(member + 3, placed(member, [4, 5, 3])).await;
+        }
+        operator.handle(4).run(put("staging")).await?;
+
+        for node in 1..=2 {
+            operator.stop(node).await;
+        }
+        restart(&operator, 3).await;
+        for member in [1, 2, 1, 2] {
+            operator.start(member + 3, placed(member, [4, 5, 3])).await;
+            host::sleep(2 * SECOND).await;
+        }
+
+        restart(&operator, 1).await;
+        let member = operator.handle(3);
+        member.read_barrier().await?;
+        assert!(has(&member, "production") && !has(&member, "staging"));
+        Ok(())
+    });
+}
+
+#[test]
+fn a_member_keeps_the_committed_entries_that_a_new_leader_lacks() {
+    scenario(|operator| async move {
+        operator.found().await;
+        host::sleep(SECOND).await;
+        operator.stop(3).await;
+        let old = snapshot(&operator, 2).await;
+        operator.handle(1).run(put("only copy")).await?;
+        host::sleep(SECOND).await;
+        operator.stop(1).await;
+
+        // The new log is longer, so it does not look like an old copy. The copy has also forgotten the last election,
+        // so the new entries may have the same term as the lost ones.
+        write_files(&operator, 2, old).await;
+        restart(&operator, 2).await;
+        restart(&operator, 3).await;
+        for _ in 0..10 {
+            operator.handle(2).run(put("new")).await?;
+        }
+
+        restart(&operator, 1).await;
+        assert_refused(&operator, 1, "committed entries that the leader lacks").await;
+        for node in 2..=3 {
+            operator.stop(node).await;
+        }
+        restart(&operator, 1).await;
+        assert_refused(&operator, 1, "as data/halted records").await;
+
+        let mut forced = settings(1, 3, "data");
+        forced.consensus.forces_new_cluster = true;
+        operator.start(1, forced).await;
+        operator.handle(1).ready().await;
+        assert!(has(&operator.handle(1), "only copy"));
+        Ok(())
+    });
+}
+
+/// With a cluster file, a wiped server waits for a leader's word instead of halting.
+#[test]
+fn an_empty_majority_founds_no_cluster_once_it_has_seen_a_member_with_data() {
+    scenario(|operator| async move {
+        for node in 1..=3 {
+            operator.start(node, file_settings(node, 3)).await;
+        }
+        for node in 1..=3 {
+            operator.handle(node).run(put("key")).await?;
+        }
+        for node in 1..=2 {
+            write_files(&operator, node, Files::new()).await;
+        }
+        host::sleep(SECOND).await;
+
+        for _ in 0..2 {
+            for node in 1..=2 {
+                operator.start(node, file_settings(node, 3)).await;
+            }
+            host::sleep(5 * SECOND).await;
+            assert_eq!(operator.handle(1).leader(), None);
+            operator.stop(3).await;
+        }
+        Ok(())
+    });
+}
+
+#[test]
+fn a_wiped_sole_founder_is_stopped_by_its_former_peers() {
+    scenario(|operator| async move {
+        operator.start(1, settings(1, 1, "data")).await;
+        let url = super::operator::peer_url(2);
+        operator.handle(1).add_member(&url, false).await?;
+        let mut joining = settings(2, 2, "data");
+        joining.consensus.joins = true;
+        operator.start(2, joining).await;
+        operator.handle(2).run(put("key")).await?;
+        host::sleep(SECOND).await;
+
+        operator.stop(2).await;
+        operator.start(1, settings(1, 1, "empty")).await;
+        operator.handle(1).ready().await;
+        operator.start(2, settings(2, 2, "data")).await;
+        assert_refused(&operator, 1, "wiped or replaced").await;
+        Ok(())
+    });
+}
+
+/// Writes a new key through each running server, and adds the acknowledged ones to `record`. Then asserts that each
+/// server that answers has them all. Returns the number of answers.
+async fn judge(operator: &Operator, record: &mut Vec<&'static str>, schedule: &[String]) -> usize {
+    let running = (1..=4).filter(|node| operator.is_running(*node));
+    let servers: Vec<_> = running.map(|node| operator.handle(node)).collect();
+
+    for server in &servers {
+        let key = &*host::unique().unwrap().to_string().leak();
+        if server.run(put(key)).await.is_ok() {
+            record.push(key);
+        }
+    }
+
+    let mut answer_count = 0;
+    for server in &servers {
+        if server.read_barrier().await.is_ok() {
+            let lost = record.iter().find(|key| !has(server, key));
+            assert_eq!(lost, None, "after {schedule:#?}");
+            answer_count += 1;
+        }
+    }
+    answer_count
+}
+
+/// An operator makes random mistakes while one intact member keeps running, and then undoes them.
+#[test]
+fn no_acknowledged_write_is_lost_to_an_operator() {
+    for seed in 1..=crate::seed_count(2) {
+        scenario_on(4, |operator| async move {
+            let mut random = fastrand::Rng::with_seed(seed);
+            let mut record = Vec::new();
+            let mut schedule = vec![format!("seed {seed}")];
+            operator.found().await;
+
+            for _ in 0..4 {
+                let mut nodes = [1, 2, 3];
+                random.shuffle(&mut nodes);
+                let [victim, other, _] = nodes;
+
+                // The copy is old once a heartbeat has recorded that the victim has a later write.
+                let old = snapshot(&operator, victim).await;
+                assert_eq!(judge(&operator, &mut record, &schedule).await, 3);
+                host::sleep(SECOND).await;
+
+                let (name, mistakes) = match random.u8(..6) {
+                    0 => ("wipe", vec![(victim, Files::new())]),
+                    1 => ("roll back", vec![(victim, old)]),
+                    2 => ("clone", vec![(4, old)]),
+                    3 => ("double", vec![(4, Files::new())]),
+                    4 => ("wipe", vec![(victim, Files::new()), (other, Files::new())]),
+                    _ => ("swap", vec![(other, old)]),
+                };
+                schedule.push(format!("{name} {nodes:?} ({})", mistakes.len()));
+
+                let mut intact = Vec::new();
+                for (node, files) in mistakes {
+                    let is_member = node != 4;
+                    let saved = match is_member {
+                        true => Some(read_files(&operator, node).await?),
+                        false => None,
+                    };
+                    intact.push((node, saved));
+                    write_files(&operator, node, files).await;
+                }
+                for (node, _) in &intact {
+                    let member = if *node == 4 { victim } else { *node };
+                    let mut nodes = [1, 2, 3];
+                    nodes[member - 1] = *node;
+                    operator.start(*node, placed(member, nodes)).await;
+                    host::sleep(Duration::from_millis(random.u64(..500))).await;
+                }
+                judge(&operator, &mut record, &schedule).await;
+
+                for (node, saved) in intact {
+                    operator.stop(node).await;
+                    if let Some(files) = saved {
+                        write_files(&operator, node, files).await;
+                        restart(&operator, node).await;
+                    }
+                }
+                host::sleep(3 * SECOND).await;
+                let answer_count = judge(&operator, &mut record, &schedule).await;
+                assert_eq!(answer_count, 3, "after {schedule:#?}");
+            }
+            Ok(())
+        });
+    }
+}
