@@ -299,7 +299,7 @@ impl Gatekeeper {
         let admitted = self.state.lock().admitted.clone();
         for (name, (run, reported)) in admitted {
             table.update_peer(&name, |known| {
-                let known = known.filter(|known| known.run.is_some_and(|known| known.id == run))?;
+                let known = known.filter(|known| known.run == Some(run))?;
                 Some(Sighting {
                     position: known.position.max(reported.get()),
                     ..known.clone()

@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 
 use serde::{Deserialize, Serialize};
 
-/// The number of runs that a log remembers. A peer's memory of an earlier run cannot be checked.
+/// The number of runs that a log remembers.
 const MAX_RUNS: usize = 256;
 
 /// A log's record of itself. The order of the fields is part of the log's format.
@@ -16,8 +16,6 @@ const MAX_RUNS: usize = 256;
 pub(super) struct Lineage {
     /// The random identity of the log.
     pub(super) log: u64,
-    /// The number of the first of `runs`.
-    first_run: u64,
     runs: VecDeque<RunStart>,
     /// The ids of the losses that the operator has accepted.
     pub(super) accepted: Vec<u64>,
@@ -29,18 +27,13 @@ pub(super) struct Lineage {
     pub(super) is_restored: bool,
 }
 
+/// The start of one lifetime of the node's process.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 struct RunStart {
+    /// A random number, so that two copies of a log have different runs.
     id: u64,
     /// The position of the log's last record before this run.
     position: u64,
-}
-
-/// One lifetime of a node's process. Two copies of a log give their next runs the same number, but different ids.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Run {
-    number: u64,
-    pub(super) id: u64,
 }
 
 /// The evidence that a log lacks records.
@@ -57,8 +50,8 @@ pub(super) struct Loss {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Sighting {
     pub(super) log: u64,
-    /// The run, or `None` if the identity comes from a backup or from release 0.1.4.
-    pub(super) run: Option<Run>,
+    /// The id of the run, or `None` if the identity comes from a backup or from release 0.1.4.
+    pub(super) run: Option<u64>,
     /// A position that the run had on disk.
     pub(super) position: u64,
     pub(super) accepted: Vec<u64>,
@@ -91,7 +84,6 @@ impl Lineage {
         self.runs.push_back(RunStart { id, position });
         if self.runs.len() > MAX_RUNS {
             self.runs.pop_front();
-            self.first_run += 1;
         }
     }
 
@@ -107,13 +99,9 @@ impl Lineage {
 
     /// Describes the current run, which has `position` on disk.
     pub(super) fn sighting(&self, position: u64) -> Sighting {
-        let run = self.runs.back().map(|start| Run {
-            number: self.first_run + self.runs.len() as u64 - 1,
-            id: start.id,
-        });
         Sighting {
             log: self.log,
-            run,
+            run: self.runs.back().map(|start| start.id),
             position,
             accepted: self.accepted.clone(),
             has_loss: self.loss.is_some(),
@@ -138,15 +126,17 @@ impl Lineage {
     }
 
     fn includes(&self, sighting: &Sighting) -> bool {
-        let Some(run) = sighting.run.filter(|run| run.number >= self.first_run) else {
-            return true;
-        };
+        let is_sighted = |start: &RunStart| Some(start.id) == sighting.run;
 
-        let index = usize::try_from(run.number - self.first_run).unwrap_or(usize::MAX);
-        let mut runs = self.runs.iter().skip(index);
-        let has_run = runs.next().is_some_and(|start| start.id == run.id);
-        let end = runs.next().map_or(u64::MAX, |next| next.position);
-        has_run && sighting.position <= end
+        // A run that is not listed must have ended before the first one that is. The log may have forgotten it, or have
+        // lost its lineage in a return to release 0.1.4.
+        let next = self
+            .runs
+            .iter()
+            .position(is_sighted)
+            .map_or(0, |run| run + 1);
+        let end = self.runs.get(next).map_or(u64::MAX, |next| next.position);
+        sighting.position <= end
     }
 }
 
@@ -180,7 +170,7 @@ mod tests {
 
     #[test]
     fn a_copy_from_before_the_last_run_is_found() {
-        let sighting = after(&[(1, 0), (2, 10), (3, 10)]).sighting(10);
+        let sighting = after(&[(1, 0), (2, 10), (3, 11)]).sighting(12);
         for runs in [&[(1, 0), (4, 10)][..], &[(1, 0), (4, 10), (5, 90)]] {
             assert_eq!(after(runs).compare(&sighting), Finding::OldCopy);
         }
@@ -203,6 +193,13 @@ mod tests {
         assert_eq!(lineage.compare(&later), Finding::OldCopy);
         assert!(!lineage.supersedes(&later));
         assert_eq!(Lineage::new(8).compare(&later), Finding::OtherLog);
+    }
+
+    #[test]
+    fn a_new_lineage_is_judged_by_its_first_position() {
+        let sighting = after(&[(1, 20)]).sighting(30);
+        assert_eq!(after(&[(2, 45)]).compare(&sighting), Finding::Intact);
+        assert_eq!(after(&[(2, 20)]).compare(&sighting), Finding::OldCopy);
     }
 
     #[test]
