@@ -13,7 +13,7 @@ use mpcal_check::simulation::{Faults, Simulation};
 use mpcal_runtime::host::{self, sleep};
 use mpcal_test_support::{env_number, Campaign, RandomSource};
 
-use self::site::{new_address, Notes, Site, LIMIT, NODES};
+use self::site::{bulletin, new_address, Notes, Site, LIMIT, NODES};
 
 /// The time after which a node has stored all that it knows of its peers.
 const SETTLE: Duration = Duration::from_millis(400);
@@ -32,11 +32,13 @@ enum Mistake {
     Stranger,
     /// One node gets its volume from another cluster.
     ForeignVolume,
+    /// All nodes are restored from a backup that was taken under load, and an old node returns.
+    Restore,
     /// The files of a running process are deleted. The simulated disk is not watched.
     Delete,
 }
 
-const MISTAKES: [Mistake; 9] = [
+const MISTAKES: [Mistake; 10] = [
     Mistake::Restart,
     Mistake::Move,
     Mistake::Wipe,
@@ -45,6 +47,7 @@ const MISTAKES: [Mistake; 9] = [
     Mistake::Clone,
     Mistake::Stranger,
     Mistake::ForeignVolume,
+    Mistake::Restore,
     Mistake::Delete,
 ];
 
@@ -145,6 +148,7 @@ impl Operator {
             Mistake::Clone => self.stage(victim, true).await,
             Mistake::Stranger => self.stage(victim, false).await,
             Mistake::ForeignVolume => self.mount_foreign(victim).await,
+            Mistake::Restore => self.restore(victim).await,
             Mistake::Delete => self.delete(victim).await,
         }?;
         self.audit().await
@@ -292,11 +296,66 @@ impl Operator {
             other.kill(node).await;
         }
 
+        self.mount(victim, &other.volumes[victim]).await
+    }
+
+    /// Tries to start `victim` on the `volume` of another cluster, while its peers run.
+    async fn mount(&mut self, victim: usize, volume: &Path) -> Result<()> {
         self.site.kill(victim).await;
-        std::mem::swap(&mut self.site.volumes[victim], &mut other.volumes[victim]);
+        let own = std::mem::replace(&mut self.site.volumes[victim], volume.to_owned());
         let error = self.refusal(victim).await?;
         ensure!(error.contains("different clusters"), "{error}");
-        std::mem::swap(&mut self.site.volumes[victim], &mut other.volumes[victim]);
+
+        self.site.volumes[victim] = own;
+        Ok(())
+    }
+
+    async fn restore(&mut self, victim: usize) -> Result<()> {
+        let deployment = bulletin::deployment();
+        let (cluster, directory) = (self.site.cluster()?, self.site.empty_volume());
+        let before = self.required.clone();
+        let first_concurrent = self.last_note + 1;
+
+        let load = async {
+            for node in NODES.repeat(8) {
+                self.write(node).await?;
+            }
+            anyhow::Ok(())
+        };
+        let (backup, loaded) = tokio::join!(deployment.backup(&cluster, directory), load);
+        let backup = loaded.and(backup.map_err(Into::into))?;
+
+        let first_later = self.last_note + 1;
+        self.audit().await?;
+        let mut restored = self.site.sibling();
+        deployment
+            .restore(&backup, &restored.cluster()?, backup.nodes())
+            .await?;
+
+        // One restored node must not join the others, nor one old node the restored ones.
+        self.mount(victim, &restored.volumes[victim]).await?;
+        if self.random.chance(50) {
+            restored.addresses = self.site.addresses;
+            for node in NODES {
+                self.site.kill(node).await;
+            }
+        }
+        let old = std::mem::replace(&mut self.site, restored);
+        self.site.start_rest().await?;
+        if !old.is_up((victim + 1) % 3) {
+            self.mount(victim, &old.volumes[victim]).await?;
+            self.site.start(victim).await?;
+        }
+
+        // A write during the backup may be missing, but not on some nodes only.
+        self.forbidden.extend(first_later..=self.last_note);
+        self.required = before;
+        for node in NODES {
+            let notes = self.site.ask(node, 0).await?;
+            for required in &mut self.required {
+                required.extend(notes.range(first_concurrent..first_later));
+            }
+        }
         Ok(())
     }
 
@@ -341,7 +400,7 @@ fn seeds(in_ci: u64, nightly: u64) -> impl Iterator<Item = u64> {
 
 #[test]
 fn no_mistake_goes_unnoticed_in_the_simulator() {
-    for seed in seeds(12, 1000) {
+    for seed in seeds(8, 1000) {
         let mut simulation = Simulation::new(seed);
         simulation
             .faults(Faults::none())

@@ -10,7 +10,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{anyhow, Context, Result};
-use mpcal_runtime::deploy::RunningNode;
+use mpcal_runtime::deploy::{Cluster, RunningNode};
 use mpcal_runtime::host::{self, sleep, timeout, Access};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
@@ -83,12 +83,21 @@ impl Site {
         Ok(copy)
     }
 
-    pub(crate) fn cluster_file(&self) -> String {
+    fn cluster_file(&self) -> String {
         let tables = NODES.map(|node| {
             let (id, address) = (node + 1, self.addresses[node]);
             format!("[[node]]\nname = 'n{id}'\naddress = '{address}'\nprocesses = [{id}]\n")
         });
-        format!("drain = '0s'\n{}\n{}", self.settings, tables.concat())
+        let (settings, tables) = (&self.settings, tables.concat());
+        format!("drain = '0s'\n{settings}\n[log]\ncompact_at = 4096\n{tables}")
+    }
+
+    pub(crate) fn cluster(&self) -> Result<Cluster<bulletin::Constants>> {
+        let mut cluster = bulletin::deployment().parse(&self.cluster_file(), "cluster.toml")?;
+        for node in NODES {
+            cluster.nodes[node].data = Some(self.volumes[node].clone());
+        }
+        Ok(cluster)
     }
 
     pub(crate) fn is_up(&self, node: usize) -> bool {
@@ -121,8 +130,7 @@ impl Site {
             self.spawn(&name, &self.volumes[node], loss).await?
         } else {
             let deployment = bulletin::deployment();
-            let mut cluster = deployment.parse(&self.cluster_file(), "cluster.toml")?;
-            cluster.nodes[node].data = Some(self.volumes[node].clone());
+            let mut cluster = self.cluster()?;
             cluster.settings.accept_loss.extend(loss.map(str::to_owned));
 
             let started = deployment.start(&cluster, &name).await;
