@@ -25,7 +25,7 @@ const CAVEAT: &str =
 /// upgraded node by node. It is safe for stored data if the new version can read everything that the old one has stored.
 /// Only types are compared. Compatible types do not prove compatible behaviour.
 ///
-/// An edit is also unsafe if a generated Rust name comes to mean something else, such as a variant another string.
+/// An edit is also unsafe if a generated Rust name changes its meaning, as when a variant stands for a new string.
 ///
 /// Standard links and `@durable` tell what is sent and stored. A variable behind a mapping macro of the model's own
 /// counts as sent. In a model without `import` and `@durable`, every plain variable counts as stored.

@@ -110,7 +110,9 @@ impl Prove {
 
         let options = self.options();
         let mut compilation = compile(config, &source, configuration.as_ref(), &options);
-        let deployment = Deployment::check(&self.file, &compilation, config, format)?;
+        let mut deployed = config.clone();
+        deployed.scenario.lost_disks = self.lost_disks.into();
+        let deployment = Deployment::check(&self.file, &compilation, &deployed, format)?;
         route::show_new(&compilation, &deployment.warnings, format)?;
 
         if self.suggest && format == MessageFormat::Human {

@@ -78,6 +78,11 @@ fn a_repeated_id_wakes_no_process() {
         }
     }
 
+    for choices in [r#"{[requestId |-> "a"]}"#, "{[requestId |-> <<1, 1>>]}"] {
+        let step = r"await seen \subseteq {r.requestId}; seen := {r.requestId}";
+        server(step, choices, 1).expect("verify m.tla", 1, DEADLOCK);
+    }
+
     // A client handle replaces the id 0.
     server(&lock("r.requestId"), "[requestId : {0}]", 1).expect("verify m.tla", 1, DEADLOCK);
 }

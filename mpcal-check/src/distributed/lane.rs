@@ -117,6 +117,7 @@ impl<W: Worker> Lane<W> {
         let mut unpacked = Vec::new();
         let mut is_over = false;
         self.expansion.wants_actions = round.graph.is_some_and(|format| format.has_fairness);
+        self.expansion.ends_at_deadlock = round.checks_deadlock;
         while !is_over {
             let taken = level.lock().take(thread)?;
             let Some((_, block)) = taken else { break };

@@ -20,6 +20,8 @@ pub struct Expansion {
     pub(crate) steps: TransitionList,
     /// `true` if the search needs `actions`. A worker whose system has no fairness conditions may ignore this.
     pub(crate) wants_actions: bool,
+    /// `true` if the search ends at the first deadlock, so that a worker may skip the later states of the batch.
+    pub(crate) ends_at_deadlock: bool,
     /// The action of each transition in `steps`.
     pub(crate) actions: Vec<Action>,
     /// The number of successors that count as generated but are not in `steps`, because a constraint dropped them.

@@ -527,6 +527,7 @@ where
         expansion.wants_actions = recorder
             .as_ref()
             .is_some_and(|recorder| recorder.wants_actions());
+        expansion.ends_at_deadlock = self.limits.deadlock;
         while !self.must_pause() {
             let taken = level.lock().take(thread)?;
             let Some((from, block)) = taken else { break };

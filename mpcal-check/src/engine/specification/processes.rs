@@ -151,7 +151,8 @@ impl SpecificationContext {
     /// for which the idle test would spend its whole effort.
     #[inline]
     pub(crate) fn ends_batch(&self, expansion: &Expansion) -> bool {
-        matches!(expansion.statuses.last(), Some((Ok(StateStatus::Goes), 0)))
+        expansion.ends_at_deadlock
+            && matches!(expansion.statuses.last(), Some((Ok(StateStatus::Goes), 0)))
             && self.tests_idleness()
     }
 

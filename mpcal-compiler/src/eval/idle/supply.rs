@@ -284,7 +284,8 @@ impl Program {
         });
 
         // The state does not say which of the kept ids are unused, so a step counts only if it is possible with each.
-        if has_succeeded.values().any(|succeeded| !succeeded) {
+        // A single id proves nothing, because the check has used it.
+        if has_succeeded.len() < 2 || has_succeeded.values().any(|succeeded| !succeeded) {
             attempt.turns.retain(|turn| !turn.has_kept_id);
         }
         attempt.turns.truncate(max_count);
