@@ -13,7 +13,7 @@ mod table;
 mod verdict;
 mod volumes;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::Hasher;
 use std::io;
 use std::sync::Arc;
@@ -120,17 +120,16 @@ fn start_run(core: &NodeCore, gatekeeper: &Gatekeeper, table: &Table, wal: &Wal)
     };
 
     let loss = table.own().and_then(|own| own.loss);
-    let is_accepted = loss.as_ref().is_some_and(|loss| {
-        let is_tolerated = !loss.is_rollback && settings.lost_data == Some(LostData::Continue);
-        is_tolerated || settings.accept_loss.contains(&format!("{:016x}", loss.id))
-    });
+    let id = loss.as_ref().map(|loss| format!("{:016x}", loss.id));
+    let is_accepted = id.is_some_and(|id| settings.accept_loss.contains(&id));
+    let is_tolerated = settings.lost_data == Some(LostData::Continue);
     match &loss {
         Some(_) if is_accepted => tracing::info!("the loss of data is accepted"),
-        Some(loss) if loss.is_rollback || settings.lost_data == Some(LostData::Stop) => {
+        Some(loss) if loss.is_fatal || settings.lost_data == Some(LostData::Stop) => {
             return Err(Error::new(describe_loss(name, core.data(), loss)));
         }
-        Some(loss) => log_warning(&describe_loss(name, core.data(), loss)),
-        None => {}
+        Some(loss) if !is_tolerated => log_warning(&describe_loss(name, core.data(), loss)),
+        Some(_) | None => {}
     }
 
     table.update(|records| {
@@ -140,6 +139,8 @@ fn start_run(core: &NodeCore, gatekeeper: &Gatekeeper, table: &Table, wal: &Wal)
         if let Some(own) = &mut records.own {
             if is_accepted {
                 own.accept_loss();
+            } else if is_tolerated {
+                own.loss = None;
             }
             own.start_run(gatekeeper.own.run, wal.recovered());
         }
@@ -285,6 +286,16 @@ async fn enforce_failure(gatekeeper: Arc<Gatekeeper>) {
             wal.halt(failure);
         }
     }
+}
+
+/// The identity and the latest run of each log that a node knows, including its own, by the name of the log's node.
+pub(super) type KnownLogs = BTreeMap<String, (u64, Option<u64>)>;
+
+/// Returns the logs that `core` knows. The nodes of one cluster agree on these.
+pub(super) fn known_logs(core: &NodeCore) -> KnownLogs {
+    let gatekeeper = core.resources.lock().gatekeeper.clone();
+    let table = gatekeeper.and_then(|gatekeeper| gatekeeper.table().ok());
+    table.map_or_else(KnownLogs::new, |table| table.logs(&core.spec().name))
 }
 
 fn spawn(core: &NodeCore, task: Boxed<()>) {

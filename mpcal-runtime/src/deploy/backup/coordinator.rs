@@ -1,6 +1,6 @@
 //! The coordinator of a backup: it finds the nodes, takes a cut, and copies the cut's files into a directory.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -198,12 +198,40 @@ fn check_fixed_nodes(layout: &Layout, nodes: &[Connection]) -> Response<()> {
         }
     }
 
-    let addresses: BTreeSet<_> = nodes.iter().map(|node| &node.description.address).collect();
+    let mut hosts = BTreeMap::new();
+    for Connection { description, .. } in nodes {
+        hosts.extend(
+            description
+                .processes
+                .iter()
+                .map(|process| (process, description)),
+        );
+    }
+
     for node in nodes {
-        let mut peers = node.description.peers.iter();
-        if let Some((process, address)) = peers.find(|(_, address)| !addresses.contains(address)) {
-            let problem = format!("has the peer `{process}` at {address}, which is not listed");
-            return refuse(node, problem);
+        for (process, address) in &node.description.peers {
+            let unlisted = || {
+                let problem = format!("has the peer `{process}` at {address}, which is not listed");
+                refuse(node, problem)
+            };
+            let Some(host) = hosts.get(process) else {
+                return unlisted();
+            };
+            let Some(log) = host.logs.get(&host.name) else {
+                continue;
+            };
+
+            // Two files may spell an address differently, but only the run tells a node from its copy.
+            let known = node.description.logs.get(&host.name);
+            if host.address != *address && known != Some(log) {
+                return unlisted();
+            }
+
+            // A restore gives all nodes one new identity, which would hide that their states do not belong together.
+            if known.is_some_and(|known| known.0 != log.0) {
+                let name = &host.name;
+                return refuse(node, format!("knows `{name}` with another cluster's log"));
+            }
         }
     }
     Ok(())

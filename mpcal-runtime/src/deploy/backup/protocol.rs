@@ -9,6 +9,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::deploy::error::Error;
+use crate::deploy::identity::KnownLogs;
 use crate::host::Address;
 use crate::value::Value;
 
@@ -79,6 +80,9 @@ pub(super) struct Description {
     pub(super) member_ids: Option<Vec<Value>>,
     /// The name and the address of each fixed process. Only a fixed node gives these.
     pub(super) peers: Vec<(String, Address)>,
+    /// The names of the node's own processes.
+    pub(super) processes: Vec<String>,
+    pub(super) logs: KnownLogs,
     /// The addresses of the member nodes that are registered with a fixed node.
     pub(super) members: Vec<Address>,
 }

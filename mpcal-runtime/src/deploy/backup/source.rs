@@ -13,8 +13,8 @@ use tracing::Instrument;
 use super::protocol::{Cut, Description, Failure, FileEntry, Request, Response, CHANNEL, MAX_HOLD};
 use super::{names_in, of_file, run_apart, CHUNK_BYTES};
 use crate::deploy::error::{Error, Result};
-use crate::deploy::membership;
 use crate::deploy::node::{addresses, NodeCore};
+use crate::deploy::{identity, membership};
 use crate::host::{self, Access, Address};
 use crate::resource::Control;
 use crate::wal::{CutFile, LogEnd, Wal, WeakWal};
@@ -196,6 +196,10 @@ impl Source {
 
         let plan = &core.plan;
         let local = (0..plan.processes.len()).filter(|process| core.is_local(*process));
+        let processes = local
+            .clone()
+            .map(|process| plan.describe(process))
+            .collect();
         let ids = local.map(|process| plan.processes[process].id.clone());
 
         // A member keeps the addresses with which it has joined, which may be outdated.
@@ -213,6 +217,8 @@ impl Source {
             address: core.spec().address.clone(),
             member_ids: self.is_member.then(|| ids.collect()),
             peers,
+            processes,
+            logs: identity::known_logs(&core),
             members: self.members(&core),
         })
     }

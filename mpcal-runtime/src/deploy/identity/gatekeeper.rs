@@ -11,7 +11,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-use super::lineage::{Finding, Loss, Sighting};
+use super::lineage::{Finding, Loss, Sighting, NO_LOG};
 use super::protocol::{Credentials, Refusal, Statement};
 use super::table::Table;
 use super::verdict::{describe_loss, Verdict};
@@ -192,7 +192,10 @@ impl Gatekeeper {
         theirs: &Statement,
         is_addressed: bool,
     ) -> Result<(), Refusal> {
-        let Some([own_verdict, their_verdict]) = Verdict::of(own, theirs) else {
+        // A caller that has never been seen at its address may be a copy, so it cannot accuse this node.
+        let is_credible = |[own, _]: &[Verdict; 2]| is_addressed || *own == Verdict::Intact;
+        let Some([own_verdict, their_verdict]) = Verdict::of(own, theirs).filter(is_credible)
+        else {
             let refusal = Refusal::Foreign(format!(
                 "`{}` at {} and `{}` have the data of different clusters, or only one was restored from a backup: check \
                  their addresses and data directories",
@@ -226,6 +229,8 @@ impl Gatekeeper {
                 ..log.clone()
             };
             self.remember(&peer.name, sighting)?;
+        } else {
+            self.remember_without_log(&peer.name, run, is_addressed)?;
         }
         self.mark_admitted(&peer.name, run, is_addressed);
         Ok(())
@@ -273,6 +278,30 @@ impl Gatekeeper {
         Ok(())
     }
 
+    /// Stores the address of the peer `name`, whose `run` has no log. Warns if it had one.
+    fn remember_without_log(&self, name: &str, run: u64, is_addressed: bool) -> io::Result<()> {
+        let mut had_log = false;
+        self.table()?.update_peer(name, |known| {
+            had_log = known.is_some_and(|known| known.log != NO_LOG);
+            let sighting = Sighting {
+                log: NO_LOG,
+                is_addressed,
+                ..Sighting::default()
+            };
+            (is_addressed && !had_log).then_some(sighting)
+        });
+
+        if had_log {
+            let warning = format!(
+                "the node `{name}` has started without a log, but `{}` knows it with one: unless its state is no longer \
+                 durable, stop it and check its data directory",
+                self.own.name
+            );
+            self.warn_once(name, run, &Refusal::Unfit(warning));
+        }
+        Ok(())
+    }
+
     fn mark_admitted(&self, name: &str, run: u64, is_addressed: bool) {
         if is_addressed {
             self.addressed.lock().insert(name.to_owned());
@@ -292,20 +321,26 @@ impl Gatekeeper {
 
     /// Copies the positions that the admitted peers have reported to the table.
     pub(in crate::deploy) fn store_positions(&self) {
-        let Ok(table) = self.table() else {
-            return;
-        };
-
-        let admitted = self.state.lock().admitted.clone();
-        for (name, (run, reported)) in admitted {
-            table.update_peer(&name, |known| {
-                let known = known.filter(|known| known.run == Some(run))?;
-                Some(Sighting {
-                    position: known.position.max(reported.get()),
-                    ..known.clone()
-                })
-            });
+        let names = Vec::from_iter(self.state.lock().admitted.keys().cloned());
+        for name in names {
+            // The node has ended if this fails.
+            let _ = self.latest_sighting(&name);
         }
+    }
+
+    /// Stores the last position that the peer `name` has reported, and returns its sighting.
+    pub(super) fn latest_sighting(&self, name: &str) -> io::Result<Option<Sighting>> {
+        let table = self.table()?;
+        let admitted = self.state.lock().admitted.get(name).cloned();
+        table.update_peer(name, |known| {
+            let (run, reported) = admitted?;
+            let known = known.filter(|known| known.run == Some(run))?;
+            Some(Sighting {
+                position: known.position.max(reported.get()),
+                ..known.clone()
+            })
+        });
+        Ok(table.peer(name))
     }
 
     /// Stores the `evidence` of a loss of this node's data, and warns or stops as `verdict` says.
@@ -321,6 +356,7 @@ impl Gatekeeper {
         let found = Loss {
             id: host::unique()?.max(1),
             is_rollback,
+            is_fatal: false,
             evidence,
         };
         let found_id = found.id;
@@ -329,7 +365,9 @@ impl Gatekeeper {
         let stored = self.table()?.update(|records| {
             let own = records.own.as_mut()?;
             own.loss.take_if(|loss| is_rollback && !loss.is_rollback);
-            Some(own.loss.get_or_insert(found).clone())
+            let loss = own.loss.get_or_insert(found);
+            loss.is_fatal |= verdict == Verdict::Stop;
+            Some(loss.clone())
         });
         let Some(loss) = stored else {
             return Ok(());

@@ -11,6 +11,9 @@ use serde::{Deserialize, Serialize};
 /// The number of runs that a log remembers.
 const MAX_RUNS: usize = 256;
 
+/// The identity in the sighting of a peer without a log, of which only the address is remembered.
+pub(super) const NO_LOG: u64 = 0;
+
 /// A log's record of itself. The order of the fields is part of the log's format.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Lineage {
@@ -43,12 +46,15 @@ pub(super) struct Loss {
     pub(super) id: u64,
     /// `true` for an old copy of the log, and `false` for a new log in place of the lost one.
     pub(super) is_rollback: bool,
+    /// `true` if the loss has stopped the node. A peer's cluster file may have decided that, so the node's own cannot undo it.
+    pub(super) is_fatal: bool,
     pub(super) evidence: String,
 }
 
 /// The latest known state of a node's log. The order of the fields is part of the log's format.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Sighting {
+    /// The identity of the log, or [`NO_LOG`].
     pub(super) log: u64,
     /// The id of the run, or `None` if the identity comes from a backup or from release 0.1.4.
     pub(super) run: Option<u64>,
@@ -116,7 +122,9 @@ impl Lineage {
     }
 
     pub(super) fn compare(&self, sighting: &Sighting) -> Finding {
-        if sighting.log != self.log {
+        if sighting.log == NO_LOG {
+            Finding::Intact
+        } else if sighting.log != self.log {
             Finding::OtherLog
         } else if self.includes(sighting) {
             Finding::Intact
@@ -182,6 +190,7 @@ mod tests {
         lineage.loss = Some(Loss {
             id: 99,
             is_rollback: true,
+            is_fatal: true,
             evidence: String::new(),
         });
         lineage.accept_loss();

@@ -148,7 +148,7 @@ impl Gatekeeper {
         }
 
         let own = self.statement(sighting.as_ref())?;
-        let memory = self.table()?.peer(&peer.name);
+        let memory = self.latest_sighting(&peer.name)?;
         control.send(&(memory, &own)).await?;
         let statement = control.receive().await?;
         self.conclude(peer, theirs.run, &own, &statement, true)
@@ -173,7 +173,7 @@ impl Gatekeeper {
             Ok(located) => located,
             Err(refusal) => return control.send(&Greeting::Err(refusal)).await,
         };
-        let greeting = (self.describe(), self.table()?.peer(&peer.name));
+        let greeting = (self.describe(), self.latest_sighting(&peer.name)?);
         control.send(&Greeting::Ok(greeting)).await?;
 
         let (sighting, statement): (Option<Sighting>, Statement) = control.receive().await?;

@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-use super::lineage::{Lineage, Sighting};
+use super::lineage::{Lineage, Sighting, NO_LOG};
+use super::KnownLogs;
 use crate::base::encoding::{decode, encode};
 use crate::deploy::error::Result;
 use crate::txn::cell::CellHeader;
@@ -66,6 +67,21 @@ impl Table {
 
     pub(super) fn peer(&self, name: &str) -> Option<Sighting> {
         self.records.lock().peers.get(name).cloned()
+    }
+
+    /// Returns the known logs. `own_name` is the name of this node.
+    pub(super) fn logs(&self, own_name: &str) -> KnownLogs {
+        let records = self.records.lock();
+        let own = records.own.as_ref().map(|own| own.sighting(0));
+        let peers = records
+            .peers
+            .iter()
+            .map(|(name, peer)| (name.as_str(), peer));
+
+        let all = peers.chain(own.iter().map(|own| (own_name, own)));
+        all.filter(|(_, sighting)| sighting.log != NO_LOG)
+            .map(|(name, sighting)| (name.to_owned(), (sighting.log, sighting.run)))
+            .collect()
     }
 
     /// Returns the position up to which the log is on disk, or 0 if there is no log.

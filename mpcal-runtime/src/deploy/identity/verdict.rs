@@ -21,7 +21,12 @@ impl Verdict {
     pub(super) fn of(first: &Statement, second: &Statement) -> Option<[Self; 2]> {
         // A wiped node remembers nothing, and an old copy nothing newer than itself. Two nodes that accuse each other have
         // therefore not lost data: they have run in different clusters, and neither may stop the other.
-        let is_mutual = first.finding == second.finding && first.finding != Finding::Intact;
+        let is_mutual = match (first.finding, second.finding) {
+            (Finding::OtherLog, Finding::OtherLog) => true,
+            // An old copy can remember records whose loss the operator has accepted since.
+            (Finding::OldCopy, Finding::OldCopy) => !first.is_accepted && !second.is_accepted,
+            _ => false,
+        };
 
         // A node without a log cannot be accused in turn, if it has kept running since before a restore.
         let predates = |restored: &Statement, witness: &Statement| {

@@ -19,7 +19,7 @@ use tokio_util::codec::{FramedRead, LengthDelimitedCodec};
 
 use super::arrivals::{unserved, Arrivals, Destination};
 use super::endpoint::Endpoint;
-use super::handshake::Handshake;
+use super::handshake::{ConnectionRole, Handshake};
 use super::inbox::SUPERSEDED;
 use super::inflow::Inflow;
 use super::outbox::{Outbox, SendStatus, Target};
@@ -237,7 +237,10 @@ impl<'n> Connection<'n> {
         let theirs = handshake.resume(points).await?;
         if let Some((peer, _)) = &send_guard {
             if let Some(evidence) = find_unsent(peer, remote, &theirs) {
-                endpoint.report_old_copy(evidence.clone()).await;
+                // An unverified caller may be a copy of the receiver, which must not stop this node.
+                if handshake.role == ConnectionRole::Connects || peer_position.is_some() {
+                    endpoint.report_old_copy(evidence.clone()).await;
+                }
                 return Err(io::Error::new(io::ErrorKind::ConnectionRefused, evidence));
             }
         }

@@ -41,7 +41,7 @@ pub(super) enum ConnectionRole {
 pub(super) struct Handshake<'c> {
     pub(super) reader: FramedRead<Reader, LengthDelimitedCodec>,
     pub(super) writer: Writer,
-    role: ConnectionRole,
+    pub(super) role: ConnectionRole,
     config: &'c MailboxConfig,
     versions: &'c Versions,
     /// The encoded name of the connection's channel. It is empty if there is no channel.
