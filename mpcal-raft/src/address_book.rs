@@ -20,6 +20,8 @@ const GRACE: Duration = Duration::from_secs(3);
 
 pub(crate) struct AddressBook {
     pub peers: Peers<i64>,
+    /// The id of this node, until it has seen its first membership.
+    starting_id: Option<i64>,
     configured: BTreeMap<i64, Address>,
     /// The configured addresses that a membership has held, or that a peer has left. The node stores them.
     pub replaceable: Function<i64, Str>,
@@ -30,10 +32,11 @@ pub(crate) struct AddressBook {
 }
 
 impl AddressBook {
-    pub(crate) fn new(configured: BTreeMap<i64, Address>) -> Self {
+    pub(crate) fn new(id: i64, configured: BTreeMap<i64, Address>) -> Self {
         Self {
             peers: configured.clone().into_iter().collect(),
             needed_at: configured.keys().map(|id| (*id, host::now())).collect(),
+            starting_id: Some(id),
             replaceable: Function::new(),
             heard: BTreeMap::new(),
             created_at: host::now(),
@@ -67,6 +70,10 @@ impl AddressBook {
 
     /// Enters the members of `configuration`, and keeps them from being pruned.
     pub(crate) fn follow(&mut self, configuration: &Configuration) {
+        if !configuration.members.is_empty() {
+            self.adopt_settings(configuration);
+        }
+
         let now = host::now();
         for (id, member) in configuration.members.iter() {
             self.needed_at.insert(id, now);
@@ -101,6 +108,27 @@ impl AddressBook {
         for (id, _) in self.needed_at.extract_if(.., |_, at| now - *at > GRACE) {
             self.peers.remove(&id);
             self.heard.remove(&id);
+        }
+    }
+
+    /// Lets the membership replace every setting of a node that release 0.1.4 has left at its recorded address.
+    ///
+    /// That release has not stored which settings were once right. Two peers that had both moved would never find each other.
+    fn adopt_settings(&mut self, configuration: &Configuration) {
+        let Some(own) = self
+            .starting_id
+            .take()
+            .filter(|_| self.replaceable.is_empty())
+        else {
+            return;
+        };
+
+        let recorded = configuration.members.get(&own);
+        let recorded: Option<Address> = recorded.and_then(|own| own.details.as_str().parse().ok());
+        if recorded.is_some() && recorded.as_ref() == self.configured.get(&own) {
+            for id in Vec::from_iter(self.configured.keys().copied()) {
+                self.allow_replacement(id);
+            }
         }
     }
 
@@ -175,7 +203,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_stored_address_replaces_only_a_setting_that_was_once_right() {
-        let mut book = AddressBook::new([(2, "own:1".parse().unwrap())].into());
+        let mut book = AddressBook::new(1, [(2, "own:1".parse().unwrap())].into());
         assert_eq!(sought(&mut book, "other:1").await, ["own:1", "own:1"]);
 
         sought(&mut book, "own:1").await;
@@ -183,8 +211,19 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
+    async fn only_a_node_at_its_recorded_address_trusts_the_settings_of_an_earlier_release() {
+        let settings = [(2, "two:1"), (3, "three:1")].map(|(id, text)| (id, text.parse().unwrap()));
+        for (recorded, is_overridden) in [("two:1", false), ("production:1", true)] {
+            let mut book = AddressBook::new(2, settings.clone().into());
+            sought(&mut book, recorded).await;
+            sought(&mut book, "two:1").await;
+            assert_eq!(book.is_overridden(3), is_overridden);
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
     async fn a_silent_peer_outside_all_groups_is_forgotten() {
-        let mut book = AddressBook::new([(2, "two:1".parse().unwrap())].into());
+        let mut book = AddressBook::new(1, [(2, "two:1".parse().unwrap())].into());
         host::sleep(2 * GRACE).await;
         book.learn(3, &"three:1".into());
 

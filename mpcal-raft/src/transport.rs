@@ -86,7 +86,7 @@ impl Transport {
             Port::Channel(port, name) => (port, name),
         };
 
-        let book = AddressBook::new(settings.addresses.clone());
+        let book = AddressBook::new(id, settings.addresses.clone());
         let config = MailboxConfig {
             delivery: Delivery::Relaxed,
             model: Identity::new(PROTOCOL, &"mpcal-raft"),

@@ -152,7 +152,8 @@ impl Server {
         fate.check_evidence()?;
 
         // A server that is not at its recorded address says so, or its peers would take a copy for the original.
-        let is_listed = settings.this_member().is_ok();
+        let listed = settings.this_member();
+        let is_listed = listed.is_ok_and(|member| !settings.is_guessed(member));
         let own_address = if is_listed && !details.is_updated {
             configured_address
         } else {

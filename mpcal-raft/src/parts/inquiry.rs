@@ -10,13 +10,15 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use mpcal_runtime::host::{self, Address, Channels};
+use mpcal_runtime::host::{self, Address, Channels, Listener};
 use mpcal_runtime::resource::{MailboxConfig, Mailboxes, Peers};
 use mpcal_runtime::value::Str;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
@@ -93,6 +95,10 @@ pub struct Inquiries {
     channel: String,
     config: MailboxConfig,
     inbox: Mailboxes<i64, Packet>,
+    /// The channel that answers each connection with the node's id and boot id.
+    boot_channel: Listener,
+    /// `true` once no other process has answered at this node's address. The other groups then need not ask.
+    is_original: AtomicBool,
     outboxes: Mutex<BTreeMap<Address, Outbox>>,
     calls: Mutex<Calls>,
 }
@@ -146,6 +152,8 @@ impl Inquiries {
             channel: name.to_owned(),
             config,
             inbox,
+            boot_channel: port.listener(&boot_channel(name)),
+            is_original: AtomicBool::new(false),
             outboxes: Mutex::default(),
             calls: Mutex::new(calls),
         })
@@ -153,6 +161,16 @@ impl Inquiries {
 
     /// Receives questions and answers. `server` returns the running server of a group. Never returns.
     pub async fn serve<R: Respondent>(&self, server: impl Fn(&str) -> Option<R>) {
+        let announce = async {
+            let announcement = [self.id.to_le_bytes(), self.boot.to_le_bytes()].concat();
+            while let Ok((mut stream, _)) = self.boot_channel.accept().await {
+                let _ = host::timeout(ANSWER_TIME, stream.write_all(&announcement)).await;
+            }
+        };
+        tokio::join!(self.receive(server), announce);
+    }
+
+    async fn receive<R: Respondent>(&self, server: impl Fn(&str) -> Option<R>) {
         loop {
             if let Ok(packet) = host::timeout(IDLE_TIME, self.inbox.receive(&MAILBOX)).await {
                 self.handle(packet, &server);
@@ -224,17 +242,37 @@ impl Inquiries {
         group: &Str,
         disk: i64,
     ) -> bool {
-        if disk == 0 || address.socket_addr() == Some(listening) {
+        let is_bound = address.socket_addr() == Some(listening);
+        if disk == 0 || is_bound || self.is_original.load(Ordering::Relaxed) {
             return false;
+        }
+
+        // A copy with the original's address and a wildcard listener has no address to which an answer could be sent.
+        if listening.ip().is_unspecified() && address.to_string() == self.address.as_str() {
+            let announced = host::timeout(ANSWER_TIME, self.read_boot(address)).await;
+            let is_copy =
+                matches!(announced, Ok(Ok((id, boot))) if id == self.id && boot != self.boot);
+            self.is_original.store(!is_copy, Ordering::Relaxed);
+            return is_copy;
         }
 
         // If this node is a copy, the address that it gives as its own may lead to the original.
         let reply_to = vec![self.address.clone(), listening.to_string().into()];
         let occupant = self.ask_from(reply_to, address, group).await;
         let other = occupant.filter(|occupant| occupant.boot != self.boot);
+        self.is_original.store(other.is_none(), Ordering::Relaxed);
         other
             .and_then(|other| other.server)
             .is_some_and(|server| server.disk == disk)
+    }
+
+    /// Returns the id and the boot id of the process at `address`.
+    async fn read_boot(&self, address: &Address) -> io::Result<(i64, u64)> {
+        let mut stream = address
+            .channel(&boot_channel(&self.channel))
+            .connect()
+            .await?;
+        Ok((stream.read_i64_le().await?, stream.read_u64_le().await?))
     }
 
     async fn ask_from(
@@ -299,6 +337,46 @@ impl Inquiries {
         if let Some(outbox) = outboxes.get_mut(address) {
             outbox.used_at = host::now();
             outbox.mailboxes.try_send(&MAILBOX, packet);
+        }
+    }
+}
+
+fn boot_channel(name: &str) -> String {
+    format!("{name}-boot")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use mpcal_runtime::resource::Delivery;
+
+    use super::*;
+    use crate::parts::screen::Screen;
+
+    #[tokio::test]
+    async fn a_copy_with_a_wildcard_listener_finds_its_original() {
+        let bind = || Listener::bind(([127, 0, 0, 1], 0).into());
+        let listeners = [bind().await.unwrap(), bind().await.unwrap()];
+        let socket = listeners[0].local_addr().unwrap();
+        let config = MailboxConfig {
+            delivery: Delivery::Relaxed,
+            ..MailboxConfig::default()
+        };
+        let [original, copy] = listeners.map(|listener| {
+            let own = (1, socket.to_string().into());
+            Inquiries::open(own, &Channels::new(listener), "i", &Peers::new(), &config).unwrap()
+        });
+
+        let (address, group) = (Address::from(socket), Str::from(""));
+        let wildcard = SocketAddr::from(([0, 0, 0, 0], socket.port()));
+        let checks = async {
+            assert!(copy.finds_original(&address, wildcard, &group, 7).await);
+            assert!(!original.finds_original(&address, wildcard, &group, 7).await);
+        };
+        tokio::select! {
+            () = checks => {}
+            () = original.serve(|_| None::<Arc<Screen>>) => unreachable!(),
         }
     }
 }

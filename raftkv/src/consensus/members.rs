@@ -151,6 +151,14 @@ impl ConsensusSettings {
             })
     }
 
+    /// Returns `true` if `member` has the address `localhost` only because no flag names one for a wildcard listener.
+    pub(crate) fn is_guessed(&self, member: &InitialMember) -> bool {
+        let listening = self.listen_peers.socket_addr();
+        let is_wildcard = listening.is_some_and(|socket| socket.ip().is_unspecified());
+        let is_alone = self.initial_cluster.len() == 1 && member.id.is_none();
+        is_wildcard && is_alone && member.peers.host() == "localhost"
+    }
+
     /// Returns the configuration of a new cluster, in which no member is bound to a disk.
     pub(crate) fn initial_configuration(&self) -> Result<Configuration> {
         let member = |member| {

@@ -95,7 +95,7 @@ impl PeerPort {
         let flags = settings
             .initial_cluster
             .iter()
-            .filter(|member| member.id.is_none())
+            .filter(|member| member.id.is_none() && !settings.is_guessed(member))
             .map(|member| (member.name.clone(), member.peers.clone()))
             .collect();
         let channels = Arc::downgrade(channels);
