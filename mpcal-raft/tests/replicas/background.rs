@@ -301,6 +301,11 @@ async fn dispute<const STEP: u64>(id: u64, stage: &AtomicUsize) -> Result<(), Er
     while id == 3 && stage.load(SeqCst) < 2 {
         host::sleep(pause).await;
     }
+    if id == 3 {
+        // The leader drops the entries that it has queued for this node only at its next attempt to connect.
+        host::sleep(Duration::from_secs(3)).await;
+    }
+
     let founders = (1..=3).map(|id| (id, format!("10.0.0.{id}:7000")));
     let config = Config::member(id, "data", founders).snapshot_after(20_000);
     let replica = Replica::<Padded<STEP>>::start(config).await?;
