@@ -305,8 +305,9 @@ fn a_coordinator_that_stalls_at_any_point_delays_a_call_only_briefly() {
         anyhow::Ok(longest.saturating_sub(usual))
     });
 
+    // A hold lasts 80 ms, and the slow node makes each of the two measured calls vary by 20.
     let delay = run.outcome.unwrap().as_millis();
-    assert!((40..100).contains(&delay), "{delay} ms");
+    assert!((40..120).contains(&delay), "{delay} ms");
 }
 
 #[test]

@@ -133,11 +133,13 @@ impl Site {
             let mut cluster = self.cluster()?;
             cluster.settings.accept_loss.extend(loss.map(str::to_owned));
 
-            let started = deployment.start(&cluster, &name).await;
-            if started.is_err() {
-                sleep(POLL).await;
+            // The previous run releases the log in the background, after its last flush.
+            loop {
+                match deployment.start(&cluster, &name).await {
+                    Err(error) if error.to_string().contains("already held") => sleep(POLL).await,
+                    started => break Node::Tasks(started?),
+                }
             }
-            Node::Tasks(started?)
         };
 
         self.nodes[node] = Some(started);
@@ -179,7 +181,7 @@ impl Site {
             let _ = child.kill().await;
         }
 
-        // Cancelled tasks release the log in the background.
+        // Cancelled tasks close their connections in the background.
         sleep(POLL).await;
     }
 
