@@ -203,13 +203,39 @@ Holds(snapshot, log, index, entries) ==
   /\ \A i \in 1..Len(entries) : log[index - snapshot.from + i].term = entries[i].term
 
 \* TRUE if a leader's log, in which `entries` follow entry `previous` of term `previousTerm`, differs from this log at or
-\* before the index `committed`. By log matching, the last index that both show decides. A compacted entry's term is at
-\* most the snapshot's.
+\* before the index `committed`. By log matching, the last index that both show decides. Terms never decrease along a log,
+\* which bounds those of the entries that only one side shows.
 Contradicts(snapshot, log, committed, previous, previousTerm, entries) ==
   LET index == Min(Min(committed, Last(snapshot, log)), previous + Len(entries))
-  IN IF index < previous THEN FALSE
+  IN IF index < previous THEN previousTerm < TermAt(snapshot, log, index)
      ELSE LET theirs == IF index = previous THEN previousTerm ELSE entries[index - previous].term
           IN IF index < snapshot.from THEN theirs > snapshot.term ELSE theirs # TermAt(snapshot, log, index)
+
+\* Landmarks are the terms of the committed entries on both sides of each change of term. They outlive compaction, so
+\* that a member which has been away can compare its log with the leader's before a snapshot replaces it. `held` maps a
+\* landmark's negated index to its term, because the released messages and files have no other place for it.
+IsLandmark(key) == key < 0
+MaxLandmarks == 16
+
+\* `held` with only the first landmarks beyond each disk's index. None remain while all members keep up.
+Pruned(held) ==
+  LET Follows(key, disk) ==
+        /\ -key > held[disk]
+        /\ Cardinality({other \in DOMAIN held : held[disk] < -other /\ other > key}) < MaxLandmarks
+      kept == {key \in DOMAIN held : IsLandmark(key) => \E disk \in DOMAIN held : ~IsLandmark(disk) /\ Follows(key, disk)}
+  IN [key \in kept |-> held[key]]
+
+\* `held` with the landmarks of the committed entries after `from`, up to `to`.
+Surveyed(held, snapshot, log, from, to) ==
+  LET starts == {i \in (from + 1)..to : TermAt(snapshot, log, i) # TermAt(snapshot, log, i - 1)}
+      keys == {-i : i \in starts} \cup {1 - i : i \in starts \ {1}}
+  IN Pruned([key \in keys |-> TermAt(snapshot, log, -key)] @@ held)
+
+\* `held` after news of the `known` disks and landmarks. A landmark beyond the entry `applied` is left out, because it
+\* would not describe this server's own history.
+Merged(held, known, applied) ==
+  LET keys == {key \in DOMAIN known : -key <= applied} \cup {key \in DOMAIN held : IsLandmark(key)}
+  IN Pruned([key \in keys |-> Max(Reached(known, key), Reached(held, key))])
 
 \* TRUE if the leader of `term` reports the index `reported`, although it has earlier reported the greater index `known`.
 \* Links are FIFO, so this is a second leader of that term, elected by an old copy that has forgotten its vote. Its
@@ -224,6 +250,9 @@ HasLostCommit(m, snapshot, log, commit, held, disk) ==
   LET committed == Max(commit, Reached(held, disk))
   IN IF m.kind = InstallSnapshot THEN Contradicts(snapshot, log, committed, m.snapshot.index, m.snapshot.term, <<>>)
      ELSE \/ Contradicts(snapshot, log, committed, m.previous, m.previousTerm, m.entries)
+          \/ \E key \in DOMAIN m.held : /\ IsLandmark(key)
+                                        /\ \/ Reached(held, key) \notin {0, m.held[key]}
+                                           \/ Contradicts(snapshot, log, committed, -key, m.held[key], <<>>)
           \/ commit > snapshot.index /\ Regresses(snapshot, log, m.term, commit, m.commit)
           \/ Reached(m.held, disk) > 0 /\ Regresses(snapshot, log, m.term, Reached(held, disk), Reached(m.held, disk))
 
@@ -657,11 +686,20 @@ RedirectFor(request, leader) ==
     };
   }
 
+  \* Assigns `held` only if that changes it, because each assignment costs a disk write.
+  macro Hold(value) {
+    with (updated = value) {
+      if (updated # held) {
+        held := updated;
+      };
+    };
+  }
+
   \* Records the committed index that each member's disk is known to have held, so that an old copy can be recognized.
   macro Witness(indices) {
     with (known = indices) {
-      if (known # held /\ \E disk \in DOMAIN known : known[disk] > Reached(held, disk)) {
-        held := [disk \in DOMAIN known |-> Max(known[disk], Reached(held, disk))];
+      if (known # held /\ \E key \in DOMAIN known : -key <= applied /\ known[key] > Reached(held, key)) {
+        Hold(Merged(held, known, applied));
       };
     };
   }
@@ -1145,6 +1183,9 @@ RedirectFor(request, leader) ==
                 before = settled;
                 served = SelectSeq(done, LAMBDA entry : entry.origin = self)) {
             machine := ApplyAll(machine, applied + 1, done);
+            if (done[Len(done)].term # TermAt(snapshot, all, applied)) {
+              Hold(Surveyed(held, snapshot, all, applied, applied + Len(done)));
+            };
             applied := applied + Len(done);
             settled := Newest(before, done);
             mark := [index |-> applied, term |-> done[Len(done)].term, commit |-> commit];
@@ -1228,5 +1269,5 @@ RedirectFor(request, leader) ==
 *)
 
 \* These variables have an entry for each member.
-\* @small: configuration, next;
+\* @small: configuration, next, held;
 =============================================================================

@@ -324,9 +324,24 @@ ReadFor(machine, index, request) ==
       /\ \A i \in 1..Len(entries) : log[index - snapshot.from + i].term = entries[i].term
     Contradicts(snapshot, log, committed, previous, previousTerm, entries) ==
       LET index == Min(Min(committed, Last(snapshot, log)), previous + Len(entries))
-      IN IF index < previous THEN FALSE
+      IN IF index < previous THEN previousTerm < TermAt(snapshot, log, index)
          ELSE LET theirs == IF index = previous THEN previousTerm ELSE entries[index - previous].term
               IN IF index < snapshot.from THEN theirs > snapshot.term ELSE theirs # TermAt(snapshot, log, index)
+    IsLandmark(key) == key < 0
+    MaxLandmarks == 16
+    Pruned(held) ==
+      LET Follows(key, disk) ==
+            /\ -key > held[disk]
+            /\ Cardinality({other \in DOMAIN held : held[disk] < -other /\ other > key}) < MaxLandmarks
+          kept == {key \in DOMAIN held : IsLandmark(key) => \E disk \in DOMAIN held : ~IsLandmark(disk) /\ Follows(key, disk)}
+      IN [key \in kept |-> held[key]]
+    Surveyed(held, snapshot, log, from, to) ==
+      LET starts == {i \in (from + 1)..to : TermAt(snapshot, log, i) # TermAt(snapshot, log, i - 1)}
+          keys == {-i : i \in starts} \cup {1 - i : i \in starts \ {1}}
+      IN Pruned([key \in keys |-> TermAt(snapshot, log, -key)] @@ held)
+    Merged(held, known, applied) ==
+      LET keys == {key \in DOMAIN known : -key <= applied} \cup {key \in DOMAIN held : IsLandmark(key)}
+      IN Pruned([key \in keys |-> Max(Reached(known, key), Reached(held, key))])
     Regresses(snapshot, log, term, known, reported) ==
       /\ reported < known /\ snapshot.from <= known /\ known <= Last(snapshot, log)
       /\ term = TermAt(snapshot, log, known)
@@ -334,6 +349,9 @@ ReadFor(machine, index, request) ==
       LET committed == Max(commit, Reached(held, disk))
       IN IF m.kind = InstallSnapshot THEN Contradicts(snapshot, log, committed, m.snapshot.index, m.snapshot.term, <<>>)
          ELSE \/ Contradicts(snapshot, log, committed, m.previous, m.previousTerm, m.entries)
+              \/ \E key \in DOMAIN m.held : /\ IsLandmark(key)
+                                            /\ \/ Reached(held, key) \notin {0, m.held[key]}
+                                               \/ Contradicts(snapshot, log, committed, -key, m.held[key], <<>>)
               \/ commit > snapshot.index /\ Regresses(snapshot, log, m.term, commit, m.commit)
               \/ Reached(m.held, disk) > 0 /\ Regresses(snapshot, log, m.term, Reached(held, disk), Reached(m.held, disk))
     ClusterOf(settled, configuration, held, disk) ==
@@ -638,14 +656,14 @@ ReadFor(machine, index, request) ==
 
                       \* Macro HandleVote: Counts a vote or pre-vote. The comparison of terms keeps a pre-vote, granted
                       \* in the previous term, from being counted as a vote.
-                      HandleVote(state, m, disk2) ==
+                      HandleVote(state, m, disk) ==
                         IF /\ state.role = Candidate
                            /\ m.granted
                            /\ m.term = state.term
                            /\ m.ballot = state.ballot
-                           /\ Counts(state.configuration, m.from, disk2)
+                           /\ Counts(state.configuration, m.from, disk)
                         THEN
-                          LET state2 == [state EXCEPT !.votes = m.from :> disk2 @@ state.votes]
+                          LET state2 == [state EXCEPT !.votes = m.from :> disk @@ state.votes]
                           IN IF IsQuorum(DOMAIN state2.votes, state.configuration.voters) THEN
                                IF state.ballot > state.term THEN StartElection(state2, FALSE) ELSE BecomeLeader(state2)
                              ELSE {state2}
@@ -660,14 +678,20 @@ ReadFor(machine, index, request) ==
                              [state3 EXCEPT !.promises = [state.promises EXCEPT ![self] = @ \cup {m.from}]]
                            ELSE state3
 
+                      \* Macro Hold: Assigns `held` only if that changes it, because each assignment costs a disk write.
+                      Hold(state, known) ==
+                        LET updated == Merged(state.held, known, state.applied)
+                        IN IF updated # state.held THEN [state EXCEPT !.held = updated] ELSE state
+
                       \* Macro Witness: Records the committed index that each member's disk is known to have held, so
                       \* that an old copy can be recognized.
                       Witness(state, indices) ==
                         LET known == indices
-                        IN IF known # state.held /\ (\E disk \in DOMAIN known : known[disk] > Reached(state.held, disk))
+                        IN IF /\ known # state.held
+                              /\ \E key \in DOMAIN known :
+                                   -key <= state.applied /\ known[key] > Reached(state.held, key)
                            THEN
-                             [state EXCEPT
-                               !.held = [disk \in DOMAIN known |-> Max(known[disk], Reached(state.held, disk))]]
+                             Hold(state, known)
                            ELSE state
 
                       \* Macro Send(...)
@@ -726,13 +750,13 @@ ReadFor(machine, index, request) ==
                         IN UNION {Send5(state3, m, fits, until) : state3 \in states}
 
                       \* Macro AppendChange(<<Bound(configuration, m.from :> disk)>>)
-                      AppendChange2(state, m, disk2) ==
+                      AppendChange2(state, m, disk) ==
                         LET all == state.log \o state.fresh
                             index == Last(state.snapshot, all) + 1
                             entry2 == [term |-> state.term, request |-> NoRequest, origin |-> Nobody,
                                        end |-> EndAt(state.snapshot, all, index - 1),
-                                       change |-> IF <<Bound(state.configuration, m.from :> disk2)>> = <<>> THEN <<>>
-                                                  ELSE <<[<<Bound(state.configuration, m.from :> disk2)>>[1] EXCEPT
+                                       change |-> IF <<Bound(state.configuration, m.from :> disk)>> = <<>> THEN <<>>
+                                                  ELSE <<[<<Bound(state.configuration, m.from :> disk)>>[1] EXCEPT
                                                            !.index = index]>>]
                             states == {[state EXCEPT
                                          !.fresh = Append(state.fresh, entry2),
@@ -893,12 +917,12 @@ ReadFor(machine, index, request) ==
                       \* A learner that returns with a retired disk catches up before it is bound. Until its log has the
                       \* entry that adds it, a lagging peer can still dismiss it, and the binding would then lock out
                       \* the server that replaces it.
-                      HandleResponse(state, m, disk2) ==
+                      HandleResponse(state, m, disk) ==
                         IF m.term = state.term /\ m.from \in DOMAIN state.next THEN
                           LET unbound == DiskOf(state.configuration, m.from) = 0 /\ m.round >= state.resent[m.from]
                               returning == /\ unbound
                                            /\ m.from \notin state.configuration.voters
-                                           /\ disk2 \in state.configuration.retired
+                                           /\ disk \in state.configuration.retired
                               afterAppendChange2 ==
                                 IF /\ unbound
                                    /\ state.commit >= Max(state.first, state.configuration.index)
@@ -906,9 +930,9 @@ ReadFor(machine, index, request) ==
                                 THEN
                                   LET \* Any earlier acknowledgement may be from another disk.
                                       states == {[state EXCEPT !.match[m.from] = 0]}
-                                  IN UNION {AppendChange2(state2, m, disk2) : state2 \in states}
+                                  IN UNION {AppendChange2(state2, m, disk) : state2 \in states}
                                 ELSE {state}
-                          IN UNION {IF DiskOf(state2.configuration, m.from) = disk2 \/ returning THEN
+                          IN UNION {IF DiskOf(state2.configuration, m.from) = disk \/ returning THEN
                                       HandleAppended(state2, m)
                                     ELSE {state2}
                                     : state2 \in afterAppendChange2}
@@ -1077,12 +1101,12 @@ ReadFor(machine, index, request) ==
                         ELSE state
 
                       \* Macro HandleMessage: Handles a message from a server of this cluster, whose disk is `disk`.
-                      HandleMessage(state, m, disk2) ==
+                      HandleMessage(state, m, disk) ==
                         LET afterUpdateTerm == {IF m.term > state.term THEN UpdateTerm(state, m.term) ELSE state}
                         IN UNION {IF m.kind = RequestVote THEN HandleRequestVote(state2, m)
-                                  ELSE IF m.kind = Vote THEN HandleVote(state2, m, disk2)
+                                  ELSE IF m.kind = Vote THEN HandleVote(state2, m, disk)
                                   ELSE IF m.kind = AppendEntries THEN HandleAppendEntries(state2, m)
-                                  ELSE IF m.kind = Appended THEN HandleResponse(state2, m, disk2)
+                                  ELSE IF m.kind = Appended THEN HandleResponse(state2, m, disk)
                                   ELSE IF m.kind = InstallSnapshot THEN HandleInstallSnapshot(state2, m)
                                   ELSE IF m.kind = TimeoutNow THEN HandleTimeoutNow(state2, m)
                                   ELSE IF m.kind = Forward THEN
@@ -1374,8 +1398,13 @@ ReadFor(machine, index, request) ==
             if (regular) {
               \* Macro Witness(...)
               with (known = Holdings(configuration, match @@ self :> Last(snapshot, log), commit)) {
-                if (known # held /\ (\E disk \in DOMAIN known : known[disk] > Reached(held, disk))) {
-                  held := [disk \in DOMAIN known |-> Max(known[disk], Reached(held, disk))];
+                if (known # held /\ (\E key \in DOMAIN known : -key <= applied /\ known[key] > Reached(held, key))) {
+                  \* Macro Hold(Merged(held, known, applied))
+                  with (updated = Merged(held, known, applied)) {
+                    if (updated # held) {
+                      held := updated;
+                    };
+                  };
                 };
               };
             };
@@ -1633,7 +1662,12 @@ ReadFor(machine, index, request) ==
           \* outcomes. A record holds the variables that the step assigns. Each statement or macro maps such
           \* a record to the next one, or to a set of records if it can choose or block.
           with (new \in
-                LET \* A write of `answer` via the mapping macro Told.
+                LET \* Macro Hold: Assigns `held` only if that changes it, because each assignment costs a disk write.
+                    Hold(state, all, done) ==
+                      LET updated == Surveyed(state.held, snapshot, all, state.applied, state.applied + Len(done))
+                      IN IF updated # state.held THEN [state EXCEPT !.held = updated] ELSE state
+
+                    \* A write of `answer` via the mapping macro Told.
                     \* The sending side of the replies to clients. A write is a batch of replies, of which each client
                     \* gets at most its last. The batch may be lost.
                     WriteTold(state, value) ==
@@ -1672,9 +1706,10 @@ ReadFor(machine, index, request) ==
                                    [peer \in DOMAIN outgoing |->
                                      [message |-> outgoing[peer], disk |-> identity.disk,
                                       cluster |-> IF state.role = Leader THEN configuration.cluster
-                                                  ELSE ClusterOf(state.settled, configuration, held, identity.disk),
+                                                  ELSE ClusterOf(state.settled, configuration, state.held,
+                                                                 identity.disk),
                                       yourDisk |-> DiskOf(configuration, peer),
-                                      yourIndex |-> Max(Reached(held, DiskOf(configuration, peer)),
+                                      yourIndex |-> Max(Reached(state.held, DiskOf(configuration, peer)),
                                                         IF outgoing[peer].term = 0 THEN 0
                                                         ELSE Reached(state.match, peer))]])
 
@@ -1688,9 +1723,10 @@ ReadFor(machine, index, request) ==
                                    [peer \in DOMAIN outgoing |->
                                      [message |-> outgoing[peer], disk |-> identity.disk,
                                       cluster |-> IF state.role = Leader THEN configuration.cluster
-                                                  ELSE ClusterOf(state.settled, configuration, held, identity.disk),
+                                                  ELSE ClusterOf(state.settled, configuration, state.held,
+                                                                 identity.disk),
                                       yourDisk |-> DiskOf(configuration, peer),
-                                      yourIndex |-> Max(Reached(held, DiskOf(configuration, peer)),
+                                      yourIndex |-> Max(Reached(state.held, DiskOf(configuration, peer)),
                                                         IF outgoing[peer].term = 0 THEN 0
                                                         ELSE Reached(state.match, peer))]])
 
@@ -1704,14 +1740,15 @@ ReadFor(machine, index, request) ==
                                               previous |-> state.next[s] - 1,
                                               previousTerm |-> TermAt(snapshot, all, state.next[s] - 1),
                                               entries |-> Entries(snapshot, all, state.next[s], upTo[s]),
-                                              commit |-> commit, round |-> round, held |-> held]]
+                                              commit |-> commit, round |-> round, held |-> state.held]]
                       IN WritePost(state,
                                    [peer \in DOMAIN outgoing |->
                                      [message |-> outgoing[peer], disk |-> identity.disk,
                                       cluster |-> IF state.role = Leader THEN configuration.cluster
-                                                  ELSE ClusterOf(state.settled, configuration, held, identity.disk),
+                                                  ELSE ClusterOf(state.settled, configuration, state.held,
+                                                                 identity.disk),
                                       yourDisk |-> DiskOf(configuration, peer),
-                                      yourIndex |-> Max(Reached(held, DiskOf(configuration, peer)),
+                                      yourIndex |-> Max(Reached(state.held, DiskOf(configuration, peer)),
                                                         IF outgoing[peer].term = 0 THEN 0
                                                         ELSE Reached(state.match, peer))]])
 
@@ -1738,9 +1775,10 @@ ReadFor(machine, index, request) ==
                                    [peer \in DOMAIN outgoing |->
                                      [message |-> outgoing[peer], disk |-> identity.disk,
                                       cluster |-> IF state.role = Leader THEN configuration.cluster
-                                                  ELSE ClusterOf(state.settled, configuration, held, identity.disk),
+                                                  ELSE ClusterOf(state.settled, configuration, state.held,
+                                                                 identity.disk),
                                       yourDisk |-> DiskOf(configuration, peer),
-                                      yourIndex |-> Max(Reached(held, DiskOf(configuration, peer)),
+                                      yourIndex |-> Max(Reached(state.held, DiskOf(configuration, peer)),
                                                         IF outgoing[peer].term = 0 THEN 0
                                                         ELSE Reached(state.match, peer))]])
 
@@ -1781,47 +1819,48 @@ ReadFor(machine, index, request) ==
                                 ELSE {state2}
                                 : state2 \in afterSend2}
 
-                IN LET old == [machine |-> machine, applied |-> applied, settled |-> settled, marks |-> marks,
-                               replies |-> replies, network |-> network, next |-> next, log |-> log, fresh |-> fresh,
-                               handing |-> handing, heir |-> heir, active |-> active, silent |-> silent,
-                               match |-> match, heard |-> heard, resent |-> resent, role |-> role, leader |-> leader,
-                               reads |-> reads, fates |-> fates]
+                IN LET old == [machine |-> machine, held |-> held, applied |-> applied, settled |-> settled,
+                               marks |-> marks, replies |-> replies, network |-> network, next |-> next, log |-> log,
+                               fresh |-> fresh, handing |-> handing, heir |-> heir, active |-> active,
+                               silent |-> silent, match |-> match, heard |-> heard, resent |-> resent, role |-> role,
+                               leader |-> leader, reads |-> reads, fates |-> fates]
                        all == IF commit <= Last(snapshot, log) THEN log ELSE log \o fresh
                        done == Entries(snapshot, all, applied + 1,
                                        BatchEnd(snapshot, all, applied, commit, Batch, BatchBytes))
                        before == settled
                        served == SelectSeq(done, LAMBDA entry : entry.origin = self)
-                       state == [old EXCEPT
-                                  !.machine = CarryOutAll(machine, applied + 1, done),
-                                  !.applied = applied + Len(done),
-                                  !.settled = Newest(before, done)]
+                       state == [old EXCEPT !.machine = CarryOutAll(machine, applied + 1, done)]
+                       state2 == IF done[Len(done)].term # TermAt(snapshot, all, applied) THEN Hold(state, all, done)
+                                 ELSE state
+                       state3 == [state2 EXCEPT !.applied = applied + Len(done), !.settled = Newest(before, done)]
                        \* Write mark via Marked
-                       states == {[state EXCEPT
+                       states == {[state3 EXCEPT
                                     !.marks = [marks EXCEPT
-                                                ![self] = [[index |-> state.applied, term |-> done[Len(done)].term,
+                                                ![self] = [[index |-> state3.applied, term |-> done[Len(done)].term,
                                                             commit |-> commit] EXCEPT !.commit = 0]]]}
                        afterWriteTold ==
                          UNION {IF served # <<>> THEN
-                                  WriteTold(state2,
+                                  WriteTold(state4,
                                             [i \in 1..Len(served) |->
-                                              AnswerFor(state2.machine, state2.applied, served[i].request)])
-                                ELSE {state2}
-                                : state2 \in states}
+                                              AnswerFor(state4.machine, state4.applied, served[i].request)])
+                                ELSE {state4}
+                                : state4 \in states}
                    IN UNION {IF role = Leader /\ Len(served) < Len(done) THEN
-                               LET afterSend == Send(state2, done)
-                               IN UNION {IF \/ state2.settled.index # before.index
-                                            \/ self \notin DOMAIN state2.settled.members
+                               LET afterSend == Send(state4, done)
+                               IN UNION {IF \/ state4.settled.index # before.index
+                                            \/ self \notin DOMAIN state4.settled.members
                                          THEN
-                                           AnnounceRemovals(state3, before)
-                                         ELSE {state3}
-                                         : state3 \in afterSend}
-                             ELSE {state2}
-                             : state2 \in afterWriteTold}) {
+                                           AnnounceRemovals(state5, before)
+                                         ELSE {state5}
+                                         : state5 \in afterSend}
+                             ELSE {state4}
+                             : state4 \in afterWriteTold}) {
             network := new.network || replies := new.replies || marks := new.marks || fates := new.fates
-            || log := new.log || leader := new.leader || settled := new.settled || machine := new.machine
-            || role := new.role || fresh := new.fresh || next := new.next || match := new.match || heard := new.heard
-            || resent := new.resent || active := new.active || silent := new.silent || heir := new.heir
-            || handing := new.handing || reads := new.reads || applied := new.applied;
+            || log := new.log || held := new.held || leader := new.leader || settled := new.settled
+            || machine := new.machine || role := new.role || fresh := new.fresh || next := new.next
+            || match := new.match || heard := new.heard || resent := new.resent || active := new.active
+            || silent := new.silent || heir := new.heir || handing := new.handing || reads := new.reads
+            || applied := new.applied;
           };
         } or {
           \* Answer the oldest batch of reads, or return it to its origin, once its round is confirmed and its read

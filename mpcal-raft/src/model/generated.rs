@@ -29,7 +29,7 @@ mod model {
     const _: () = rt::assert_version("0.1.5");
 
     /// The hash that identifies this model. A node rejects peers whose hash differs.
-    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0x13f9_1ba2_7c87_077a);
+    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0x9e8b_22b4_b5bc_514b);
     pub use self::opaque_types::*;
     mod opaque_types {
         use ::mpcal_runtime::generated as rt;
@@ -66,6 +66,9 @@ mod model {
 
     /// `LostCommit == "lost-commit"`, Raft.tla:68
     pub const LOST_COMMIT: rt::Str = rt::Str::literal("lost-commit");
+
+    /// `MaxLandmarks == 16`, Raft.tla:218
+    pub const MAX_LANDMARKS: i64 = 16;
 
     /// `Promote == "promote"`, Raft.tla:74
     pub const PROMOTE: rt::Str = rt::Str::literal("promote");
@@ -265,7 +268,7 @@ mod model {
 
         /// The progress of the state machine: the index and term of the last applied entry, and the commit index.
         ///
-        /// `NoMark == [index |-> 0, term |-> 0, commit |-> 0]`, Raft.tla:262
+        /// `NoMark == [index |-> 0, term |-> 0, commit |-> 0]`, Raft.tla:291
         pub fn no_mark(&self) -> Mark {
             Mark {
                 index: 0,
@@ -332,7 +335,7 @@ mod model {
         /// The commit index of a server which knew `commit`, and learns that the leader of `term` had committed `index`. An
         /// entry of that term shows that the log is the same as that leader's up to the entry.
         ///
-        /// `Learned`, Raft.tla:237
+        /// `Learned`, Raft.tla:266
         pub fn learned(
             &self,
             snapshot: &Snapshot,
@@ -440,7 +443,7 @@ mod model {
         /// The cluster to which a server belongs for good, or 0. A restarted server may have applied nothing, but the entry that
         /// founded its cluster is committed if its disk has `held` any committed entry.
         ///
-        /// `ClusterOf`, Raft.tla:232
+        /// `ClusterOf`, Raft.tla:261
         pub fn cluster_of(
             &self,
             settled: &Configuration,
@@ -496,7 +499,7 @@ mod model {
         /// TRUE if the leader that has sent `m` lacks an entry that the server with the given variables knows to be committed.
         /// A snapshot travels outside the order of the link, so a commit index that comes from one is no evidence.
         ///
-        /// `HasLostCommit`, Raft.tla:223
+        /// `HasLostCommit`, Raft.tla:249
         pub fn has_lost_commit(
             &self,
             m: &Message,
@@ -544,7 +547,8 @@ mod model {
                                     rt::add(previous, rt::len(entries))?,
                                 );
                             if index < previous {
-                                false
+                                previous_term.clone()?
+                                    < self.term_at(snapshot_2, log_2, index)?
                             } else {
                                 let theirs = if index == previous {
                                     previous_term.clone()?
@@ -558,6 +562,44 @@ mod model {
                                 }
                             }
                         })
+                            || rt::scan_within(
+                                    m.held()?,
+                                    |key| *key,
+                                    rt::deferred(|| Ok((i64::MIN, rt::subtract(0, 1)?))),
+                                )
+                                .exists(|key| Ok(
+                                    *key < 0
+                                        && (!rt::Set::<i64>::from([0, *m.held()?.at(key)?])
+                                            .contains(
+                                                &match held.get(key) {
+                                                    Some(tested) => *tested,
+                                                    None => 0,
+                                                },
+                                            )
+                                            || ({
+                                                let previous = rt::negate(*key)?;
+                                                let entries = rt::Seq::<Entry>::new();
+                                                let index = self
+                                                    .min(
+                                                        self.min(committed, self.last(snapshot, log)?),
+                                                        rt::add(previous, rt::len(&entries))?,
+                                                    );
+                                                if index < previous {
+                                                    *m.held()?.at(key)? < self.term_at(snapshot, log, index)?
+                                                } else {
+                                                    let theirs = if index == previous {
+                                                        *m.held()?.at(key)?
+                                                    } else {
+                                                        entries.at(rt::subtract(index, previous)?)?.term
+                                                    };
+                                                    if index < snapshot.from {
+                                                        theirs > snapshot.term
+                                                    } else {
+                                                        theirs != self.term_at(snapshot, log, index)?
+                                                    }
+                                                }
+                                            })),
+                                ))?
                             || (commit > snapshot.index
                                 && self
                                     .regresses(snapshot, log, *m_term, commit, *m.commit()?)?)
@@ -576,8 +618,8 @@ mod model {
         }
 
         /// TRUE if a leader's log, in which `entries` follow entry `previous` of term `previousTerm`, differs from this log at or
-        /// before the index `committed`. By log matching, the last index that both show decides. A compacted entry's term is at
-        /// most the snapshot's.
+        /// before the index `committed`. By log matching, the last index that both show decides. Terms never decrease along a log,
+        /// which bounds those of the entries that only one side shows.
         ///
         /// `Contradicts`, Raft.tla:208
         pub fn contradicts(
@@ -596,7 +638,7 @@ mod model {
                 );
             Ok(
                 if index < previous {
-                    false
+                    previous_term < self.term_at(snapshot, log, index)?
                 } else {
                     let theirs = if index == previous {
                         previous_term
@@ -612,11 +654,20 @@ mod model {
             )
         }
 
+        /// Landmarks are the terms of the committed entries on both sides of each change of term. They outlive compaction, so
+        /// that a member which has been away can compare its log with the leader's before a snapshot replaces it. `held` maps a
+        /// landmark's negated index to its term, because the released messages and files have no other place for it.
+        ///
+        /// `IsLandmark(key) == key < 0`, Raft.tla:217
+        pub fn is_landmark(&self, key: i64) -> bool {
+            key < 0
+        }
+
         /// TRUE if the leader of `term` reports the index `reported`, although it has earlier reported the greater index `known`.
         /// Links are FIFO, so this is a second leader of that term, elected by an old copy that has forgotten its vote. Its
         /// entries cannot be told from the first leader's by their terms.
         ///
-        /// `Regresses`, Raft.tla:217
+        /// `Regresses`, Raft.tla:243
         pub fn regresses(
             &self,
             snapshot: &Snapshot,
@@ -748,7 +799,7 @@ mod model {
 
         /// The snapshot adjusted for a log that starts after entry `from`.
         ///
-        /// `Behind`, Raft.tla:255
+        /// `Behind`, Raft.tla:284
         pub fn behind(
             &self,
             snapshot: Snapshot,
@@ -762,6 +813,69 @@ mod model {
                 configuration: self.configuration_at(&snapshot, log, from)?,
                 ..snapshot
             })
+        }
+
+        /// `held` after news of the `known` disks and landmarks. A landmark beyond the entry `applied` is left out, because it
+        /// would not describe this server's own history.
+        ///
+        /// `Merged`, Raft.tla:236
+        pub fn merged(
+            &self,
+            held: &rt::Function<i64, i64>,
+            known: &rt::Function<i64, i64>,
+            applied: i64,
+        ) -> rt::Eval<rt::Function<i64, i64>> {
+            self.pruned(
+                &rt::function(
+                    &rt::union(
+                        &rt::scan(known).filter(|key| Ok(rt::negate(*key)? <= applied))?,
+                        &rt::scan_within(
+                                held,
+                                |key| *key,
+                                rt::deferred(|| Ok((i64::MIN, rt::subtract(0, 1)?))),
+                            )
+                            .filter(|key| Ok(*key < 0))?,
+                    ),
+                    |key| Ok(
+                        self.max(self.reached(known, *key), self.reached(held, *key)),
+                    ),
+                )?,
+            )
+        }
+
+        /// `held` with only the first landmarks beyond each disk's index. None remain while all members keep up.
+        ///
+        /// `Pruned`, Raft.tla:221
+        pub fn pruned(
+            &self,
+            held: &rt::Function<i64, i64>,
+        ) -> rt::Eval<rt::Function<i64, i64>> {
+            let follows = |key: &i64, disk: &i64| -> rt::Eval<bool> {
+                Ok(
+                    rt::negate(*key)? > *held.at(disk)?
+                        && rt::scan(held)
+                            .count(|other| Ok(
+                                *held.at(disk)? < rt::negate(*other)? && *other > *key,
+                            ))? < MAX_LANDMARKS,
+                )
+            };
+            Ok(
+                rt::without(
+                    held.clone(),
+                    &rt::scan_within(
+                            held,
+                            |key| *key,
+                            rt::deferred(|| Ok((i64::MIN, rt::subtract(0, 1)?))),
+                        )
+                        .filter(|key| Ok(
+                            *key < 0
+                                && !rt::scan(held)
+                                    .exists(|disk| Ok(
+                                        !self.is_landmark(*disk) && follows(key, disk)?,
+                                    ))?,
+                        ))?,
+                ),
+            )
         }
 
         /// TRUE if the log already contains `entries`, starting after `index`.
@@ -834,7 +948,7 @@ mod model {
         /// fsync. Nothing is held back before the index `change` is applied, because that entry may change the quorum. A
         /// `Window` below 16 turns group commit off.
         ///
-        /// `IsFew`, Raft.tla:245
+        /// `IsFew`, Raft.tla:274
         pub fn is_few(&self, fresh: &rt::Seq<Entry>) -> rt::Eval<bool> {
             Ok(
                 rt::len(fresh) < rt::divide(self.window, 8)?
@@ -911,7 +1025,7 @@ mod model {
             )
         }
 
-        /// `IsWrite(submission) == ~submission.request.command.reads`, Raft.tla:267
+        /// `IsWrite(submission) == ~submission.request.command.reads`, Raft.tla:296
         pub fn is_write(&self, submission: &Submission) -> bool {
             !submission.request.command.reads
         }
@@ -919,12 +1033,12 @@ mod model {
         /// A request in a batch. A follower `forwards` it, or else redirects its client. Its `end` is the total size of the
         /// batch's writes up to it.
         ///
-        /// `IsRead(submission) == submission.request.command.reads`, Raft.tla:266
+        /// `IsRead(submission) == submission.request.command.reads`, Raft.tla:295
         pub fn is_read(&self, submission: &Submission) -> bool {
             submission.request.command.reads
         }
 
-        /// `IsHeldBack`, Raft.tla:248
+        /// `IsHeldBack`, Raft.tla:277
         pub fn is_held_back(
             &self,
             snapshot: &Snapshot,
@@ -973,19 +1087,19 @@ mod model {
             )
         }
 
-        /// `IsForwarded(submission) == submission.forwards`, Raft.tla:268
+        /// `IsForwarded(submission) == submission.forwards`, Raft.tla:297
         pub fn is_forwarded(&self, submission: &Submission) -> bool {
             submission.forwards
         }
 
-        /// `IsRedirected(submission) == ~submission.forwards`, Raft.tla:269
+        /// `IsRedirected(submission) == ~submission.forwards`, Raft.tla:298
         pub fn is_redirected(&self, submission: &Submission) -> bool {
             !submission.forwards
         }
 
         /// The reply of a follower that does not forward a request.
         ///
-        /// `RedirectFor`, Raft.tla:272
+        /// `RedirectFor`, Raft.tla:301
         pub fn redirect_for(&self, request: &Request, leader: i64) -> Replies {
             Replies::Redirect {
                 kind: REDIRECT.clone(),
@@ -1037,7 +1151,7 @@ mod model {
             rt::scan(servers).least(|s| Ok(Some(rt::Reverse(*reached.at(s)?))))
         }
 
-        /// `NoSnapshot`, Raft.tla:251
+        /// `NoSnapshot`, Raft.tla:280
         pub fn no_snapshot(&self) -> rt::Eval<Snapshot> {
             Ok(Snapshot {
                 index: 0,
@@ -1504,7 +1618,7 @@ mod model {
 
     /// The receiving side of the network: one FIFO link per sender, on which later messages may overtake a snapshot.
     ///
-    /// Mapping macro `Inbox`, Raft.tla:278. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Inbox`, Raft.tla:307. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Inbox`",
         label = "the parameter is mapped via `Inbox`",
@@ -1515,7 +1629,7 @@ mod model {
     /// The sending side of the network. A write maps each recipient to its message. A full link drops the message, and
     /// with `Lossy` any link may.
     ///
-    /// Mapping macro `Post`, Raft.tla:294. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Post`, Raft.tla:323. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Post`",
         label = "the parameter is mapped via `Post`",
@@ -1525,7 +1639,7 @@ mod model {
 
     /// The receiving side of a server's queue of client requests. A read takes all of them as a batch. Each has size 1.
     ///
-    /// Mapping macro `Submitted`, Raft.tla:310. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Submitted`, Raft.tla:339. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Submitted`",
         label = "the parameter is mapped via `Submitted`",
@@ -1536,7 +1650,7 @@ mod model {
     /// An event that can occur at any time, such as a timeout or a crash. The variable bounds its occurrences for the
     /// checker. A write restarts the timer in a deployment, and has no effect in the model.
     ///
-    /// Mapping macro `Sometimes`, Raft.tla:339. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Sometimes`, Raft.tla:368. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Sometimes`",
         label = "the parameter is mapped via `Sometimes`",
@@ -1547,7 +1661,7 @@ mod model {
     /// An event like those of `Sometimes`: a heartbeat, which is regular (TRUE) or early (FALSE). In a deployment, a write
     /// schedules (TRUE) or cancels (FALSE) an early one.
     ///
-    /// Mapping macro `Beat`, Raft.tla:352. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Beat`, Raft.tla:381. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Beat`",
         label = "the parameter is mapped via `Beat`",
@@ -1557,7 +1671,7 @@ mod model {
 
     /// An operator's request to change the membership or the leader.
     ///
-    /// Mapping macro `Wanted`, Raft.tla:366. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Wanted`, Raft.tla:395. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Wanted`",
         label = "the parameter is mapped via `Wanted`",
@@ -1568,7 +1682,7 @@ mod model {
     /// The source of a new identity for an empty disk, and of the initial configuration. The variable counts the disks
     /// that each server has had.
     ///
-    /// Mapping macro `Origin`, Raft.tla:381. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Origin`, Raft.tla:410. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Origin`",
         label = "the parameter is mapped via `Origin`",
@@ -1578,7 +1692,7 @@ mod model {
 
     /// A server's record of its progress. It is written without waiting for the disk, so a crash may lose it.
     ///
-    /// Mapping macro `Marked`, Raft.tla:398. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Marked`, Raft.tla:427. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Marked`",
         label = "the parameter is mapped via `Marked`",
@@ -1588,7 +1702,7 @@ mod model {
 
     /// The reason for which each server has halted.
     ///
-    /// Mapping macro `Reported`, Raft.tla:410. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Reported`, Raft.tla:439. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Reported`",
         label = "the parameter is mapped via `Reported`",
@@ -1599,7 +1713,7 @@ mod model {
     /// The sending side of the replies to clients. A write is a batch of replies, of which each client gets at most its
     /// last. The batch may be lost.
     ///
-    /// Mapping macro `Told`, Raft.tla:421. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Told`, Raft.tla:450. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Told`",
         label = "the parameter is mapped via `Told`",
@@ -1610,7 +1724,7 @@ mod model {
     /// The follower's side of a read lease. A write promises the given leader not to vote or campaign for a while. A read
     /// yields TRUE if all promises have expired, which can happen at any time. Promises survive a crash.
     ///
-    /// Mapping macro `Promise`, Raft.tla:454. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Promise`, Raft.tla:483. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Promise`",
         label = "the parameter is mapped via `Promise`",
@@ -1621,7 +1735,7 @@ mod model {
     /// The leader's side of a read lease: a read yields some of the servers whose promises to this leader still hold. This
     /// is the model's only assumption about clocks: a leader never relies on a promise after it has expired.
     ///
-    /// Mapping macro `Promised`, Raft.tla:471. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Promised`, Raft.tla:500. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Promised`",
         label = "the parameter is mapped via `Promised`",
@@ -1635,11 +1749,11 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `start`, Raft.tla:1033
+            /// `start`, Raft.tla:1071
             Start,
-            /// `serve`, Raft.tla:1054
+            /// `serve`, Raft.tla:1092
             Serve,
-            /// `leave`, Raft.tla:1224
+            /// `leave`, Raft.tla:1265
             Leave,
             Done,
         }
@@ -1649,68 +1763,68 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `role = Follower`, Raft.tla:999
+            /// `role = Follower`, Raft.tla:1037
             pub role: Role,
             /// The term for which this server is collecting votes: `term` + 1 during a pre-vote, and otherwise `term`.
             ///
-            /// `ballot = 0`, Raft.tla:1001
+            /// `ballot = 0`, Raft.tla:1039
             pub ballot: i64,
             /// The disk of each server that has granted its vote.
             ///
-            /// `votes = NoneReached`, Raft.tla:1003
+            /// `votes = NoneReached`, Raft.tla:1041
             pub votes: rt::Function<i64, i64>,
             /// Leader only: the unstable entries, which follow `log` and may have been sent but are not yet on the leader's
             /// disk.
             ///
-            /// `fresh = <<>>`, Raft.tla:1006
+            /// `fresh = <<>>`, Raft.tla:1044
             pub fresh: rt::Seq<Entry>,
             /// Leader only: nextIndex and matchIndex of each other member.
             ///
-            /// `next = NoneReached`, Raft.tla:1008
+            /// `next = NoneReached`, Raft.tla:1046
             pub next: rt::Function<i64, i64>,
-            /// `match = NoneReached`, Raft.tla:1009
+            /// `match = NoneReached`, Raft.tla:1047
             pub r#match: rt::Function<i64, i64>,
             /// Leader only: the index of the entry that began this term.
             ///
-            /// `first = 0`, Raft.tla:1011
+            /// `first = 0`, Raft.tla:1049
             pub first: i64,
             /// Leader only: the current heartbeat round, and the latest round that each follower has acknowledged.
             ///
-            /// `round = 0`, Raft.tla:1013
+            /// `round = 0`, Raft.tla:1051
             pub round: i64,
-            /// `heard = NoneReached`, Raft.tla:1014
+            /// `heard = NoneReached`, Raft.tla:1052
             pub heard: rt::Function<i64, i64>,
             /// Leader only: the round of the latest retransmission to each follower, or else of the first transmission.
             ///
-            /// `resent = NoneReached`, Raft.tla:1016
+            /// `resent = NoneReached`, Raft.tla:1054
             pub resent: rt::Function<i64, i64>,
             /// Leader only: the members that have responded since the last quorum check, and those that have not responded since
             /// the check before it.
             ///
-            /// `active = {}`, Raft.tla:1019
+            /// `active = {}`, Raft.tla:1057
             pub active: rt::Set<i64>,
-            /// `silent = {}`, Raft.tla:1020
+            /// `silent = {}`, Raft.tla:1058
             pub silent: rt::Set<i64>,
             /// Leader only: the target of the current leadership transfer. `handing` is TRUE once a target has been told
             /// to start an election, after which the lease must not be used.
             ///
-            /// `heir = Nobody`, Raft.tla:1023
+            /// `heir = Nobody`, Raft.tla:1061
             pub heir: i64,
-            /// `handing = FALSE`, Raft.tla:1024
+            /// `handing = FALSE`, Raft.tla:1062
             pub handing: bool,
             /// Pending batches of reads, each with the round that confirms it, its read index (`from`) and its `origin`.
             ///
-            /// `reads = <<>>`, Raft.tla:1026
+            /// `reads = <<>>`, Raft.tla:1064
             pub reads: rt::Seq<Read>,
             /// The servers whose last message came from another cluster.
             ///
-            /// `strangers = {}`, Raft.tla:1028
+            /// `strangers = {}`, Raft.tla:1066
             pub strangers: rt::Set<i64>,
             /// commitIndex and lastApplied.
             ///
-            /// `commit = 0`, Raft.tla:1030
+            /// `commit = 0`, Raft.tla:1068
             pub commit: i64,
-            /// `applied = 0`, Raft.tla:1031
+            /// `applied = 0`, Raft.tla:1069
             pub applied: i64,
         }
 
@@ -1719,7 +1833,7 @@ mod model {
         /// surrounding program can read them. `configuration` is the last one in the log, which is in effect even if it is not
         /// committed, and `settled` is the last one that is applied.
         ///
-        /// Archetype `Server`, Raft.tla:970
+        /// Archetype `Server`, Raft.tla:1008
         pub struct Server {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
@@ -1901,7 +2015,7 @@ mod model {
                 })
             }
 
-            /// `start`, Raft.tla:1033
+            /// `start`, Raft.tla:1071
             //   role := Follower || leader := Nobody || ballot := 0 || votes := NoneReached || strangers := {};
             //   fresh := <<>> || reads := <<>> || handing := FALSE || heir := Nobody
             //   || active := {} || silent := {};
@@ -1990,7 +2104,7 @@ mod model {
                 Ok(Label::Serve)
             }
 
-            /// `serve`, Raft.tla:1054
+            /// `serve`, Raft.tla:1092
             fn serve(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 if self.state.role != Role::Halted {
                     match section
@@ -2035,17 +2149,17 @@ mod model {
 
             /// Leave time for the last messages and replies to get out.
             ///
-            /// `leave`, Raft.tla:1224
+            /// `leave`, Raft.tla:1265
             //   await election;
             fn leave(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 let election = self.election.read(section, &())?;
-                section.guard(election, "election", "Raft.tla:1225:13")?;
+                section.guard(election, "election", "Raft.tla:1266:13")?;
                 Ok(Label::Done)
             }
 
             /// Handle one message from another server.
             ///
-            /// A branch of `serve`, Raft.tla:1056
+            /// A branch of `serve`, Raft.tla:1094
             fn handle_one_message(
                 &mut self,
                 section: &mut rt::Section,
@@ -2058,7 +2172,7 @@ mod model {
             /// Election timeout: forget the leader, once any lease promise has expired. A voter then starts a pre-vote or an
             /// election. So does a voter whose removal is not yet committed, because no other log may be good enough.
             ///
-            /// A branch of `serve`, Raft.tla:1061
+            /// A branch of `serve`, Raft.tla:1099
             fn election_timeout(
                 &mut self,
                 section: &mut rt::Section,
@@ -2067,12 +2181,12 @@ mod model {
                     .guard(
                         self.state.role != Role::Leader,
                         "role # Leader",
-                        "Raft.tla:1064:17",
+                        "Raft.tla:1102:17",
                     )?;
                 let election = self.election.read(section, &())?;
-                section.guard(election, "election", "Raft.tla:1065:17")?;
+                section.guard(election, "election", "Raft.tla:1103:17")?;
                 let promise = self.promise.read(section, &())?;
-                section.guard(promise, "promise", "Raft.tla:1066:17")?;
+                section.guard(promise, "promise", "Raft.tla:1104:17")?;
                 self.election.write(section, &(), true)?;
                 self.step_down(section)?;
                 let configuration = self.configuration.read(section, &())?;
@@ -2099,16 +2213,16 @@ mod model {
 
             /// Check the quorum: step down unless one has responded since the last check. Abandon any transfer.
             ///
-            /// A branch of `serve`, Raft.tla:1083
+            /// A branch of `serve`, Raft.tla:1121
             fn check_quorum(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 section
                     .guard(
                         self.state.role == Role::Leader,
                         "role = Leader",
-                        "Raft.tla:1085:17",
+                        "Raft.tla:1123:17",
                     )?;
                 let quorum = self.quorum.read(section, &())?;
-                section.guard(quorum, "quorum", "Raft.tla:1086:17")?;
+                section.guard(quorum, "quorum", "Raft.tla:1124:17")?;
                 let configuration = self.configuration.read(section, &())?;
                 if rt::multiply(
                     2,
@@ -2139,13 +2253,13 @@ mod model {
 
             /// Send a heartbeat. A regular one also records how far each member's disk has come.
             ///
-            /// A branch of `serve`, Raft.tla:1093
+            /// A branch of `serve`, Raft.tla:1131
             fn send_heartbeat(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 section
                     .guard(
                         self.state.role == Role::Leader,
                         "role = Leader",
-                        "Raft.tla:1095:17",
+                        "Raft.tla:1133:17",
                     )?;
                 let regular = self.heartbeat.read(section, &())?;
                 if regular {
@@ -2207,13 +2321,13 @@ mod model {
 
             /// Greet the other members while there is no leader.
             ///
-            /// A branch of `serve`, Raft.tla:1105
+            /// A branch of `serve`, Raft.tla:1143
             fn greet_other_members_while_there(
                 &mut self,
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
                 let leader = self.leader.read(section, &())?;
-                section.guard(leader == NOBODY, "leader = Nobody", "Raft.tla:1107:17")?;
+                section.guard(leader == NOBODY, "leader = Nobody", "Raft.tla:1145:17")?;
                 let regular = self.heartbeat.read(section, &())?;
                 if regular {
                     let configuration = self.configuration.read(section, &())?;
@@ -2234,7 +2348,7 @@ mod model {
 
             /// Handle all queued client requests.
             ///
-            /// A branch of `serve`, Raft.tla:1113
+            /// A branch of `serve`, Raft.tla:1151
             fn handle_all_queued_client_requests(
                 &mut self,
                 section: &mut rt::Section,
@@ -2243,7 +2357,7 @@ mod model {
                     .guard(
                         self.state.heir == NOBODY,
                         "heir = Nobody",
-                        "Raft.tla:1115:17",
+                        "Raft.tla:1153:17",
                     )?;
                 let batch = rt::read_for_later(|| {
                     self.requests.read(section, &self.id)
@@ -2259,7 +2373,7 @@ mod model {
             /// Persist the leader's unstable entries, in parallel with their replication. With group commit, first send
             /// them to each follower whose window has room.
             ///
-            /// A branch of `serve`, Raft.tla:1123
+            /// A branch of `serve`, Raft.tla:1161
             fn persist_leader_unstable_entries(
                 &mut self,
                 section: &mut rt::Section,
@@ -2268,7 +2382,7 @@ mod model {
                     .guard(
                         !self.state.fresh.is_empty(),
                         "fresh # <<>>",
-                        "Raft.tla:1126:17",
+                        "Raft.tla:1164:17",
                     )?;
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
@@ -2286,7 +2400,7 @@ mod model {
                     .guard(
                         condition,
                         "~IsHeldBack(snapshot, log, fresh, applied, Max(first, configuration.index))",
-                        "Raft.tla:1127:17",
+                        "Raft.tla:1165:17",
                     )?;
                 self.heartbeat.write(section, &(), false)?;
                 let log = self.log.read(section, &())?;
@@ -2339,7 +2453,7 @@ mod model {
 
             /// Apply a batch of committed entries, and answer this server's clients. The leader tells the other origins.
             ///
-            /// A branch of `serve`, Raft.tla:1140
+            /// A branch of `serve`, Raft.tla:1178
             fn apply_batch_of_committed_entries(
                 &mut self,
                 section: &mut rt::Section,
@@ -2348,7 +2462,7 @@ mod model {
                     .guard(
                         self.state.applied < self.state.commit,
                         "applied < commit",
-                        "Raft.tla:1142:17",
+                        "Raft.tla:1180:17",
                     )?;
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
@@ -2414,6 +2528,99 @@ mod model {
                     .constants
                     .apply_all(&machine, rt::add(self.state.applied, 1)?, &done)?;
                 self.machine.write(section, &(), value)?;
+                let snapshot = self.snapshot.read(section, &())?;
+                if done.at(rt::len(&done))?.term
+                    != ({
+                        let snapshot_2 = &snapshot;
+                        let log_2 = rt::lazy(|| -> rt::Eval<rt::Seq<Entry>> {
+                            all.clone()
+                        });
+                        let index = self.state.applied;
+                        if index == snapshot_2.from {
+                            snapshot_2.term
+                        } else {
+                            rt::needed(&log_2)?
+                                .at(rt::subtract(index, snapshot_2.from)?)?
+                                .term
+                        }
+                    })
+                {
+                    let held = self.held.read(section, &())?;
+                    let value_2 = {
+                        let held_2 = &held;
+                        let snapshot_2 = &snapshot;
+                        let log_2 = rt::lazy(|| -> rt::Eval<rt::Seq<Entry>> {
+                            all.clone()
+                        });
+                        let from = self.state.applied;
+                        let to = rt::add(self.state.applied, rt::len(&done))?;
+                        let starts = rt::scan(
+                                &rt::interval(rt::add(from, 1)?, to).enumerable()?,
+                            )
+                            .filter(|i| Ok(
+                                ({
+                                    let snapshot = snapshot_2;
+                                    let log = rt::lazy(|| -> rt::Eval<rt::Seq<Entry>> {
+                                        log_2.clone()
+                                    });
+                                    let index_2 = *i;
+                                    if index_2 == snapshot.from {
+                                        snapshot.term
+                                    } else {
+                                        rt::needed(&log)?
+                                            .at(rt::subtract(index_2, snapshot.from)?)?
+                                            .term
+                                    }
+                                })
+                                    != ({
+                                        let snapshot = snapshot_2;
+                                        let log = rt::lazy(|| -> rt::Eval<rt::Seq<Entry>> {
+                                            log_2.clone()
+                                        });
+                                        let index_2 = rt::subtract(*i, 1)?;
+                                        if index_2 == snapshot.from {
+                                            snapshot.term
+                                        } else {
+                                            rt::needed(&log)?
+                                                .at(rt::subtract(index_2, snapshot.from)?)?
+                                                .term
+                                        }
+                                    }),
+                            ))?;
+                        self.constants
+                            .pruned(
+                                &rt::merge(
+                                    rt::function(
+                                        &rt::union(
+                                            &rt::map(&starts, |i| -> rt::Eval<i64> { rt::negate(*i) })?,
+                                            &rt::map(
+                                                &rt::without_element(&starts, &1),
+                                                |i| -> rt::Eval<i64> { rt::subtract(1, *i) },
+                                            )?,
+                                        ),
+                                        |key| -> rt::Eval<i64> {
+                                            let snapshot = snapshot_2;
+                                            let log = rt::lazy(|| -> rt::Eval<rt::Seq<Entry>> {
+                                                log_2.clone()
+                                            });
+                                            let index_2 = rt::negate(*key)?;
+                                            Ok(
+                                                if index_2 == snapshot.from {
+                                                    snapshot.term
+                                                } else {
+                                                    rt::needed(&log)?
+                                                        .at(rt::subtract(index_2, snapshot.from)?)?
+                                                        .term
+                                                },
+                                            )
+                                        },
+                                    )?,
+                                    held_2,
+                                ),
+                            )?
+                    };
+                    self.hold(section, value_2)?;
+                }
                 self.state.applied = rt::add(self.state.applied, rt::len(&done))?;
                 let value = self.constants.newest(&before, &done)?;
                 self.settled.write(section, &(), value)?;
@@ -2461,7 +2668,7 @@ mod model {
             /// Answer the oldest batch of reads, or return it to its origin, once its round is confirmed and its read index
             /// is applied. A read with round 0 needs no confirmation.
             ///
-            /// A branch of `serve`, Raft.tla:1162
+            /// A branch of `serve`, Raft.tla:1203
             fn answer_oldest_batch_of_reads(
                 &mut self,
                 section: &mut rt::Section,
@@ -2470,7 +2677,7 @@ mod model {
                     .guard(
                         !self.state.reads.is_empty(),
                         "reads # <<>>",
-                        "Raft.tla:1165:17",
+                        "Raft.tla:1206:17",
                     )?;
                 let read = rt::head(&self.state.reads)?;
                 let configuration = self.configuration.read(section, &())?;
@@ -2492,13 +2699,13 @@ mod model {
                     .guard(
                         condition,
                         "IF read.round = 0 THEN TRUE ELSE ByQuorum((self :> round) @@ heard, configuration.voters) >= read.round",
-                        "Raft.tla:1167:19",
+                        "Raft.tla:1208:19",
                     )?;
                 section
                     .guard(
                         self.state.applied >= read.from,
                         "applied >= read.from",
-                        "Raft.tla:1169:19",
+                        "Raft.tla:1210:19",
                     )?;
                 self.state.reads = rt::tail(&self.state.reads)?;
                 if read.origin == self.id {
@@ -2529,7 +2736,7 @@ mod model {
             /// Take a snapshot and compact the log. This is frequent, because an old snapshot keeps replaced values in
             /// memory.
             ///
-            /// A branch of `serve`, Raft.tla:1178
+            /// A branch of `serve`, Raft.tla:1219
             fn take_snapshot_and_compact_log(
                 &mut self,
                 section: &mut rt::Section,
@@ -2542,7 +2749,7 @@ mod model {
                     .guard(
                         condition,
                         "applied <= Last(snapshot, log)",
-                        "Raft.tla:1181:17",
+                        "Raft.tla:1222:17",
                     )?;
                 let end: rt::Eval<i64> = rt::deferred(|| {
                     self.constants.end_at(&snapshot, &log, self.state.applied)
@@ -2557,7 +2764,7 @@ mod model {
                     .guard(
                         condition,
                         "applied - snapshot.from > 2 * Keep \\/ end - EndAt(snapshot, log, snapshot.index) > KeepBytes \\div 64",
-                        "Raft.tla:1183:19",
+                        "Raft.tla:1224:19",
                     )?;
                 let from = self
                     .constants
@@ -2601,7 +2808,7 @@ mod model {
 
             /// Handle an operator's request. A follower forwards one that cannot take effect twice.
             ///
-            /// A branch of `serve`, Raft.tla:1192
+            /// A branch of `serve`, Raft.tla:1233
             fn handle_operator_request(
                 &mut self,
                 section: &mut rt::Section,
@@ -2614,7 +2821,7 @@ mod model {
                     .guard(
                         condition,
                         "role = Leader => commit >= Max(first, configuration.index)",
-                        "Raft.tla:1194:17",
+                        "Raft.tla:1235:17",
                     )?;
                 let order = self.change.read(section, &())?;
                 if self.state.role == Role::Leader {
@@ -2639,7 +2846,7 @@ mod model {
 
             /// Transfer leadership to the voter with the longest log.
             ///
-            /// A branch of `serve`, Raft.tla:1202
+            /// A branch of `serve`, Raft.tla:1243
             fn transfer_leadership_to_voter(
                 &mut self,
                 section: &mut rt::Section,
@@ -2652,10 +2859,10 @@ mod model {
                     .guard(
                         condition,
                         "role = Leader /\\ heir = Nobody /\\ configuration.voters # {self}",
-                        "Raft.tla:1204:17",
+                        "Raft.tla:1245:17",
                     )?;
                 let transfer = self.transfer.read(section, &())?;
-                section.guard(transfer, "transfer", "Raft.tla:1205:17")?;
+                section.guard(transfer, "transfer", "Raft.tla:1246:17")?;
                 let to = rt::scan(&configuration.voters)
                     .least(|s| Ok(
                         if !(*s == self.id) {
@@ -2670,22 +2877,22 @@ mod model {
 
             /// Crash and restart, which resets all volatile state.
             ///
-            /// A branch of `serve`, Raft.tla:1207
+            /// A branch of `serve`, Raft.tla:1248
             fn crash_and_restart(
                 &mut self,
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
                 let crash = self.crash.read(section, &())?;
-                section.guard(crash, "crash", "Raft.tla:1209:17")?;
+                section.guard(crash, "crash", "Raft.tla:1250:17")?;
                 Ok(Label::Start)
             }
 
             /// Lose the disk, and restart with an empty one or with a copy that lacks the log.
             ///
-            /// A branch of `serve`, Raft.tla:1211
+            /// A branch of `serve`, Raft.tla:1252
             fn lose_disk(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 let loss = self.loss.read(section, &())?;
-                section.guard(loss, "loss", "Raft.tla:1213:17")?;
+                section.guard(loss, "loss", "Raft.tla:1254:17")?;
                 if self.constants.wipes {
                     self.identity.write(section, &(), self.constants.no_identity())?;
                     self.term.write(section, &(), 0)?;
@@ -2719,7 +2926,7 @@ mod model {
             /// also says what this server knows about the recipient: its disk, and an index that this disk has held. That index
             /// is committed, or was acknowledged in the message's term. A greeting and its response have no term.
             ///
-            /// Macro `Send(messages)`, Raft.tla:485
+            /// Macro `Send(messages)`, Raft.tla:514
             fn send(
                 &mut self,
                 section: &mut rt::Section,
@@ -2767,7 +2974,7 @@ mod model {
             /// heartbeat. A server that needs compacted entries gets the snapshot instead. `next` advances without waiting for a
             /// response (pipelining).
             ///
-            /// Macro `Replicate(to)`, Raft.tla:500
+            /// Macro `Replicate(to)`, Raft.tla:529
             fn replicate(
                 &mut self,
                 section: &mut rt::Section,
@@ -2882,7 +3089,7 @@ mod model {
             /// heartbeat. A server that needs compacted entries gets the snapshot instead. `next` advances without waiting for a
             /// response (pipelining).
             ///
-            /// Macro `Replicate(to)`, Raft.tla:500
+            /// Macro `Replicate(to)`, Raft.tla:529
             fn replicate_2(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let log = self.log.read(section, &())?;
                 let all = rt::concat(&log, &self.state.fresh);
@@ -2986,7 +3193,7 @@ mod model {
             /// Starts a new heartbeat round. Messages carry the round number and responses echo it, so the leader can tell that a
             /// response is to a message sent after this point.
             ///
-            /// Macro `BeginRound()`, Raft.tla:519
+            /// Macro `BeginRound()`, Raft.tla:548
             fn begin_round(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 self.state.round = rt::add(self.state.round, 1)?;
                 if self.constants.lease_reads {
@@ -3002,7 +3209,7 @@ mod model {
             /// Requests votes: a pre-vote if `ballot` is greater than `term`, and a real election if they are equal. `isTransfer`
             /// marks an election for a leadership transfer, which overrides lease promises. The wire format calls it `inSpite`.
             ///
-            /// Macro `RequestVotes(isTransfer)`, Raft.tla:528
+            /// Macro `RequestVotes(isTransfer)`, Raft.tla:557
             fn request_votes(
                 &mut self,
                 section: &mut rt::Section,
@@ -3037,7 +3244,7 @@ mod model {
                 Ok(())
             }
 
-            /// Macro `StartElection(isTransfer)`, Raft.tla:535
+            /// Macro `StartElection(isTransfer)`, Raft.tla:564
             fn start_election(
                 &mut self,
                 section: &mut rt::Section,
@@ -3056,7 +3263,7 @@ mod model {
 
             /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
             ///
-            /// Macro `AppendChange(change)`, Raft.tla:545
+            /// Macro `AppendChange(change)`, Raft.tla:574
             fn append_change(
                 &mut self,
                 section: &mut rt::Section,
@@ -3137,7 +3344,7 @@ mod model {
 
             /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
             ///
-            /// Macro `AppendChange(change)`, Raft.tla:545
+            /// Macro `AppendChange(change)`, Raft.tla:574
             fn append_change_2(
                 &mut self,
                 section: &mut rt::Section,
@@ -3233,7 +3440,7 @@ mod model {
 
             /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
             ///
-            /// Macro `AppendChange(change)`, Raft.tla:545
+            /// Macro `AppendChange(change)`, Raft.tla:574
             fn append_change_3(
                 &mut self,
                 section: &mut rt::Section,
@@ -3334,7 +3541,7 @@ mod model {
 
             /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
             ///
-            /// Macro `AppendChange(change)`, Raft.tla:545
+            /// Macro `AppendChange(change)`, Raft.tla:574
             fn append_change_4(
                 &mut self,
                 section: &mut rt::Section,
@@ -3424,7 +3631,7 @@ mod model {
             /// Becomes the leader and appends an entry, whose commit also commits the entries of earlier terms. The first leader
             /// uses this entry to give the cluster its identity, and to bind the members that have elected it.
             ///
-            /// Macro `BecomeLeader()`, Raft.tla:564
+            /// Macro `BecomeLeader()`, Raft.tla:593
             fn become_leader(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 self.state.role = Role::Leader;
                 self.leader.write(section, &(), self.id)?;
@@ -3463,7 +3670,7 @@ mod model {
 
             /// Becomes a follower without a leader. A deposed leader persists its unstable entries, which it may have sent.
             ///
-            /// Macro `StepDown()`, Raft.tla:576
+            /// Macro `StepDown()`, Raft.tla:605
             fn step_down(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 if self.state.role == Role::Leader {
                     self.election.write(section, &(), true)?;
@@ -3487,7 +3694,7 @@ mod model {
 
             /// Steps down to follower in a newer term.
             ///
-            /// Macro `UpdateTerm(newer)`, Raft.tla:589
+            /// Macro `UpdateTerm(newer)`, Raft.tla:618
             fn update_term(
                 &mut self,
                 section: &mut rt::Section,
@@ -3499,7 +3706,7 @@ mod model {
                 Ok(())
             }
 
-            /// Macro `Halt(reason)`, Raft.tla:595
+            /// Macro `Halt(reason)`, Raft.tla:624
             fn halt(
                 &mut self,
                 section: &mut rt::Section,
@@ -3516,7 +3723,7 @@ mod model {
             /// entries. Only an entry of the current term is committed by counting replicas, because an election could still
             /// overwrite an entry of an earlier term (figure 8 of the paper).
             ///
-            /// Macro `Commit()`, Raft.tla:605
+            /// Macro `Commit()`, Raft.tla:634
             fn commit(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let log = self.log.read(section, &())?;
                 let all = rt::concat(&log, &self.state.fresh);
@@ -3586,7 +3793,7 @@ mod model {
             /// Grants a vote or pre-vote if the candidate's log is up to date and no lease promise forbids it. A pre-vote changes
             /// no persistent state, and is granted only by a server that knows of no leader.
             ///
-            /// Macro `HandleRequestVote(m)`, Raft.tla:616
+            /// Macro `HandleRequestVote(m)`, Raft.tla:645
             fn handle_request_vote(
                 &mut self,
                 section: &mut rt::Section,
@@ -3638,7 +3845,7 @@ mod model {
             /// Counts a vote or pre-vote. The comparison of terms keeps a pre-vote, granted in the previous term, from being
             /// counted as a vote.
             ///
-            /// Macro `HandleVote(m, disk)`, Raft.tla:636
+            /// Macro `HandleVote(m, disk)`, Raft.tla:665
             fn handle_vote(
                 &mut self,
                 section: &mut rt::Section,
@@ -3676,7 +3883,7 @@ mod model {
                 Ok(())
             }
 
-            /// Macro `FollowLeader(m)`, Raft.tla:649
+            /// Macro `FollowLeader(m)`, Raft.tla:678
             fn follow_leader(
                 &mut self,
                 section: &mut rt::Section,
@@ -3694,9 +3901,25 @@ mod model {
                 Ok(())
             }
 
+            /// Assigns `held` only if that changes it, because each assignment costs a disk write.
+            ///
+            /// Macro `Hold(value)`, Raft.tla:690
+            fn hold(
+                &mut self,
+                section: &mut rt::Section,
+                value_2: rt::Function<i64, i64>,
+            ) -> rt::Step<()> {
+                let updated = value_2;
+                let held = self.held.read(section, &())?;
+                if updated != held {
+                    self.held.write(section, &(), updated.clone())?;
+                }
+                Ok(())
+            }
+
             /// Records the committed index that each member's disk is known to have held, so that an old copy can be recognized.
             ///
-            /// Macro `Witness(indices)`, Raft.tla:661
+            /// Macro `Witness(indices)`, Raft.tla:699
             fn witness(
                 &mut self,
                 section: &mut rt::Section,
@@ -3706,17 +3929,15 @@ mod model {
                 let held = self.held.read(section, &())?;
                 if known != held
                     && rt::scan_entries(&known)
-                        .exists(|disk, entry_2| Ok(
-                            *entry_2 > self.constants.reached(&held, *disk),
+                        .exists(|key, entry_2| Ok(
+                            rt::negate(*key)? <= self.state.applied
+                                && *entry_2 > self.constants.reached(&held, *key),
                         ))?
                 {
-                    let value = rt::scan_entries(&known)
-                        .function(|disk, entry_2| Ok(
-                            self
-                                .constants
-                                .max(*entry_2, self.constants.reached(&held, *disk)),
-                        ))?;
-                    self.held.write(section, &(), value)?;
+                    let value_2 = self
+                        .constants
+                        .merged(&held, &known, self.state.applied)?;
+                    self.hold(section, value_2)?;
                 }
                 Ok(())
             }
@@ -3725,7 +3946,7 @@ mod model {
             /// is a hint: the leader should resume after that entry. A round of an earlier term is not echoed, because the same
             /// server may lead the current term.
             ///
-            /// Macro `HandleAppendEntries(m)`, Raft.tla:672
+            /// Macro `HandleAppendEntries(m)`, Raft.tla:710
             fn handle_append_entries(
                 &mut self,
                 section: &mut rt::Section,
@@ -3819,7 +4040,7 @@ mod model {
                 Ok(())
             }
 
-            /// Macro `HandleInstallSnapshot(m)`, Raft.tla:698
+            /// Macro `HandleInstallSnapshot(m)`, Raft.tla:736
             fn handle_install_snapshot(
                 &mut self,
                 section: &mut rt::Section,
@@ -3885,7 +4106,7 @@ mod model {
 
             /// Tells the target of a leadership transfer to start an election, once its log is complete.
             ///
-            /// Macro `SendTimeoutNow()`, Raft.tla:720
+            /// Macro `SendTimeoutNow()`, Raft.tla:758
             fn send_timeout_now(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
@@ -3910,7 +4131,7 @@ mod model {
 
             /// Begins a leadership transfer. The leader takes no requests until its next quorum check, so that `to` catches up.
             ///
-            /// Macro `TransferLeadership(to)`, Raft.tla:728
+            /// Macro `TransferLeadership(to)`, Raft.tla:766
             fn transfer_leadership(
                 &mut self,
                 section: &mut rt::Section,
@@ -3926,7 +4147,7 @@ mod model {
             /// current term are committed, so that the voters of any two leaders differ by at most one server. A learner becomes a
             /// voter only when it has caught up, and a voter is removed only if a quorum of the others responds.
             ///
-            /// Macro `HandleOrder(order)`, Raft.tla:737
+            /// Macro `HandleOrder(order)`, Raft.tla:775
             fn handle_order(
                 &mut self,
                 section: &mut rt::Section,
@@ -4019,7 +4240,7 @@ mod model {
             /// current term are committed, so that the voters of any two leaders differ by at most one server. A learner becomes a
             /// voter only when it has caught up, and a voter is removed only if a quorum of the others responds.
             ///
-            /// Macro `HandleOrder(order)`, Raft.tla:737
+            /// Macro `HandleOrder(order)`, Raft.tla:775
             fn handle_order_2(
                 &mut self,
                 section: &mut rt::Section,
@@ -4095,7 +4316,7 @@ mod model {
             /// current term are committed, so that the voters of any two leaders differ by at most one server. A learner becomes a
             /// voter only when it has caught up, and a voter is removed only if a quorum of the others responds.
             ///
-            /// Macro `HandleOrder(order)`, Raft.tla:737
+            /// Macro `HandleOrder(order)`, Raft.tla:775
             fn handle_order_3(
                 &mut self,
                 section: &mut rt::Section,
@@ -4163,7 +4384,7 @@ mod model {
             /// earlier rounds. Links are FIFO, so only a rejection from that round or a later one means that the retransmission
             /// failed.
             ///
-            /// Macro `HandleAppended(m)`, Raft.tla:765
+            /// Macro `HandleAppended(m)`, Raft.tla:803
             fn handle_appended(
                 &mut self,
                 section: &mut rt::Section,
@@ -4254,7 +4475,7 @@ mod model {
             /// ReadIndex protocol: they wait until a quorum confirms a new heartbeat round. `leads` means that the leader holds a
             /// lease, so no other leader can have committed anything and no round is needed.
             ///
-            /// Macro `HandleRequests(batch, origin)`, Raft.tla:797
+            /// Macro `HandleRequests(batch, origin)`, Raft.tla:835
             fn handle_requests(
                 &mut self,
                 section: &mut rt::Section,
@@ -4358,7 +4579,7 @@ mod model {
             /// ReadIndex protocol: they wait until a quorum confirms a new heartbeat round. `leads` means that the leader holds a
             /// lease, so no other leader can have committed anything and no round is needed.
             ///
-            /// Macro `HandleRequests(batch, origin)`, Raft.tla:797
+            /// Macro `HandleRequests(batch, origin)`, Raft.tla:835
             fn handle_requests_2(
                 &mut self,
                 section: &mut rt::Section,
@@ -4461,7 +4682,7 @@ mod model {
             /// Passes a follower's batch of client requests on to the leader, or redirects their clients. Without a leader the
             /// requests are dropped, and their clients retry.
             ///
-            /// Macro `ForwardRequests(batch)`, Raft.tla:825
+            /// Macro `ForwardRequests(batch)`, Raft.tla:863
             fn forward_requests(
                 &mut self,
                 section: &mut rt::Section,
@@ -4502,7 +4723,7 @@ mod model {
             /// Handles the leader's commit index, which is also the read index of the forwarded reads that come with it. The reads
             /// make the round trip so that a restarted follower cannot take the index for that of later reads.
             ///
-            /// Macro `HandleCommitted(m)`, Raft.tla:838
+            /// Macro `HandleCommitted(m)`, Raft.tla:876
             fn handle_committed(
                 &mut self,
                 section: &mut rt::Section,
@@ -4538,7 +4759,7 @@ mod model {
             /// A learner that returns with a retired disk catches up before it is bound. Until its log has the entry that adds it,
             /// a lagging peer can still dismiss it, and the binding would then lock out the server that replaces it.
             ///
-            /// Macro `HandleResponse(m, disk)`, Raft.tla:853
+            /// Macro `HandleResponse(m, disk)`, Raft.tla:891
             fn handle_response(
                 &mut self,
                 section: &mut rt::Section,
@@ -4581,7 +4802,7 @@ mod model {
             /// a later entry may add it again. A new server that a running cluster has yet to add must not found another one.
             /// A leader keeps its voters even while its only entry is unstable, because `Commit` needs them.
             ///
-            /// Macro `HandleStanding(theirs)`, Raft.tla:873
+            /// Macro `HandleStanding(theirs)`, Raft.tla:911
             fn handle_standing(
                 &mut self,
                 section: &mut rt::Section,
@@ -4618,7 +4839,7 @@ mod model {
 
             /// Starts an election for a leadership transfer. The successor of a removed leader may be the only voter.
             ///
-            /// Macro `HandleTimeoutNow(m)`, Raft.tla:882
+            /// Macro `HandleTimeoutNow(m)`, Raft.tla:920
             fn handle_timeout_now(
                 &mut self,
                 section: &mut rt::Section,
@@ -4637,12 +4858,12 @@ mod model {
 
             /// Handles a message from a server of this cluster, whose disk is `disk`.
             ///
-            /// Macro `HandleMessage(m, disk)`, Raft.tla:892
+            /// Macro `HandleMessage(m, disk)`, Raft.tla:930
             fn handle_message(
                 &mut self,
                 section: &mut rt::Section,
                 m: &Message,
-                disk_2: i64,
+                disk: i64,
             ) -> rt::Step<()> {
                 let term = self.term.read(section, &())?;
                 if *m.term() > term {
@@ -4681,7 +4902,7 @@ mod model {
                             *m_from,
                             *m_granted,
                             *m_term,
-                            disk_2,
+                            disk,
                         )?;
                     }
                     Message::AppendEntries {
@@ -4722,7 +4943,7 @@ mod model {
                             *m_index,
                             *m_round,
                             *m_term,
-                            disk_2,
+                            disk,
                         )?;
                     }
                     Message::InstallSnapshot {
@@ -4774,7 +4995,7 @@ mod model {
             /// opinion of its disk. A leader lacks a committed entry only if other servers have lost data, and this server may
             /// then hold the last copy of that entry.
             ///
-            /// Macro `Receive(envelope)`, Raft.tla:925
+            /// Macro `Receive(envelope)`, Raft.tla:963
             fn receive(
                 &mut self,
                 section: &mut rt::Section,
@@ -4876,7 +5097,7 @@ mod model {
 
             /// Acts on an applied configuration: tells the removed members, and hands over if the leader itself is one of them.
             ///
-            /// Macro `AnnounceRemovals(before)`, Raft.tla:956
+            /// Macro `AnnounceRemovals(before)`, Raft.tla:994
             fn announce_removals(
                 &mut self,
                 section: &mut rt::Section,
@@ -5073,7 +5294,7 @@ mod model {
                 value_2: Envelope,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                section.assert(false, "FALSE", "Raft.tla:288:14")?;
+                section.assert(false, "FALSE", "Raft.tla:317:14")?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(())
             }
@@ -5102,7 +5323,7 @@ mod model {
             ) -> rt::Step<rt::Function<i64, Envelope>> {
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "Raft.tla:296:14")?;
+                section.assert(false, "FALSE", "Raft.tla:325:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -5187,7 +5408,7 @@ mod model {
                 value_2: rt::Seq<Submission>,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                section.assert(false, "FALSE", "Raft.tla:319:14")?;
+                section.assert(false, "FALSE", "Raft.tla:348:14")?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(())
             }
@@ -5211,7 +5432,7 @@ mod model {
             ) -> rt::Step<rt::Seq<Replies>> {
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "Raft.tla:423:14")?;
+                section.assert(false, "FALSE", "Raft.tla:452:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -5452,7 +5673,7 @@ mod model {
                 value_2: Order,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.clone();
-                section.assert(false, "FALSE", "Raft.tla:375:14")?;
+                section.assert(false, "FALSE", "Raft.tla:404:14")?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }
@@ -5520,7 +5741,7 @@ mod model {
             ) -> rt::Step<()> {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let mut variable = self.variable.view(section)?.clone();
-                section.assert(false, "FALSE", "Raft.tla:393:14")?;
+                section.assert(false, "FALSE", "Raft.tla:422:14")?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }
@@ -5588,7 +5809,7 @@ mod model {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "Raft.tla:412:14")?;
+                section.assert(false, "FALSE", "Raft.tla:441:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
