@@ -299,6 +299,12 @@ impl Screen {
 
         if !member.as_ref().is_some_and(is_same_process) {
             let mover = self.ask(claimed.clone()).await;
+
+            // The original may have moved there since it answered. Only a later answer shows that both run at once.
+            let member = match member {
+                Some(_) => self.find_member(suspect.id).await,
+                None => None,
+            };
             if let Some((original, member)) = member {
                 let copy = claimed.zip(mover);
                 return self.refuse_copy(suspect, copy, &original, &member).await;
