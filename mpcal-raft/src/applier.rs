@@ -28,6 +28,7 @@ use self::updates::Updates;
 use crate::error::{Error, Result, DIVERGENCE_CAUSES};
 use crate::group::{Group, Progress};
 use crate::model::{Entry, Machine};
+use crate::parts::applied_file::EntryId;
 
 pub(crate) struct Applier {
     group: Arc<Group>,
@@ -98,7 +99,7 @@ impl Applier {
                 self.install(machine).await?;
             } else {
                 readers.let_pass().await;
-                self.apply(machine.batch).await?;
+                self.apply(machine).await?;
             }
             if self.group.is_snapshot_due() {
                 self.group.snapshots.wake();
@@ -108,9 +109,13 @@ impl Applier {
 
     /// Applies a batch on a blocking thread. Any batch may be slow, and a blocked worker would hold up the tasks that
     /// have just woken or yielded on it, such as a Raft server, because no other worker can steal those.
-    async fn apply(&self, entries: Seq<Entry>) -> Result<()> {
+    async fn apply(&self, machine: Machine) -> Result<()> {
         self.with_core(move |core| {
-            core.apply(&entries)?;
+            let Machine { index, batch, .. } = machine;
+            let term = batch.at(batch.len() as i64).map_err(Error::bug)?.term;
+            core.group.record_applied(EntryId { term, index });
+
+            core.apply(&batch)?;
             core.check_agreement()?;
             core.publish();
             Ok(())

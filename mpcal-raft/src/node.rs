@@ -172,7 +172,8 @@ impl Node {
         let applier = Applier::open(&group, backend).await?;
         running.note_start(&group).await?;
 
-        let server = running.start_server(&group, founders)?;
+        let applied = group.last_applied().await?;
+        let server = running.start_server(&group, founders, applied)?;
         running.spawn(&group, applier.run(server.updates));
         running.spawn(&group, watch_log(running.wal.clone()));
 

@@ -2,6 +2,7 @@
 //!
 //! This module is not a stable interface.
 
+pub mod applied_file;
 mod backoff;
 pub mod compaction;
 pub mod evidence;

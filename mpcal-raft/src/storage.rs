@@ -105,6 +105,11 @@ fn snapshot_directory(settings: &Settings, group: &str) -> PathBuf {
     settings.directory.join("snapshots").join(group)
 }
 
+/// Returns the path of the group's [applied file](crate::parts::applied_file).
+pub(crate) fn applied_path(settings: &Settings, group: &str) -> PathBuf {
+    settings.directory.join(format!("applied-{group}"))
+}
+
 pub(crate) fn has_files(settings: &Settings, group: &str) -> bool {
     let names = host::disk().names(&snapshot_directory(settings, group));
     names.is_ok_and(|names| !names.is_empty())
@@ -112,6 +117,9 @@ pub(crate) fn has_files(settings: &Settings, group: &str) -> bool {
 
 /// Removes the files of `group` durably. This blocks.
 pub(crate) fn remove_files(settings: &Settings, group: &str) -> Result<()> {
+    // The file names its disk, so one that remains has no effect on a later replica.
+    let _ = host::disk().remove(&applied_path(settings, group));
+
     let directory = snapshot_directory(settings, group);
     match remove_directory(&directory) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),

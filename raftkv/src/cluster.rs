@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{anyhow, bail, ensure, Context, Result};
+use mpcal_raft::parts::applied_file::AppliedFile;
 use mpcal_raft::parts::heartbeat;
 use mpcal_raft::parts::link::Outbox;
 use mpcal_runtime::host::{self, Address, Channels, Listener};
@@ -13,9 +14,8 @@ use mpcal_runtime::resource::{input, output, InputSender, Shared};
 use mpcal_runtime::{Node, StepLog};
 use tokio::task::JoinSet;
 
-use crate::consensus::applied_file::AppliedFile;
 use crate::consensus::compaction::CatchUpGate;
-use crate::consensus::data_directory::DataDirectory;
+use crate::consensus::data_directory::{self, DataDirectory};
 use crate::consensus::fate::Fate;
 use crate::consensus::heartbeat::AdmittedHeartbeats;
 use crate::consensus::identity::{IdentityCheck, ServerView};
@@ -200,7 +200,7 @@ impl Server {
         let failure = Arc::default();
         let view = ServerView {
             fate: fate.clone(),
-            was_empty: stored.last() == 0,
+            is_sole_founder: fate.note_founding(stored.last() == 0 && is_alone),
             term: data.term.clone(),
             held: data.held.clone(),
             leader: leader.clone(),
@@ -223,12 +223,9 @@ impl Server {
         };
         let inbox = Inbox::new(&link, &port, context);
 
-        let applied = AppliedFile::open(&settings.data, disk).with_context(|| {
-            format!(
-                "cannot open {}",
-                AppliedFile::path(&settings.data).display()
-            )
-        })?;
+        let applied_path = data_directory::applied_path(&settings.data);
+        let applied = AppliedFile::open(&applied_path, disk)
+            .with_context(|| format!("cannot open {}", applied_path.display()))?;
         let gate = RecoveryGate::new(
             settings,
             &data.raft_log.load(),

@@ -4,7 +4,6 @@
 //! rest of the server access to what the model has decided.
 
 mod admission;
-pub(crate) mod applied_file;
 pub(crate) mod compaction;
 pub(crate) mod data_directory;
 pub(crate) mod fate;

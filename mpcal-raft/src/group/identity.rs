@@ -10,9 +10,11 @@ use mpcal_runtime::value::Str;
 use super::Group;
 use crate::error::{Error, Result};
 use crate::model::{Configuration, Message, DISMISSED, LOST_COMMIT, OLD_COPY, OTHER_DISK};
+use crate::parts::applied_file::{self, EntryId};
 use crate::parts::evidence::{EvidenceFile, Subject};
 use crate::parts::founding::Founding;
 use crate::parts::screen::LocalServer;
+use crate::storage;
 
 impl Group {
     /// Fails if an earlier run has found evidence against the replica's data.
@@ -32,6 +34,25 @@ impl Group {
             }
         };
         self.pool.run(load).await
+    }
+
+    /// Returns the last entry that an earlier run is known to have applied.
+    pub(crate) async fn last_applied(&self) -> Result<EntryId> {
+        let path = storage::applied_path(&self.settings, &self.name);
+        let disk = self.storage.identity.load().disk;
+
+        let load = move || {
+            let loaded = applied_file::load(&path, disk);
+            let entry = loaded.map_err(|error| Error::file("read", &path, &error))?;
+            Ok(entry.unwrap_or_default())
+        };
+        self.pool.run(load).await
+    }
+
+    /// Records that `entry` is committed, so that no leader can replace it after a restart. This blocks.
+    pub(crate) fn record_applied(&self, entry: EntryId) {
+        let path = storage::applied_path(&self.settings, &self.name);
+        applied_file::store(&path, self.storage.identity.load().disk, entry);
     }
 
     /// Returns the error for the model's `reason` to halt, after storing any evidence of a loss.

@@ -18,6 +18,7 @@ use crate::model::{
     Beginning, Configuration, Envelope, Machine, Message, Order, Server, ServerParameters,
     ADD_LEARNER, DESCRIBE, NOBODY,
 };
+use crate::parts::applied_file::EntryId;
 use crate::parts::compaction::GatedSnapshot;
 use crate::parts::founding::Founding;
 use crate::parts::heartbeat;
@@ -46,6 +47,7 @@ impl RunningNode {
         &mut self,
         group: &Arc<Group>,
         founders: &[u64],
+        applied: EntryId,
     ) -> Result<ServerQueues> {
         let id = self.settings.id;
         let configuration = first_configuration(group, founders)?;
@@ -114,6 +116,7 @@ impl RunningNode {
                 configuration,
             }),
             mark: Marker {
+                recovered: applied,
                 machine: group.machine.clone(),
                 updates: update,
             },

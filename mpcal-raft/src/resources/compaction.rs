@@ -16,6 +16,7 @@ use mpcal_runtime::{atomically, host, Abort, Durability, MappingMacro, Section, 
 use crate::error::{Error, Result};
 use crate::group::Group;
 use crate::model::{self, Entry, Machine, Mark, Snapshot};
+use crate::parts::applied_file::EntryId;
 use crate::parts::compaction::Gate;
 use crate::parts::followers::LogExtent;
 
@@ -41,8 +42,10 @@ impl Gate<Snapshot> for FileGate {
     }
 }
 
-/// The model's `mark`. A write hands the applied batch to the user's state machine. No mark survives a restart.
+/// The model's `mark`. A write hands the applied batch to the user's state machine, which records it for a read
+/// after the next restart.
 pub(crate) struct Marker {
+    pub recovered: EntryId,
     pub machine: Shared<Machine>,
     pub updates: Output<Machine>,
 }
@@ -55,9 +58,10 @@ impl MappingMacro for Marker {
     type Write = Mark;
 
     fn read(&mut self, _: &mut Section, (): &()) -> StepResult<Mark> {
+        let EntryId { term, index } = self.recovered;
         Ok(Mark {
-            index: 0,
-            term: 0,
+            index,
+            term,
             commit: 0,
         })
     }

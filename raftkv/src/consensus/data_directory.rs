@@ -1,9 +1,11 @@
 //! A server's data directory: the model's persistent variables, and the identity that an empty directory receives.
 
 use std::io;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{anyhow, ensure, Context, Result};
+use mpcal_raft::parts::applied_file::AppliedFile;
 use mpcal_runtime::atomically;
 use mpcal_runtime::host;
 use mpcal_runtime::resource::Durable;
@@ -11,7 +13,6 @@ use mpcal_runtime::value::Function;
 use mpcal_runtime::wal::{Wal, WalConfig};
 use mpcal_runtime::{MappingMacro, Section, StepResult};
 
-use super::applied_file::AppliedFile;
 use super::migration::{self, ReleasedLog};
 use super::raft_log::RaftLog;
 use super::{forbidden, members};
@@ -27,6 +28,11 @@ const MAX_WAITING: usize = 8 << 20;
 pub(super) const REMEDY: &str = "If the other members have a quorum, move the directory aside, remove this member, \
                                  and add it again. Otherwise start an intact member with --force-new-cluster, or use \
                                  `raftkv snapshot restore`";
+
+/// Returns the path of the [`AppliedFile`] in the data directory.
+pub(crate) fn applied_path(directory: &Path) -> PathBuf {
+    directory.join("applied")
+}
 
 /// The open data directory of a server.
 pub(crate) struct DataDirectory {
@@ -49,8 +55,8 @@ impl DataDirectory {
             .with_context(|| format!("cannot create {}", directory.display()))?;
 
         // The log of an earlier release has no watermark that would reveal its loss.
-        let applied = AppliedFile::path(directory);
-        let has_applied = !AppliedFile::read(directory)
+        let applied = applied_path(directory);
+        let has_applied = !AppliedFile::read(&applied)
             .with_context(|| format!("cannot read {}", applied.display()))?
             .is_empty();
         let loss = || {

@@ -64,6 +64,17 @@ impl Fate {
         Ok(())
     }
 
+    /// Returns `true` if this server `founds_alone` from an empty directory, or did so in an earlier run. Its directory may
+    /// then replace a wiped one, and the former peers may connect only after a restart.
+    pub(crate) fn note_founding(&self, founds_alone: bool) -> bool {
+        let file = EvidenceFile::new(&self.data, "sole-founder");
+        let subject = Subject::any_state_of(self.disk);
+        if founds_alone {
+            file.record(subject, "this server has founded its cluster alone");
+        }
+        founds_alone || file.load(subject).is_ok_and(|record| record.is_some())
+    }
+
     /// Records that the peer at `witness` knows this member with other data, and returns the explanation.
     pub(super) fn wiped(&self, witness: &str) -> String {
         let problem = format!(

@@ -85,8 +85,8 @@ impl IdentityCheck {
 /// The model's variables that the screen reads, and the means by which it acts.
 pub(crate) struct ServerView {
     pub fate: Fate,
-    /// `true` if the server had no entries when it started.
-    pub was_empty: bool,
+    /// `true` if the server has founded its cluster alone, from an empty directory.
+    pub is_sole_founder: bool,
     pub term: Durable<i64>,
     pub held: Durable<Function<i64, i64>>,
     pub leader: Shared<i64>,
@@ -133,7 +133,7 @@ impl LocalServer for ServerView {
 
     /// A restored or forced cluster starts with data, and has left its former peers on purpose.
     fn may_have_lost(&self, _: i64) -> bool {
-        self.was_empty && self.settled.inspect(|now| now.members.len() == 1)
+        self.is_sole_founder && self.settled.inspect(|now| now.members.len() == 1)
     }
 
     fn greet(&self, id: i64) {

@@ -6,11 +6,11 @@
 
 use std::sync::{Arc, OnceLock};
 
+use mpcal_raft::parts::applied_file::{AppliedFile, EntryId};
 use mpcal_runtime::resource::{output, Output, OutputReceiver, Shared};
 use mpcal_runtime::value::Seq;
 use mpcal_runtime::{Durability, MappingMacro, Section, StepResult};
 
-use super::applied_file::{AppliedFile, EntryId};
 use super::sessions::Sessions;
 use crate::compat::to_released;
 use crate::model;

@@ -8,10 +8,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{ensure, Result};
+use mpcal_raft::parts::applied_file::EntryId;
 use mpcal_runtime::host;
 use mpcal_runtime::resource::Shared;
 
-use super::applied_file::{AppliedFile, EntryId};
+use super::data_directory::applied_path;
 use super::data_directory::REMEDY;
 use super::progress::{Progress, Published};
 use super::raft_log::Contents;
@@ -39,7 +40,7 @@ pub(crate) struct RecoveryGate {
 }
 
 impl RecoveryGate {
-    /// Creates the closed gate of a server that starts with the given log and the given content of [`AppliedFile`].
+    /// Creates the closed gate of a server that starts with the given log and the given content of the file `applied`.
     ///
     /// # Errors
     /// Fails if the log lacks applied entries, and there is no other voter to supply them.
@@ -50,7 +51,7 @@ impl RecoveryGate {
         is_only_voter: bool,
         leader: &Shared<i64>,
     ) -> Result<Self> {
-        let file = AppliedFile::path(&settings.data);
+        let file = applied_path(&settings.data);
         let file = file.display();
         let last = contents.last();
         let last_term = contents
