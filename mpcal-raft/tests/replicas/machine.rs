@@ -13,14 +13,24 @@ pub(crate) fn simulate<E: Display + 'static, F>(scenario: fn() -> F)
 where
     F: Future<Output = Result<(), E>> + Send + 'static,
 {
-    for seed in 1..=size("MPCAL_SIMULATIONS", 1, 20) {
+    simulate_seeds(1..=size("MPCAL_SIMULATIONS", 1, 20), move |_| scenario());
+}
+
+/// Runs `scenario` like [`simulate`], once with each of the `seeds`.
+pub(crate) fn simulate_seeds<E: Display + 'static, F>(
+    seeds: impl Iterator<Item = u64>,
+    scenario: impl Fn(u64) -> F + Copy + Send + Sync + 'static,
+) where
+    F: Future<Output = Result<(), E>> + Send + 'static,
+{
+    for seed in seeds {
         let finished = Arc::new(Notify::new());
         let finish = finished.clone();
         let mut simulation = Simulation::new(seed);
         simulation.node("machine", move || {
             let finish = finish.clone();
             async move {
-                Box::pin(scenario())
+                Box::pin(scenario(seed))
                     .await
                     .map_err(|error| error.to_string())?;
                 finish.notify_one();

@@ -15,6 +15,8 @@ mod mistakes;
 mod operation;
 #[cfg(target_os = "linux")]
 mod processes;
+#[path = "../../../tests/raft_operator/mod.rs"]
+mod raft_operator;
 mod releases;
 mod replicated_log;
 #[cfg(target_os = "linux")]
@@ -24,6 +26,7 @@ mod service;
 #[cfg(target_os = "linux")]
 mod shards;
 mod simulated;
+mod sites;
 #[cfg(target_os = "linux")]
 mod sqlite;
 mod stores;

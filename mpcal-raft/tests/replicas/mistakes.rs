@@ -44,7 +44,7 @@ async fn pause(timeouts: u32) {
 }
 
 /// Copies a directory without snapshots.
-fn copy(from: &str, to: &str) {
+pub(crate) fn copy(from: &str, to: &str) {
     let disk = host::disk();
     let [from, to] = [from, to].map(Path::new);
     disk.create_directory(to).unwrap();
@@ -257,6 +257,62 @@ fn a_member_keeps_the_committed_entries_that_a_new_leader_lacks() {
 }
 
 #[test]
+fn a_member_keeps_an_entry_that_it_has_committed_just_before_it_stopped() {
+    simulate(|| async {
+        let [one, two, three] = found().await?;
+        stop([three]).await;
+        for id in [2, 1] {
+            one.transfer_leadership(id).await?;
+        }
+        append(&one, 1).await;
+        pause(1).await;
+        copy("2", "old");
+
+        // No heartbeat has recorded this line yet.
+        append(&one, 1).await;
+        copy("1", "killed");
+        stop([two, one]).await;
+
+        let two = start(2, "old", PRODUCTION).await?;
+        let _three = restart(3).await?;
+        append(&two, 10).await;
+
+        let one = start(1, "killed", PRODUCTION).await?;
+        assert_fails(refusal(&one).await, "entries that the leader lacks");
+        Ok::<_, Error>(())
+    });
+}
+
+#[test]
+fn a_snapshot_does_not_replace_the_committed_entries_that_a_leader_lacks() {
+    simulate(|| async {
+        let [one, two, three] = found().await?;
+        copy("2", "old");
+        stop([three]).await;
+        append(&one, 2).await;
+        pause(1).await;
+        stop([two, one]).await;
+
+        let compacting =
+            |id, directory| Replica::start(config(id, directory, PRODUCTION).snapshot_after(256));
+        let two: Replica<Journal> = compacting(2, "old").await?;
+        let three = compacting(3, "3").await?;
+        for leader in [2, 3, 2] {
+            two.transfer_leadership(leader).await?;
+            append(&two, 40).await;
+        }
+        for replica in [&two, &three] {
+            replica.snapshot().await?;
+        }
+        pause(10).await;
+
+        let one = restart(1).await?;
+        assert_fails(refusal(&one).await, "entries that the leader lacks");
+        Ok::<_, Error>(())
+    });
+}
+
+#[test]
 fn an_empty_majority_founds_no_cluster_once_it_has_seen_a_member_with_data() {
     simulate(|| async {
         let [one, two, three] = found().await?;
@@ -273,98 +329,6 @@ fn an_empty_majority_founds_no_cluster_once_it_has_seen_a_member_with_data() {
             }
             stop(empty_nodes).await;
             three.node().shutdown().await?;
-        }
-        Ok::<_, Error>(())
-    });
-}
-
-/// Proposes a new line on each replica. Adds those that are acknowledged to `record`.
-async fn write(replicas: &[&Replica<Journal>], record: &mut Vec<String>) {
-    for replica in replicas {
-        let line = host::unique().unwrap().to_string();
-        let proposal = host::timeout(3 * ELECTION_TIMEOUT, replica.propose(line.clone()));
-        if let Ok(Ok(_)) = proposal.await {
-            record.push(line);
-        }
-    }
-}
-
-/// Asserts that each replica that answers has all lines of `record`, in their order. Returns the number of answers.
-async fn judge(replicas: &[&Replica<Journal>], record: &[String], schedule: &[String]) -> usize {
-    let mut answer_count = 0;
-    for replica in replicas {
-        if let Ok(mut lines) = replica.read(|journal| journal.0.clone()).await {
-            lines.retain(|line| record.contains(line));
-            assert_eq!(lines, record, "after {schedule:#?}");
-            answer_count += 1;
-        }
-    }
-    answer_count
-}
-
-/// An operator makes random mistakes while one intact member keeps running, and undoes those that are refused.
-#[test]
-fn no_acknowledged_line_is_lost_to_an_operator() {
-    simulate(|| async {
-        let mut random = fastrand::Rng::with_seed(host::unique().unwrap());
-        let mut members = found().await?;
-        let mut record = Vec::new();
-        let mut schedule = Vec::new();
-
-        for round in 0..4 {
-            let mut ids = [1, 2, 3];
-            random.shuffle(&mut ids);
-            let [victim, other, _] = ids;
-            let [old, empty, second_empty] =
-                ["old", "empty", "void"].map(|name| format!("{name}{round}"));
-
-            // The copy is old once a heartbeat has recorded that the victim has a later line.
-            copy(&victim.to_string(), &old);
-            write(&members.each_ref(), &mut record).await;
-            pause(1).await;
-
-            let mut elsewhere = PRODUCTION;
-            elsewhere[victim as usize - 1] = 4;
-            let mistakes = match random.u8(..6) {
-                0 => vec![(victim, empty, PRODUCTION)],
-                1 => vec![(victim, old, PRODUCTION)],
-                2 => vec![(victim, old, elsewhere)],
-                3 => vec![(victim, empty, elsewhere)],
-                4 => vec![
-                    (victim, empty, PRODUCTION),
-                    (other, second_empty, PRODUCTION),
-                ],
-                _ => vec![
-                    (victim, other.to_string(), PRODUCTION),
-                    (other, victim.to_string(), PRODUCTION),
-                ],
-            };
-            schedule.push(format!("{mistakes:?}"));
-
-            let mut replaced = Vec::new();
-            for (id, _, ports) in &mistakes {
-                if *ports == PRODUCTION {
-                    stop([members[*id as usize - 1].clone()]).await;
-                    replaced.push(*id);
-                }
-            }
-
-            let mut impostors = Vec::new();
-            for (id, directory, ports) in &mistakes {
-                impostors.extend(start(*id, directory, *ports).await);
-                host::sleep(random.u32(..20) * ELECTION_TIMEOUT / 10).await;
-            }
-
-            let all: Vec<_> = impostors.iter().chain(&members).collect();
-            write(&all, &mut record).await;
-            judge(&all, &record, &schedule).await;
-
-            stop(impostors).await;
-            for id in replaced {
-                members[id as usize - 1] = restart(id).await?;
-            }
-            let answer_count = judge(&members.each_ref(), &record, &schedule).await;
-            assert_eq!(answer_count, 3, "after {schedule:#?}");
         }
         Ok::<_, Error>(())
     });

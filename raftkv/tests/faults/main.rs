@@ -27,9 +27,12 @@ mod long_requests;
 mod members;
 mod patroni;
 mod process;
+#[path = "../../../tests/raft_operator/mod.rs"]
+mod raft_operator;
 mod rolling;
 mod rounds;
 mod servers;
+mod site;
 mod violation;
 mod watches;
 mod writers;

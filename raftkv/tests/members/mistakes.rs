@@ -1,7 +1,5 @@
 //! An operator's mistakes with directories and addresses. Production runs on the nodes 1 to 3.
 
-use std::time::Duration;
-
 use mpcal_runtime::host;
 use raftkv::settings::Settings;
 
@@ -10,10 +8,10 @@ use super::recovery::{read_files, write_files};
 use super::SECOND;
 use crate::damage::Files;
 
-/// Returns the settings of `member` in a cluster whose three members run on the given `nodes`.
-fn placed(member: usize, nodes: [usize; 3]) -> Settings {
+/// Returns the settings of `member` in a cluster whose members run on the given `nodes`.
+pub(super) fn placed<const N: usize>(member: usize, nodes: [usize; N]) -> Settings {
     let address = |node| format!("10.0.0.{node}:2380").parse().unwrap();
-    let mut settings = settings(member, 3, "data");
+    let mut settings = settings(member, N, "data");
     settings.consensus.listen_peers = address(nodes[member - 1]);
     for (listed, node) in settings.consensus.initial_cluster.iter_mut().zip(nodes) {
         listed.peers = address(node);
@@ -165,6 +163,36 @@ fn a_member_keeps_the_committed_entries_that_a_new_leader_lacks() {
     });
 }
 
+#[test]
+fn a_snapshot_does_not_replace_the_committed_entries_that_a_leader_lacks() {
+    scenario(|operator| async move {
+        operator.found().await;
+        let old = snapshot(&operator, 2).await;
+        operator.stop(3).await;
+        operator.handle(1).run(put("only copy")).await?;
+        for node in 1..=2 {
+            operator.stop(node).await;
+        }
+
+        write_files(&operator, 2, old).await;
+        for _ in 0..3 {
+            for node in 2..=3 {
+                let mut compacting = settings(node, 3, "data");
+                compacting.consensus.keep = 2;
+                operator.start(node, compacting).await;
+            }
+            for _ in 0..20 {
+                operator.handle(2).run(put("new")).await?;
+            }
+        }
+        host::sleep(5 * SECOND).await;
+
+        restart(&operator, 1).await;
+        assert_refused(&operator, 1, "committed entries that the leader lacks").await;
+        Ok(())
+    });
+}
+
 /// With a cluster file, a wiped server waits for a leader's word instead of halting.
 #[test]
 fn an_empty_majority_founds_no_cluster_once_it_has_seen_a_member_with_data() {
@@ -207,97 +235,9 @@ fn a_wiped_sole_founder_is_stopped_by_its_former_peers() {
         operator.stop(2).await;
         operator.start(1, settings(1, 1, "empty")).await;
         operator.handle(1).ready().await;
+        operator.start(1, settings(1, 1, "empty")).await;
         operator.start(2, settings(2, 2, "data")).await;
         assert_refused(&operator, 1, "wiped or replaced").await;
         Ok(())
     });
-}
-
-/// Writes a new key through each running server, and adds the acknowledged ones to `record`. Then asserts that each
-/// server that answers has them all. Returns the number of answers.
-async fn judge(operator: &Operator, record: &mut Vec<&'static str>, schedule: &[String]) -> usize {
-    let running = (1..=4).filter(|node| operator.is_running(*node));
-    let servers: Vec<_> = running.map(|node| operator.handle(node)).collect();
-
-    for server in &servers {
-        let key = &*host::unique().unwrap().to_string().leak();
-        if server.run(put(key)).await.is_ok() {
-            record.push(key);
-        }
-    }
-
-    let mut answer_count = 0;
-    for server in &servers {
-        if server.read_barrier().await.is_ok() {
-            let lost = record.iter().find(|key| !has(server, key));
-            assert_eq!(lost, None, "after {schedule:#?}");
-            answer_count += 1;
-        }
-    }
-    answer_count
-}
-
-/// An operator makes random mistakes while one intact member keeps running, and then undoes them.
-#[test]
-fn no_acknowledged_write_is_lost_to_an_operator() {
-    for seed in 1..=crate::seed_count(2) {
-        scenario_on(4, |operator| async move {
-            let mut random = fastrand::Rng::with_seed(seed);
-            let mut record = Vec::new();
-            let mut schedule = vec![format!("seed {seed}")];
-            operator.found().await;
-
-            for _ in 0..4 {
-                let mut nodes = [1, 2, 3];
-                random.shuffle(&mut nodes);
-                let [victim, other, _] = nodes;
-
-                // The copy is old once a heartbeat has recorded that the victim has a later write.
-                let old = snapshot(&operator, victim).await;
-                assert_eq!(judge(&operator, &mut record, &schedule).await, 3);
-                host::sleep(SECOND).await;
-
-                let (name, mistakes) = match random.u8(..6) {
-                    0 => ("wipe", vec![(victim, Files::new())]),
-                    1 => ("roll back", vec![(victim, old)]),
-                    2 => ("clone", vec![(4, old)]),
-                    3 => ("double", vec![(4, Files::new())]),
-                    4 => ("wipe", vec![(victim, Files::new()), (other, Files::new())]),
-                    _ => ("swap", vec![(other, old)]),
-                };
-                schedule.push(format!("{name} {nodes:?} ({})", mistakes.len()));
-
-                let mut intact = Vec::new();
-                for (node, files) in mistakes {
-                    let is_member = node != 4;
-                    let saved = match is_member {
-                        true => Some(read_files(&operator, node).await?),
-                        false => None,
-                    };
-                    intact.push((node, saved));
-                    write_files(&operator, node, files).await;
-                }
-                for (node, _) in &intact {
-                    let member = if *node == 4 { victim } else { *node };
-                    let mut nodes = [1, 2, 3];
-                    nodes[member - 1] = *node;
-                    operator.start(*node, placed(member, nodes)).await;
-                    host::sleep(Duration::from_millis(random.u64(..500))).await;
-                }
-                judge(&operator, &mut record, &schedule).await;
-
-                for (node, saved) in intact {
-                    operator.stop(node).await;
-                    if let Some(files) = saved {
-                        write_files(&operator, node, files).await;
-                        restart(&operator, node).await;
-                    }
-                }
-                host::sleep(3 * SECOND).await;
-                let answer_count = judge(&operator, &mut record, &schedule).await;
-                assert_eq!(answer_count, 3, "after {schedule:#?}");
-            }
-            Ok(())
-        });
-    }
 }

@@ -4,7 +4,10 @@ mod corruption;
 mod migration;
 mod mistakes;
 mod operator;
+#[path = "../../../tests/raft_operator/mod.rs"]
+mod raft_operator;
 mod recovery;
+mod site;
 mod stalls;
 
 use std::time::Duration;

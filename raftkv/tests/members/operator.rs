@@ -41,7 +41,16 @@ pub fn scenario_on<F: Future<Output = Result<()>>>(
     node_count: usize,
     workload: impl FnOnce(Operator) -> F,
 ) {
-    let mut simulation = Simulation::new(1);
+    seeded_scenario(1, node_count, workload);
+}
+
+/// Runs `workload` like [`scenario_on`], with the timing that `seed` selects.
+pub fn seeded_scenario<F: Future<Output = Result<()>>>(
+    seed: u64,
+    node_count: usize,
+    workload: impl FnOnce(Operator) -> F,
+) {
+    let mut simulation = Simulation::new(seed);
     let operator = Operator::default();
     for node in 1..=node_count {
         let operator = operator.clone();
