@@ -219,23 +219,28 @@ MaxLandmarks == 16
 
 \* `held` with only the first landmarks beyond each disk's index. None remain while all members keep up.
 Pruned(held) ==
-  LET Follows(key, disk) ==
+  LET IsNeededBy(key, disk) ==
         /\ -key > held[disk]
         /\ Cardinality({other \in DOMAIN held : held[disk] < -other /\ other > key}) < MaxLandmarks
-      kept == {key \in DOMAIN held : IsLandmark(key) => \E disk \in DOMAIN held : ~IsLandmark(disk) /\ Follows(key, disk)}
+      kept == {key \in DOMAIN held :
+                 IsLandmark(key) => \E disk \in DOMAIN held : ~IsLandmark(disk) /\ IsNeededBy(key, disk)}
   IN [key \in kept |-> held[key]]
 
 \* `held` with the landmarks of the committed entries after `from`, up to `to`.
-Surveyed(held, snapshot, log, from, to) ==
+WithLandmarks(held, snapshot, log, from, to) ==
   LET starts == {i \in (from + 1)..to : TermAt(snapshot, log, i) # TermAt(snapshot, log, i - 1)}
       keys == {-i : i \in starts} \cup {1 - i : i \in starts \ {1}}
   IN Pruned([key \in keys |-> TermAt(snapshot, log, -key)] @@ held)
 
-\* `held` after news of the `known` disks and landmarks. A landmark beyond the entry `applied` is left out, because it
+\* `held` merged with the disks and landmarks in `known`. A landmark beyond the entry `applied` is left out, because it
 \* would not describe this server's own history.
 Merged(held, known, applied) ==
   LET keys == {key \in DOMAIN known : -key <= applied} \cup {key \in DOMAIN held : IsLandmark(key)}
   IN Pruned([key \in keys |-> Max(Reached(known, key), Reached(held, key))])
+
+\* TRUE if a log that ends at `last` reaches every index that `held` shows to be committed. A shorter one could win an
+\* election only after a majority has lost data, and would then replace the entries that other members still have.
+Covers(last, held) == \A key \in DOMAIN held : IsLandmark(key) \/ held[key] <= last
 
 \* TRUE if the leader of `term` reports the index `reported`, although it has earlier reported the greater index `known`.
 \* Links are FIFO, so this is a second leader of that term, elected by an old copy that has forgotten its vote. Its
@@ -646,7 +651,7 @@ RedirectFor(request, leader) ==
     with (free = promise;
           granted = /\ \/ m.lastTerm > LastTerm(snapshot, log)
                        \/ m.lastTerm = LastTerm(snapshot, log) /\ m.last >= Last(snapshot, log)
-                    /\ m.term = term /\ configuration.voters # {}
+                    /\ m.term = term /\ configuration.voters # {} /\ Covers(m.last, held)
                     /\ IF m.ballot > term THEN leader = Nobody ELSE vote \in {Nobody, m.from}
                     /\ free \/ m.inSpite) {
       if (granted /\ m.ballot = term) {
@@ -687,7 +692,7 @@ RedirectFor(request, leader) ==
   }
 
   \* Assigns `held` only if that changes it, because each assignment costs a disk write.
-  macro Hold(value) {
+  macro SetHeld(value) {
     with (updated = value) {
       if (updated # held) {
         held := updated;
@@ -699,7 +704,7 @@ RedirectFor(request, leader) ==
   macro Witness(indices) {
     with (known = indices) {
       if (known # held /\ \E key \in DOMAIN known : -key <= applied /\ known[key] > Reached(held, key)) {
-        Hold(Merged(held, known, applied));
+        SetHeld(Merged(held, known, applied));
       };
     };
   }
@@ -1104,9 +1109,10 @@ RedirectFor(request, leader) ==
           await promise;
           election := TRUE;
           StepDown();
-          if (\/ Counts(configuration, self, identity.disk)
-              \/ /\ identity.disk \in configuration.retired /\ self \notin DOMAIN configuration.members
-                 /\ configuration.index > commit) {
+          if (/\ \/ Counts(configuration, self, identity.disk)
+                 \/ /\ identity.disk \in configuration.retired /\ self \notin DOMAIN configuration.members
+                    /\ configuration.index > commit
+              /\ Covers(Last(snapshot, log), held)) {
             if (configuration.voters = {self}) {
               StartElection(FALSE);
               BecomeLeader();
@@ -1184,7 +1190,7 @@ RedirectFor(request, leader) ==
                 served = SelectSeq(done, LAMBDA entry : entry.origin = self)) {
             machine := ApplyAll(machine, applied + 1, done);
             if (done[Len(done)].term # TermAt(snapshot, all, applied)) {
-              Hold(Surveyed(held, snapshot, all, applied, applied + Len(done)));
+              SetHeld(WithLandmarks(held, snapshot, all, applied, applied + Len(done)));
             };
             applied := applied + Len(done);
             settled := Newest(before, done);

@@ -330,18 +330,20 @@ ReadFor(machine, index, request) ==
     IsLandmark(key) == key < 0
     MaxLandmarks == 16
     Pruned(held) ==
-      LET Follows(key, disk) ==
+      LET IsNeededBy(key, disk) ==
             /\ -key > held[disk]
             /\ Cardinality({other \in DOMAIN held : held[disk] < -other /\ other > key}) < MaxLandmarks
-          kept == {key \in DOMAIN held : IsLandmark(key) => \E disk \in DOMAIN held : ~IsLandmark(disk) /\ Follows(key, disk)}
+          kept == {key \in DOMAIN held :
+                     IsLandmark(key) => \E disk \in DOMAIN held : ~IsLandmark(disk) /\ IsNeededBy(key, disk)}
       IN [key \in kept |-> held[key]]
-    Surveyed(held, snapshot, log, from, to) ==
+    WithLandmarks(held, snapshot, log, from, to) ==
       LET starts == {i \in (from + 1)..to : TermAt(snapshot, log, i) # TermAt(snapshot, log, i - 1)}
           keys == {-i : i \in starts} \cup {1 - i : i \in starts \ {1}}
       IN Pruned([key \in keys |-> TermAt(snapshot, log, -key)] @@ held)
     Merged(held, known, applied) ==
       LET keys == {key \in DOMAIN known : -key <= applied} \cup {key \in DOMAIN held : IsLandmark(key)}
       IN Pruned([key \in keys |-> Max(Reached(known, key), Reached(held, key))])
+    Covers(last, held) == \A key \in DOMAIN held : IsLandmark(key) \/ held[key] <= last
     Regresses(snapshot, log, term, known, reported) ==
       /\ reported < known /\ snapshot.from <= known /\ known <= Last(snapshot, log)
       /\ term = TermAt(snapshot, log, known)
@@ -528,6 +530,7 @@ ReadFor(machine, index, request) ==
                                                        /\ m.last >= Last(state.snapshot, state.log)
                                                  /\ m.term = state.term
                                                  /\ state.configuration.voters # {}
+                                                 /\ Covers(m.last, state.held)
                                                  /\ IF m.ballot > state.term THEN state.leader = Nobody
                                                     ELSE state.vote \in {Nobody, m.from}
                                                  /\ free \/ m.inSpite
@@ -678,8 +681,9 @@ ReadFor(machine, index, request) ==
                              [state3 EXCEPT !.promises = [state.promises EXCEPT ![self] = @ \cup {m.from}]]
                            ELSE state3
 
-                      \* Macro Hold: Assigns `held` only if that changes it, because each assignment costs a disk write.
-                      Hold(state, known) ==
+                      \* Macro SetHeld: Assigns `held` only if that changes it, because each assignment costs a disk
+                      \* write.
+                      SetHeld(state, known) ==
                         LET updated == Merged(state.held, known, state.applied)
                         IN IF updated # state.held THEN [state EXCEPT !.held = updated] ELSE state
 
@@ -691,7 +695,7 @@ ReadFor(machine, index, request) ==
                               /\ \E key \in DOMAIN known :
                                    -key <= state.applied /\ known[key] > Reached(state.held, key)
                            THEN
-                             Hold(state, known)
+                             SetHeld(state, known)
                            ELSE state
 
                       \* Macro Send(...)
@@ -1350,10 +1354,11 @@ ReadFor(machine, index, request) ==
                                     \* Read promise via Promise
                                     !.promises[self] = {}]}
                    IN UNION {LET state2 == StepDown(state)
-                             IN IF \/ Counts(configuration, self, identity.disk)
-                                   \/ /\ identity.disk \in configuration.retired
-                                      /\ self \notin DOMAIN configuration.members
-                                      /\ configuration.index > commit
+                             IN IF /\ \/ Counts(configuration, self, identity.disk)
+                                      \/ /\ identity.disk \in configuration.retired
+                                         /\ self \notin DOMAIN configuration.members
+                                         /\ configuration.index > commit
+                                   /\ Covers(Last(snapshot, state2.log), held)
                                 THEN
                                   IF configuration.voters = {self} THEN
                                     UNION {BecomeLeader(state3) : state3 \in StartElection(state2, FALSE)}
@@ -1399,7 +1404,7 @@ ReadFor(machine, index, request) ==
               \* Macro Witness(...)
               with (known = Holdings(configuration, match @@ self :> Last(snapshot, log), commit)) {
                 if (known # held /\ (\E key \in DOMAIN known : -key <= applied /\ known[key] > Reached(held, key))) {
-                  \* Macro Hold(Merged(held, known, applied))
+                  \* Macro SetHeld(Merged(held, known, applied))
                   with (updated = Merged(held, known, applied)) {
                     if (updated # held) {
                       held := updated;
@@ -1662,9 +1667,10 @@ ReadFor(machine, index, request) ==
           \* outcomes. A record holds the variables that the step assigns. Each statement or macro maps such
           \* a record to the next one, or to a set of records if it can choose or block.
           with (new \in
-                LET \* Macro Hold: Assigns `held` only if that changes it, because each assignment costs a disk write.
-                    Hold(state, all, done) ==
-                      LET updated == Surveyed(state.held, snapshot, all, state.applied, state.applied + Len(done))
+                LET \* Macro SetHeld: Assigns `held` only if that changes it, because each assignment costs a disk
+                    \* write.
+                    SetHeld(state, all, done) ==
+                      LET updated == WithLandmarks(state.held, snapshot, all, state.applied, state.applied + Len(done))
                       IN IF updated # state.held THEN [state EXCEPT !.held = updated] ELSE state
 
                     \* A write of `answer` via the mapping macro Told.
@@ -1830,7 +1836,7 @@ ReadFor(machine, index, request) ==
                        before == settled
                        served == SelectSeq(done, LAMBDA entry : entry.origin = self)
                        state == [old EXCEPT !.machine = CarryOutAll(machine, applied + 1, done)]
-                       state2 == IF done[Len(done)].term # TermAt(snapshot, all, applied) THEN Hold(state, all, done)
+                       state2 == IF done[Len(done)].term # TermAt(snapshot, all, applied) THEN SetHeld(state, all, done)
                                  ELSE state
                        state3 == [state2 EXCEPT !.applied = applied + Len(done), !.settled = Newest(before, done)]
                        \* Write mark via Marked

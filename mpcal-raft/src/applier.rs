@@ -79,16 +79,20 @@ impl Applier {
     }
 
     /// Follows the model's machine until that fails. An update without a batch announces that the write-ahead log now
-    /// names a downloaded snapshot.
-    pub(crate) async fn run(self, updates: OutputReceiver<Machine>) -> Result<()> {
+    /// names a downloaded snapshot. An earlier run has applied the entries up to `recovered`.
+    pub(crate) async fn run(
+        self,
+        updates: OutputReceiver<Machine>,
+        recovered: EntryId,
+    ) -> Result<()> {
         tokio::select! {
             biased;
-            result = self.follow(updates) => result,
+            result = self.follow(updates, recovered) => result,
             result = Snapshotter::new(&self).run() => result,
         }
     }
 
-    async fn follow(&self, updates: OutputReceiver<Machine>) -> Result<()> {
+    async fn follow(&self, updates: OutputReceiver<Machine>, recovered: EntryId) -> Result<()> {
         let readers = self.core.lock().await.backend.readers();
         self.core.lock().await.check_agreement()?;
 
@@ -99,7 +103,7 @@ impl Applier {
                 self.install(machine).await?;
             } else {
                 readers.let_pass().await;
-                self.apply(machine).await?;
+                self.apply(machine, recovered).await?;
             }
             if self.group.is_snapshot_due() {
                 self.group.snapshots.wake();
@@ -109,11 +113,14 @@ impl Applier {
 
     /// Applies a batch on a blocking thread. Any batch may be slow, and a blocked worker would hold up the tasks that
     /// have just woken or yielded on it, such as a Raft server, because no other worker can steal those.
-    async fn apply(&self, machine: Machine) -> Result<()> {
+    async fn apply(&self, machine: Machine, recovered: EntryId) -> Result<()> {
         self.with_core(move |core| {
             let Machine { index, batch, .. } = machine;
             let term = batch.at(batch.len() as i64).map_err(Error::bug)?.term;
-            core.group.record_applied(EntryId { term, index });
+            let last = EntryId { term, index };
+            if last > recovered {
+                core.group.record_applied(last);
+            }
 
             core.apply(&batch)?;
             core.check_agreement()?;

@@ -174,7 +174,7 @@ impl Node {
 
         let applied = group.last_applied().await?;
         let server = running.start_server(&group, founders, applied)?;
-        running.spawn(&group, applier.run(server.updates));
+        running.spawn(&group, applier.run(server.updates, applied));
         running.spawn(&group, watch_log(running.wal.clone()));
 
         Ok(Replica {

@@ -114,6 +114,20 @@ pub(crate) async fn receive(
             continue;
         };
 
+        // Only `AppendEntries` lets the model check that the leader has this replica's committed entries.
+        let followed = async {
+            let mut version = 0;
+            while group.leader.load() != *from {
+                version = group.leader.changed(version).await;
+            }
+        };
+        if host::timeout(group.settings.election_timeout, followed)
+            .await
+            .is_err()
+        {
+            continue;
+        }
+
         // The model acknowledges a snapshot that it has passed, without installing it.
         let offer = Some((envelope.cluster, snapshot.index));
         if snapshot.index > group.machine.load().index && offer != downloaded {

@@ -321,7 +321,7 @@ mod tests {
     /// If the model changes, decide whether old and new nodes can work together, and otherwise raise `PROTOCOL`.
     #[test]
     fn the_protocol_belongs_to_this_model() {
-        let expected = mpcal_runtime::generated::model_hash(0x9e8b_22b4_b5bc_514b);
+        let expected = mpcal_runtime::generated::model_hash(0x5129_3d1f_1e9c_e2ae);
         assert_eq!((super::PROTOCOL, crate::model::MODEL_HASH), (1, expected));
     }
 }

@@ -10,7 +10,7 @@ use crate::{model, store};
 /// the hash of that release. After a compatible edit, put the new `MODEL_HASH` in the pattern. After an incompatible one,
 /// remove this mapping and its test.
 const PROTOCOL_HASH: u64 = match MODEL_HASH {
-    0xa45f_642e_c84d_7d61 => 0x0e84_bcda_a8d8_34bb,
+    0x8f0c_bcc2_2967_3f9f => 0x0e84_bcda_a8d8_34bb,
     other => other,
 };
 

@@ -29,7 +29,7 @@ mod model {
     const _: () = rt::assert_version("0.1.5");
 
     /// The hash that identifies this model. A node rejects peers whose hash differs.
-    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0x9e8b_22b4_b5bc_514b);
+    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0x5129_3d1f_1e9c_e2ae);
     pub use self::opaque_types::*;
     mod opaque_types {
         use ::mpcal_runtime::generated as rt;
@@ -268,7 +268,7 @@ mod model {
 
         /// The progress of the state machine: the index and term of the last applied entry, and the commit index.
         ///
-        /// `NoMark == [index |-> 0, term |-> 0, commit |-> 0]`, Raft.tla:291
+        /// `NoMark == [index |-> 0, term |-> 0, commit |-> 0]`, Raft.tla:296
         pub fn no_mark(&self) -> Mark {
             Mark {
                 index: 0,
@@ -335,7 +335,7 @@ mod model {
         /// The commit index of a server which knew `commit`, and learns that the leader of `term` had committed `index`. An
         /// entry of that term shows that the log is the same as that leader's up to the entry.
         ///
-        /// `Learned`, Raft.tla:266
+        /// `Learned`, Raft.tla:271
         pub fn learned(
             &self,
             snapshot: &Snapshot,
@@ -443,7 +443,7 @@ mod model {
         /// The cluster to which a server belongs for good, or 0. A restarted server may have applied nothing, but the entry that
         /// founded its cluster is committed if its disk has `held` any committed entry.
         ///
-        /// `ClusterOf`, Raft.tla:261
+        /// `ClusterOf`, Raft.tla:266
         pub fn cluster_of(
             &self,
             settled: &Configuration,
@@ -499,7 +499,7 @@ mod model {
         /// TRUE if the leader that has sent `m` lacks an entry that the server with the given variables knows to be committed.
         /// A snapshot travels outside the order of the link, so a commit index that comes from one is no evidence.
         ///
-        /// `HasLostCommit`, Raft.tla:249
+        /// `HasLostCommit`, Raft.tla:254
         pub fn has_lost_commit(
             &self,
             m: &Message,
@@ -667,7 +667,7 @@ mod model {
         /// Links are FIFO, so this is a second leader of that term, elected by an old copy that has forgotten its vote. Its
         /// entries cannot be told from the first leader's by their terms.
         ///
-        /// `Regresses`, Raft.tla:243
+        /// `Regresses`, Raft.tla:248
         pub fn regresses(
             &self,
             snapshot: &Snapshot,
@@ -690,6 +690,19 @@ mod model {
             log: &rt::Seq<Entry>,
         ) -> rt::Eval<i64> {
             self.term_at(snapshot, log, self.last(snapshot, log)?)
+        }
+
+        /// TRUE if a log that ends at `last` reaches every index that `held` shows to be committed. A shorter one could win an
+        /// election only after a majority has lost data, and would then replace the entries that other members still have.
+        ///
+        /// `Covers(last, held) == \A key \in DOMAIN held : IsLandmark(key) \/ held[key] <= last`, Raft.tla:243
+        pub fn covers(
+            &self,
+            last: i64,
+            held: &rt::Function<i64, i64>,
+        ) -> rt::Eval<bool> {
+            rt::scan_within(held, |key| *key, Ok((0, i64::MAX)))
+                .for_all(|key| Ok(*key < 0 || *held.at(key)? <= last))
         }
 
         /// TRUE if the vote of server `s` with the given disk counts. In the election that founds a cluster, any disk does.
@@ -799,7 +812,7 @@ mod model {
 
         /// The snapshot adjusted for a log that starts after entry `from`.
         ///
-        /// `Behind`, Raft.tla:284
+        /// `Behind`, Raft.tla:289
         pub fn behind(
             &self,
             snapshot: Snapshot,
@@ -815,10 +828,10 @@ mod model {
             })
         }
 
-        /// `held` after news of the `known` disks and landmarks. A landmark beyond the entry `applied` is left out, because it
+        /// `held` merged with the disks and landmarks in `known`. A landmark beyond the entry `applied` is left out, because it
         /// would not describe this server's own history.
         ///
-        /// `Merged`, Raft.tla:236
+        /// `Merged`, Raft.tla:237
         pub fn merged(
             &self,
             held: &rt::Function<i64, i64>,
@@ -850,7 +863,7 @@ mod model {
             &self,
             held: &rt::Function<i64, i64>,
         ) -> rt::Eval<rt::Function<i64, i64>> {
-            let follows = |key: &i64, disk: &i64| -> rt::Eval<bool> {
+            let is_needed_by = |key: &i64, disk: &i64| -> rt::Eval<bool> {
                 Ok(
                     rt::negate(*key)? > *held.at(disk)?
                         && rt::scan(held)
@@ -871,7 +884,7 @@ mod model {
                             *key < 0
                                 && !rt::scan(held)
                                     .exists(|disk| Ok(
-                                        !self.is_landmark(*disk) && follows(key, disk)?,
+                                        !self.is_landmark(*disk) && is_needed_by(key, disk)?,
                                     ))?,
                         ))?,
                 ),
@@ -948,7 +961,7 @@ mod model {
         /// fsync. Nothing is held back before the index `change` is applied, because that entry may change the quorum. A
         /// `Window` below 16 turns group commit off.
         ///
-        /// `IsFew`, Raft.tla:274
+        /// `IsFew`, Raft.tla:279
         pub fn is_few(&self, fresh: &rt::Seq<Entry>) -> rt::Eval<bool> {
             Ok(
                 rt::len(fresh) < rt::divide(self.window, 8)?
@@ -1025,7 +1038,7 @@ mod model {
             )
         }
 
-        /// `IsWrite(submission) == ~submission.request.command.reads`, Raft.tla:296
+        /// `IsWrite(submission) == ~submission.request.command.reads`, Raft.tla:301
         pub fn is_write(&self, submission: &Submission) -> bool {
             !submission.request.command.reads
         }
@@ -1033,12 +1046,12 @@ mod model {
         /// A request in a batch. A follower `forwards` it, or else redirects its client. Its `end` is the total size of the
         /// batch's writes up to it.
         ///
-        /// `IsRead(submission) == submission.request.command.reads`, Raft.tla:295
+        /// `IsRead(submission) == submission.request.command.reads`, Raft.tla:300
         pub fn is_read(&self, submission: &Submission) -> bool {
             submission.request.command.reads
         }
 
-        /// `IsHeldBack`, Raft.tla:277
+        /// `IsHeldBack`, Raft.tla:282
         pub fn is_held_back(
             &self,
             snapshot: &Snapshot,
@@ -1087,19 +1100,19 @@ mod model {
             )
         }
 
-        /// `IsForwarded(submission) == submission.forwards`, Raft.tla:297
+        /// `IsForwarded(submission) == submission.forwards`, Raft.tla:302
         pub fn is_forwarded(&self, submission: &Submission) -> bool {
             submission.forwards
         }
 
-        /// `IsRedirected(submission) == ~submission.forwards`, Raft.tla:298
+        /// `IsRedirected(submission) == ~submission.forwards`, Raft.tla:303
         pub fn is_redirected(&self, submission: &Submission) -> bool {
             !submission.forwards
         }
 
         /// The reply of a follower that does not forward a request.
         ///
-        /// `RedirectFor`, Raft.tla:301
+        /// `RedirectFor`, Raft.tla:306
         pub fn redirect_for(&self, request: &Request, leader: i64) -> Replies {
             Replies::Redirect {
                 kind: REDIRECT.clone(),
@@ -1151,7 +1164,7 @@ mod model {
             rt::scan(servers).least(|s| Ok(Some(rt::Reverse(*reached.at(s)?))))
         }
 
-        /// `NoSnapshot`, Raft.tla:280
+        /// `NoSnapshot`, Raft.tla:285
         pub fn no_snapshot(&self) -> rt::Eval<Snapshot> {
             Ok(Snapshot {
                 index: 0,
@@ -1618,7 +1631,7 @@ mod model {
 
     /// The receiving side of the network: one FIFO link per sender, on which later messages may overtake a snapshot.
     ///
-    /// Mapping macro `Inbox`, Raft.tla:307. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Inbox`, Raft.tla:312. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Inbox`",
         label = "the parameter is mapped via `Inbox`",
@@ -1629,7 +1642,7 @@ mod model {
     /// The sending side of the network. A write maps each recipient to its message. A full link drops the message, and
     /// with `Lossy` any link may.
     ///
-    /// Mapping macro `Post`, Raft.tla:323. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Post`, Raft.tla:328. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Post`",
         label = "the parameter is mapped via `Post`",
@@ -1639,7 +1652,7 @@ mod model {
 
     /// The receiving side of a server's queue of client requests. A read takes all of them as a batch. Each has size 1.
     ///
-    /// Mapping macro `Submitted`, Raft.tla:339. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Submitted`, Raft.tla:344. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Submitted`",
         label = "the parameter is mapped via `Submitted`",
@@ -1650,7 +1663,7 @@ mod model {
     /// An event that can occur at any time, such as a timeout or a crash. The variable bounds its occurrences for the
     /// checker. A write restarts the timer in a deployment, and has no effect in the model.
     ///
-    /// Mapping macro `Sometimes`, Raft.tla:368. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Sometimes`, Raft.tla:373. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Sometimes`",
         label = "the parameter is mapped via `Sometimes`",
@@ -1661,7 +1674,7 @@ mod model {
     /// An event like those of `Sometimes`: a heartbeat, which is regular (TRUE) or early (FALSE). In a deployment, a write
     /// schedules (TRUE) or cancels (FALSE) an early one.
     ///
-    /// Mapping macro `Beat`, Raft.tla:381. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Beat`, Raft.tla:386. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Beat`",
         label = "the parameter is mapped via `Beat`",
@@ -1671,7 +1684,7 @@ mod model {
 
     /// An operator's request to change the membership or the leader.
     ///
-    /// Mapping macro `Wanted`, Raft.tla:395. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Wanted`, Raft.tla:400. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Wanted`",
         label = "the parameter is mapped via `Wanted`",
@@ -1682,7 +1695,7 @@ mod model {
     /// The source of a new identity for an empty disk, and of the initial configuration. The variable counts the disks
     /// that each server has had.
     ///
-    /// Mapping macro `Origin`, Raft.tla:410. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Origin`, Raft.tla:415. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Origin`",
         label = "the parameter is mapped via `Origin`",
@@ -1692,7 +1705,7 @@ mod model {
 
     /// A server's record of its progress. It is written without waiting for the disk, so a crash may lose it.
     ///
-    /// Mapping macro `Marked`, Raft.tla:427. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Marked`, Raft.tla:432. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Marked`",
         label = "the parameter is mapped via `Marked`",
@@ -1702,7 +1715,7 @@ mod model {
 
     /// The reason for which each server has halted.
     ///
-    /// Mapping macro `Reported`, Raft.tla:439. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Reported`, Raft.tla:444. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Reported`",
         label = "the parameter is mapped via `Reported`",
@@ -1713,7 +1726,7 @@ mod model {
     /// The sending side of the replies to clients. A write is a batch of replies, of which each client gets at most its
     /// last. The batch may be lost.
     ///
-    /// Mapping macro `Told`, Raft.tla:450. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Told`, Raft.tla:455. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Told`",
         label = "the parameter is mapped via `Told`",
@@ -1724,7 +1737,7 @@ mod model {
     /// The follower's side of a read lease. A write promises the given leader not to vote or campaign for a while. A read
     /// yields TRUE if all promises have expired, which can happen at any time. Promises survive a crash.
     ///
-    /// Mapping macro `Promise`, Raft.tla:483. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Promise`, Raft.tla:488. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Promise`",
         label = "the parameter is mapped via `Promise`",
@@ -1735,7 +1748,7 @@ mod model {
     /// The leader's side of a read lease: a read yields some of the servers whose promises to this leader still hold. This
     /// is the model's only assumption about clocks: a leader never relies on a promise after it has expired.
     ///
-    /// Mapping macro `Promised`, Raft.tla:500. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Promised`, Raft.tla:505. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Promised`",
         label = "the parameter is mapped via `Promised`",
@@ -1749,11 +1762,11 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `start`, Raft.tla:1071
+            /// `start`, Raft.tla:1076
             Start,
-            /// `serve`, Raft.tla:1092
+            /// `serve`, Raft.tla:1097
             Serve,
-            /// `leave`, Raft.tla:1265
+            /// `leave`, Raft.tla:1271
             Leave,
             Done,
         }
@@ -1763,68 +1776,68 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `role = Follower`, Raft.tla:1037
+            /// `role = Follower`, Raft.tla:1042
             pub role: Role,
             /// The term for which this server is collecting votes: `term` + 1 during a pre-vote, and otherwise `term`.
             ///
-            /// `ballot = 0`, Raft.tla:1039
+            /// `ballot = 0`, Raft.tla:1044
             pub ballot: i64,
             /// The disk of each server that has granted its vote.
             ///
-            /// `votes = NoneReached`, Raft.tla:1041
+            /// `votes = NoneReached`, Raft.tla:1046
             pub votes: rt::Function<i64, i64>,
             /// Leader only: the unstable entries, which follow `log` and may have been sent but are not yet on the leader's
             /// disk.
             ///
-            /// `fresh = <<>>`, Raft.tla:1044
+            /// `fresh = <<>>`, Raft.tla:1049
             pub fresh: rt::Seq<Entry>,
             /// Leader only: nextIndex and matchIndex of each other member.
             ///
-            /// `next = NoneReached`, Raft.tla:1046
+            /// `next = NoneReached`, Raft.tla:1051
             pub next: rt::Function<i64, i64>,
-            /// `match = NoneReached`, Raft.tla:1047
+            /// `match = NoneReached`, Raft.tla:1052
             pub r#match: rt::Function<i64, i64>,
             /// Leader only: the index of the entry that began this term.
             ///
-            /// `first = 0`, Raft.tla:1049
+            /// `first = 0`, Raft.tla:1054
             pub first: i64,
             /// Leader only: the current heartbeat round, and the latest round that each follower has acknowledged.
             ///
-            /// `round = 0`, Raft.tla:1051
+            /// `round = 0`, Raft.tla:1056
             pub round: i64,
-            /// `heard = NoneReached`, Raft.tla:1052
+            /// `heard = NoneReached`, Raft.tla:1057
             pub heard: rt::Function<i64, i64>,
             /// Leader only: the round of the latest retransmission to each follower, or else of the first transmission.
             ///
-            /// `resent = NoneReached`, Raft.tla:1054
+            /// `resent = NoneReached`, Raft.tla:1059
             pub resent: rt::Function<i64, i64>,
             /// Leader only: the members that have responded since the last quorum check, and those that have not responded since
             /// the check before it.
             ///
-            /// `active = {}`, Raft.tla:1057
+            /// `active = {}`, Raft.tla:1062
             pub active: rt::Set<i64>,
-            /// `silent = {}`, Raft.tla:1058
+            /// `silent = {}`, Raft.tla:1063
             pub silent: rt::Set<i64>,
             /// Leader only: the target of the current leadership transfer. `handing` is TRUE once a target has been told
             /// to start an election, after which the lease must not be used.
             ///
-            /// `heir = Nobody`, Raft.tla:1061
+            /// `heir = Nobody`, Raft.tla:1066
             pub heir: i64,
-            /// `handing = FALSE`, Raft.tla:1062
+            /// `handing = FALSE`, Raft.tla:1067
             pub handing: bool,
             /// Pending batches of reads, each with the round that confirms it, its read index (`from`) and its `origin`.
             ///
-            /// `reads = <<>>`, Raft.tla:1064
+            /// `reads = <<>>`, Raft.tla:1069
             pub reads: rt::Seq<Read>,
             /// The servers whose last message came from another cluster.
             ///
-            /// `strangers = {}`, Raft.tla:1066
+            /// `strangers = {}`, Raft.tla:1071
             pub strangers: rt::Set<i64>,
             /// commitIndex and lastApplied.
             ///
-            /// `commit = 0`, Raft.tla:1068
+            /// `commit = 0`, Raft.tla:1073
             pub commit: i64,
-            /// `applied = 0`, Raft.tla:1069
+            /// `applied = 0`, Raft.tla:1074
             pub applied: i64,
         }
 
@@ -1833,7 +1846,7 @@ mod model {
         /// surrounding program can read them. `configuration` is the last one in the log, which is in effect even if it is not
         /// committed, and `settled` is the last one that is applied.
         ///
-        /// Archetype `Server`, Raft.tla:1008
+        /// Archetype `Server`, Raft.tla:1013
         pub struct Server {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
@@ -2015,7 +2028,7 @@ mod model {
                 })
             }
 
-            /// `start`, Raft.tla:1071
+            /// `start`, Raft.tla:1076
             //   role := Follower || leader := Nobody || ballot := 0 || votes := NoneReached || strangers := {};
             //   fresh := <<>> || reads := <<>> || handing := FALSE || heir := Nobody
             //   || active := {} || silent := {};
@@ -2104,7 +2117,7 @@ mod model {
                 Ok(Label::Serve)
             }
 
-            /// `serve`, Raft.tla:1092
+            /// `serve`, Raft.tla:1097
             fn serve(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 if self.state.role != Role::Halted {
                     match section
@@ -2149,17 +2162,17 @@ mod model {
 
             /// Leave time for the last messages and replies to get out.
             ///
-            /// `leave`, Raft.tla:1265
+            /// `leave`, Raft.tla:1271
             //   await election;
             fn leave(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 let election = self.election.read(section, &())?;
-                section.guard(election, "election", "Raft.tla:1266:13")?;
+                section.guard(election, "election", "Raft.tla:1272:13")?;
                 Ok(Label::Done)
             }
 
             /// Handle one message from another server.
             ///
-            /// A branch of `serve`, Raft.tla:1094
+            /// A branch of `serve`, Raft.tla:1099
             fn handle_one_message(
                 &mut self,
                 section: &mut rt::Section,
@@ -2172,7 +2185,7 @@ mod model {
             /// Election timeout: forget the leader, once any lease promise has expired. A voter then starts a pre-vote or an
             /// election. So does a voter whose removal is not yet committed, because no other log may be good enough.
             ///
-            /// A branch of `serve`, Raft.tla:1099
+            /// A branch of `serve`, Raft.tla:1104
             fn election_timeout(
                 &mut self,
                 section: &mut rt::Section,
@@ -2181,20 +2194,33 @@ mod model {
                     .guard(
                         self.state.role != Role::Leader,
                         "role # Leader",
-                        "Raft.tla:1102:17",
+                        "Raft.tla:1107:17",
                     )?;
                 let election = self.election.read(section, &())?;
-                section.guard(election, "election", "Raft.tla:1103:17")?;
+                section.guard(election, "election", "Raft.tla:1108:17")?;
                 let promise = self.promise.read(section, &())?;
-                section.guard(promise, "promise", "Raft.tla:1104:17")?;
+                section.guard(promise, "promise", "Raft.tla:1109:17")?;
                 self.election.write(section, &(), true)?;
                 self.step_down(section)?;
                 let configuration = self.configuration.read(section, &())?;
                 let identity = self.identity.read(section, &())?;
-                if self.constants.counts(&configuration, self.id, identity.disk)?
+                let snapshot = self.snapshot.read(section, &())?;
+                let log = self.log.read(section, &())?;
+                let held = self.held.read(section, &())?;
+                if (self.constants.counts(&configuration, self.id, identity.disk)?
                     || (configuration.retired.contains(&identity.disk)
                         && configuration.members.get(&self.id).is_none()
-                        && configuration.index > self.state.commit)
+                        && configuration.index > self.state.commit))
+                    && ({
+                        let last = rt::lazy(|| -> rt::Eval<i64> {
+                            self.constants.last(&snapshot, &log)
+                        });
+                        let held_2 = &held;
+                        rt::scan_within(held_2, |key| *key, Ok((0, i64::MAX)))
+                            .for_all(|key| Ok(
+                                *key < 0 || *held_2.at(key)? <= last.clone()?,
+                            ))?
+                    })
                 {
                     if configuration.voters == rt::Set::<i64>::from([self.id]) {
                         self.start_election(section, false)?;
@@ -2213,16 +2239,16 @@ mod model {
 
             /// Check the quorum: step down unless one has responded since the last check. Abandon any transfer.
             ///
-            /// A branch of `serve`, Raft.tla:1121
+            /// A branch of `serve`, Raft.tla:1127
             fn check_quorum(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 section
                     .guard(
                         self.state.role == Role::Leader,
                         "role = Leader",
-                        "Raft.tla:1123:17",
+                        "Raft.tla:1129:17",
                     )?;
                 let quorum = self.quorum.read(section, &())?;
-                section.guard(quorum, "quorum", "Raft.tla:1124:17")?;
+                section.guard(quorum, "quorum", "Raft.tla:1130:17")?;
                 let configuration = self.configuration.read(section, &())?;
                 if rt::multiply(
                     2,
@@ -2253,13 +2279,13 @@ mod model {
 
             /// Send a heartbeat. A regular one also records how far each member's disk has come.
             ///
-            /// A branch of `serve`, Raft.tla:1131
+            /// A branch of `serve`, Raft.tla:1137
             fn send_heartbeat(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 section
                     .guard(
                         self.state.role == Role::Leader,
                         "role = Leader",
-                        "Raft.tla:1133:17",
+                        "Raft.tla:1139:17",
                     )?;
                 let regular = self.heartbeat.read(section, &())?;
                 if regular {
@@ -2321,13 +2347,13 @@ mod model {
 
             /// Greet the other members while there is no leader.
             ///
-            /// A branch of `serve`, Raft.tla:1143
+            /// A branch of `serve`, Raft.tla:1149
             fn greet_other_members_while_there(
                 &mut self,
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
                 let leader = self.leader.read(section, &())?;
-                section.guard(leader == NOBODY, "leader = Nobody", "Raft.tla:1145:17")?;
+                section.guard(leader == NOBODY, "leader = Nobody", "Raft.tla:1151:17")?;
                 let regular = self.heartbeat.read(section, &())?;
                 if regular {
                     let configuration = self.configuration.read(section, &())?;
@@ -2348,7 +2374,7 @@ mod model {
 
             /// Handle all queued client requests.
             ///
-            /// A branch of `serve`, Raft.tla:1151
+            /// A branch of `serve`, Raft.tla:1157
             fn handle_all_queued_client_requests(
                 &mut self,
                 section: &mut rt::Section,
@@ -2357,7 +2383,7 @@ mod model {
                     .guard(
                         self.state.heir == NOBODY,
                         "heir = Nobody",
-                        "Raft.tla:1153:17",
+                        "Raft.tla:1159:17",
                     )?;
                 let batch = rt::read_for_later(|| {
                     self.requests.read(section, &self.id)
@@ -2373,7 +2399,7 @@ mod model {
             /// Persist the leader's unstable entries, in parallel with their replication. With group commit, first send
             /// them to each follower whose window has room.
             ///
-            /// A branch of `serve`, Raft.tla:1161
+            /// A branch of `serve`, Raft.tla:1167
             fn persist_leader_unstable_entries(
                 &mut self,
                 section: &mut rt::Section,
@@ -2382,7 +2408,7 @@ mod model {
                     .guard(
                         !self.state.fresh.is_empty(),
                         "fresh # <<>>",
-                        "Raft.tla:1164:17",
+                        "Raft.tla:1170:17",
                     )?;
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
@@ -2400,7 +2426,7 @@ mod model {
                     .guard(
                         condition,
                         "~IsHeldBack(snapshot, log, fresh, applied, Max(first, configuration.index))",
-                        "Raft.tla:1165:17",
+                        "Raft.tla:1171:17",
                     )?;
                 self.heartbeat.write(section, &(), false)?;
                 let log = self.log.read(section, &())?;
@@ -2453,7 +2479,7 @@ mod model {
 
             /// Apply a batch of committed entries, and answer this server's clients. The leader tells the other origins.
             ///
-            /// A branch of `serve`, Raft.tla:1178
+            /// A branch of `serve`, Raft.tla:1184
             fn apply_batch_of_committed_entries(
                 &mut self,
                 section: &mut rt::Section,
@@ -2462,7 +2488,7 @@ mod model {
                     .guard(
                         self.state.applied < self.state.commit,
                         "applied < commit",
-                        "Raft.tla:1180:17",
+                        "Raft.tla:1186:17",
                     )?;
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
@@ -2619,7 +2645,7 @@ mod model {
                                 ),
                             )?
                     };
-                    self.hold(section, value_2)?;
+                    self.set_held(section, value_2)?;
                 }
                 self.state.applied = rt::add(self.state.applied, rt::len(&done))?;
                 let value = self.constants.newest(&before, &done)?;
@@ -2668,7 +2694,7 @@ mod model {
             /// Answer the oldest batch of reads, or return it to its origin, once its round is confirmed and its read index
             /// is applied. A read with round 0 needs no confirmation.
             ///
-            /// A branch of `serve`, Raft.tla:1203
+            /// A branch of `serve`, Raft.tla:1209
             fn answer_oldest_batch_of_reads(
                 &mut self,
                 section: &mut rt::Section,
@@ -2677,7 +2703,7 @@ mod model {
                     .guard(
                         !self.state.reads.is_empty(),
                         "reads # <<>>",
-                        "Raft.tla:1206:17",
+                        "Raft.tla:1212:17",
                     )?;
                 let read = rt::head(&self.state.reads)?;
                 let configuration = self.configuration.read(section, &())?;
@@ -2699,13 +2725,13 @@ mod model {
                     .guard(
                         condition,
                         "IF read.round = 0 THEN TRUE ELSE ByQuorum((self :> round) @@ heard, configuration.voters) >= read.round",
-                        "Raft.tla:1208:19",
+                        "Raft.tla:1214:19",
                     )?;
                 section
                     .guard(
                         self.state.applied >= read.from,
                         "applied >= read.from",
-                        "Raft.tla:1210:19",
+                        "Raft.tla:1216:19",
                     )?;
                 self.state.reads = rt::tail(&self.state.reads)?;
                 if read.origin == self.id {
@@ -2736,7 +2762,7 @@ mod model {
             /// Take a snapshot and compact the log. This is frequent, because an old snapshot keeps replaced values in
             /// memory.
             ///
-            /// A branch of `serve`, Raft.tla:1219
+            /// A branch of `serve`, Raft.tla:1225
             fn take_snapshot_and_compact_log(
                 &mut self,
                 section: &mut rt::Section,
@@ -2749,7 +2775,7 @@ mod model {
                     .guard(
                         condition,
                         "applied <= Last(snapshot, log)",
-                        "Raft.tla:1222:17",
+                        "Raft.tla:1228:17",
                     )?;
                 let end: rt::Eval<i64> = rt::deferred(|| {
                     self.constants.end_at(&snapshot, &log, self.state.applied)
@@ -2764,7 +2790,7 @@ mod model {
                     .guard(
                         condition,
                         "applied - snapshot.from > 2 * Keep \\/ end - EndAt(snapshot, log, snapshot.index) > KeepBytes \\div 64",
-                        "Raft.tla:1224:19",
+                        "Raft.tla:1230:19",
                     )?;
                 let from = self
                     .constants
@@ -2808,7 +2834,7 @@ mod model {
 
             /// Handle an operator's request. A follower forwards one that cannot take effect twice.
             ///
-            /// A branch of `serve`, Raft.tla:1233
+            /// A branch of `serve`, Raft.tla:1239
             fn handle_operator_request(
                 &mut self,
                 section: &mut rt::Section,
@@ -2821,7 +2847,7 @@ mod model {
                     .guard(
                         condition,
                         "role = Leader => commit >= Max(first, configuration.index)",
-                        "Raft.tla:1235:17",
+                        "Raft.tla:1241:17",
                     )?;
                 let order = self.change.read(section, &())?;
                 if self.state.role == Role::Leader {
@@ -2846,7 +2872,7 @@ mod model {
 
             /// Transfer leadership to the voter with the longest log.
             ///
-            /// A branch of `serve`, Raft.tla:1243
+            /// A branch of `serve`, Raft.tla:1249
             fn transfer_leadership_to_voter(
                 &mut self,
                 section: &mut rt::Section,
@@ -2859,10 +2885,10 @@ mod model {
                     .guard(
                         condition,
                         "role = Leader /\\ heir = Nobody /\\ configuration.voters # {self}",
-                        "Raft.tla:1245:17",
+                        "Raft.tla:1251:17",
                     )?;
                 let transfer = self.transfer.read(section, &())?;
-                section.guard(transfer, "transfer", "Raft.tla:1246:17")?;
+                section.guard(transfer, "transfer", "Raft.tla:1252:17")?;
                 let to = rt::scan(&configuration.voters)
                     .least(|s| Ok(
                         if !(*s == self.id) {
@@ -2877,22 +2903,22 @@ mod model {
 
             /// Crash and restart, which resets all volatile state.
             ///
-            /// A branch of `serve`, Raft.tla:1248
+            /// A branch of `serve`, Raft.tla:1254
             fn crash_and_restart(
                 &mut self,
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
                 let crash = self.crash.read(section, &())?;
-                section.guard(crash, "crash", "Raft.tla:1250:17")?;
+                section.guard(crash, "crash", "Raft.tla:1256:17")?;
                 Ok(Label::Start)
             }
 
             /// Lose the disk, and restart with an empty one or with a copy that lacks the log.
             ///
-            /// A branch of `serve`, Raft.tla:1252
+            /// A branch of `serve`, Raft.tla:1258
             fn lose_disk(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 let loss = self.loss.read(section, &())?;
-                section.guard(loss, "loss", "Raft.tla:1254:17")?;
+                section.guard(loss, "loss", "Raft.tla:1260:17")?;
                 if self.constants.wipes {
                     self.identity.write(section, &(), self.constants.no_identity())?;
                     self.term.write(section, &(), 0)?;
@@ -2926,7 +2952,7 @@ mod model {
             /// also says what this server knows about the recipient: its disk, and an index that this disk has held. That index
             /// is committed, or was acknowledged in the message's term. A greeting and its response have no term.
             ///
-            /// Macro `Send(messages)`, Raft.tla:514
+            /// Macro `Send(messages)`, Raft.tla:519
             fn send(
                 &mut self,
                 section: &mut rt::Section,
@@ -2974,7 +3000,7 @@ mod model {
             /// heartbeat. A server that needs compacted entries gets the snapshot instead. `next` advances without waiting for a
             /// response (pipelining).
             ///
-            /// Macro `Replicate(to)`, Raft.tla:529
+            /// Macro `Replicate(to)`, Raft.tla:534
             fn replicate(
                 &mut self,
                 section: &mut rt::Section,
@@ -3089,7 +3115,7 @@ mod model {
             /// heartbeat. A server that needs compacted entries gets the snapshot instead. `next` advances without waiting for a
             /// response (pipelining).
             ///
-            /// Macro `Replicate(to)`, Raft.tla:529
+            /// Macro `Replicate(to)`, Raft.tla:534
             fn replicate_2(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let log = self.log.read(section, &())?;
                 let all = rt::concat(&log, &self.state.fresh);
@@ -3193,7 +3219,7 @@ mod model {
             /// Starts a new heartbeat round. Messages carry the round number and responses echo it, so the leader can tell that a
             /// response is to a message sent after this point.
             ///
-            /// Macro `BeginRound()`, Raft.tla:548
+            /// Macro `BeginRound()`, Raft.tla:553
             fn begin_round(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 self.state.round = rt::add(self.state.round, 1)?;
                 if self.constants.lease_reads {
@@ -3209,7 +3235,7 @@ mod model {
             /// Requests votes: a pre-vote if `ballot` is greater than `term`, and a real election if they are equal. `isTransfer`
             /// marks an election for a leadership transfer, which overrides lease promises. The wire format calls it `inSpite`.
             ///
-            /// Macro `RequestVotes(isTransfer)`, Raft.tla:557
+            /// Macro `RequestVotes(isTransfer)`, Raft.tla:562
             fn request_votes(
                 &mut self,
                 section: &mut rt::Section,
@@ -3244,7 +3270,7 @@ mod model {
                 Ok(())
             }
 
-            /// Macro `StartElection(isTransfer)`, Raft.tla:564
+            /// Macro `StartElection(isTransfer)`, Raft.tla:569
             fn start_election(
                 &mut self,
                 section: &mut rt::Section,
@@ -3263,7 +3289,7 @@ mod model {
 
             /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
             ///
-            /// Macro `AppendChange(change)`, Raft.tla:574
+            /// Macro `AppendChange(change)`, Raft.tla:579
             fn append_change(
                 &mut self,
                 section: &mut rt::Section,
@@ -3344,7 +3370,7 @@ mod model {
 
             /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
             ///
-            /// Macro `AppendChange(change)`, Raft.tla:574
+            /// Macro `AppendChange(change)`, Raft.tla:579
             fn append_change_2(
                 &mut self,
                 section: &mut rt::Section,
@@ -3440,7 +3466,7 @@ mod model {
 
             /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
             ///
-            /// Macro `AppendChange(change)`, Raft.tla:574
+            /// Macro `AppendChange(change)`, Raft.tla:579
             fn append_change_3(
                 &mut self,
                 section: &mut rt::Section,
@@ -3541,7 +3567,7 @@ mod model {
 
             /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
             ///
-            /// Macro `AppendChange(change)`, Raft.tla:574
+            /// Macro `AppendChange(change)`, Raft.tla:579
             fn append_change_4(
                 &mut self,
                 section: &mut rt::Section,
@@ -3631,7 +3657,7 @@ mod model {
             /// Becomes the leader and appends an entry, whose commit also commits the entries of earlier terms. The first leader
             /// uses this entry to give the cluster its identity, and to bind the members that have elected it.
             ///
-            /// Macro `BecomeLeader()`, Raft.tla:593
+            /// Macro `BecomeLeader()`, Raft.tla:598
             fn become_leader(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 self.state.role = Role::Leader;
                 self.leader.write(section, &(), self.id)?;
@@ -3670,7 +3696,7 @@ mod model {
 
             /// Becomes a follower without a leader. A deposed leader persists its unstable entries, which it may have sent.
             ///
-            /// Macro `StepDown()`, Raft.tla:605
+            /// Macro `StepDown()`, Raft.tla:610
             fn step_down(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 if self.state.role == Role::Leader {
                     self.election.write(section, &(), true)?;
@@ -3694,7 +3720,7 @@ mod model {
 
             /// Steps down to follower in a newer term.
             ///
-            /// Macro `UpdateTerm(newer)`, Raft.tla:618
+            /// Macro `UpdateTerm(newer)`, Raft.tla:623
             fn update_term(
                 &mut self,
                 section: &mut rt::Section,
@@ -3706,7 +3732,7 @@ mod model {
                 Ok(())
             }
 
-            /// Macro `Halt(reason)`, Raft.tla:624
+            /// Macro `Halt(reason)`, Raft.tla:629
             fn halt(
                 &mut self,
                 section: &mut rt::Section,
@@ -3723,7 +3749,7 @@ mod model {
             /// entries. Only an entry of the current term is committed by counting replicas, because an election could still
             /// overwrite an entry of an earlier term (figure 8 of the paper).
             ///
-            /// Macro `Commit()`, Raft.tla:634
+            /// Macro `Commit()`, Raft.tla:639
             fn commit(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let log = self.log.read(section, &())?;
                 let all = rt::concat(&log, &self.state.fresh);
@@ -3793,7 +3819,7 @@ mod model {
             /// Grants a vote or pre-vote if the candidate's log is up to date and no lease promise forbids it. A pre-vote changes
             /// no persistent state, and is granted only by a server that knows of no leader.
             ///
-            /// Macro `HandleRequestVote(m)`, Raft.tla:645
+            /// Macro `HandleRequestVote(m)`, Raft.tla:650
             fn handle_request_vote(
                 &mut self,
                 section: &mut rt::Section,
@@ -3809,12 +3835,14 @@ mod model {
                 let log = self.log.read(section, &())?;
                 let term = self.term.read(section, &())?;
                 let configuration = self.configuration.read(section, &())?;
+                let held = self.held.read(section, &())?;
                 let leader = self.leader.read(section, &())?;
                 let vote = self.vote.read(section, &())?;
                 let granted = (m_last_term > self.constants.last_term(&snapshot, &log)?
                     || (m_last_term == self.constants.last_term(&snapshot, &log)?
                         && m_last >= self.constants.last(&snapshot, &log)?))
                     && m_term == term && !configuration.voters.is_empty()
+                    && self.constants.covers(m_last, &held)?
                     && (if m_ballot > term {
                         leader == NOBODY
                     } else {
@@ -3845,7 +3873,7 @@ mod model {
             /// Counts a vote or pre-vote. The comparison of terms keeps a pre-vote, granted in the previous term, from being
             /// counted as a vote.
             ///
-            /// Macro `HandleVote(m, disk)`, Raft.tla:665
+            /// Macro `HandleVote(m, disk)`, Raft.tla:670
             fn handle_vote(
                 &mut self,
                 section: &mut rt::Section,
@@ -3883,7 +3911,7 @@ mod model {
                 Ok(())
             }
 
-            /// Macro `FollowLeader(m)`, Raft.tla:678
+            /// Macro `FollowLeader(m)`, Raft.tla:683
             fn follow_leader(
                 &mut self,
                 section: &mut rt::Section,
@@ -3903,8 +3931,8 @@ mod model {
 
             /// Assigns `held` only if that changes it, because each assignment costs a disk write.
             ///
-            /// Macro `Hold(value)`, Raft.tla:690
-            fn hold(
+            /// Macro `SetHeld(value)`, Raft.tla:695
+            fn set_held(
                 &mut self,
                 section: &mut rt::Section,
                 value_2: rt::Function<i64, i64>,
@@ -3919,7 +3947,7 @@ mod model {
 
             /// Records the committed index that each member's disk is known to have held, so that an old copy can be recognized.
             ///
-            /// Macro `Witness(indices)`, Raft.tla:699
+            /// Macro `Witness(indices)`, Raft.tla:704
             fn witness(
                 &mut self,
                 section: &mut rt::Section,
@@ -3937,7 +3965,7 @@ mod model {
                     let value_2 = self
                         .constants
                         .merged(&held, &known, self.state.applied)?;
-                    self.hold(section, value_2)?;
+                    self.set_held(section, value_2)?;
                 }
                 Ok(())
             }
@@ -3946,7 +3974,7 @@ mod model {
             /// is a hint: the leader should resume after that entry. A round of an earlier term is not echoed, because the same
             /// server may lead the current term.
             ///
-            /// Macro `HandleAppendEntries(m)`, Raft.tla:710
+            /// Macro `HandleAppendEntries(m)`, Raft.tla:715
             fn handle_append_entries(
                 &mut self,
                 section: &mut rt::Section,
@@ -4040,7 +4068,7 @@ mod model {
                 Ok(())
             }
 
-            /// Macro `HandleInstallSnapshot(m)`, Raft.tla:736
+            /// Macro `HandleInstallSnapshot(m)`, Raft.tla:741
             fn handle_install_snapshot(
                 &mut self,
                 section: &mut rt::Section,
@@ -4106,7 +4134,7 @@ mod model {
 
             /// Tells the target of a leadership transfer to start an election, once its log is complete.
             ///
-            /// Macro `SendTimeoutNow()`, Raft.tla:758
+            /// Macro `SendTimeoutNow()`, Raft.tla:763
             fn send_timeout_now(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
@@ -4131,7 +4159,7 @@ mod model {
 
             /// Begins a leadership transfer. The leader takes no requests until its next quorum check, so that `to` catches up.
             ///
-            /// Macro `TransferLeadership(to)`, Raft.tla:766
+            /// Macro `TransferLeadership(to)`, Raft.tla:771
             fn transfer_leadership(
                 &mut self,
                 section: &mut rt::Section,
@@ -4147,7 +4175,7 @@ mod model {
             /// current term are committed, so that the voters of any two leaders differ by at most one server. A learner becomes a
             /// voter only when it has caught up, and a voter is removed only if a quorum of the others responds.
             ///
-            /// Macro `HandleOrder(order)`, Raft.tla:775
+            /// Macro `HandleOrder(order)`, Raft.tla:780
             fn handle_order(
                 &mut self,
                 section: &mut rt::Section,
@@ -4240,7 +4268,7 @@ mod model {
             /// current term are committed, so that the voters of any two leaders differ by at most one server. A learner becomes a
             /// voter only when it has caught up, and a voter is removed only if a quorum of the others responds.
             ///
-            /// Macro `HandleOrder(order)`, Raft.tla:775
+            /// Macro `HandleOrder(order)`, Raft.tla:780
             fn handle_order_2(
                 &mut self,
                 section: &mut rt::Section,
@@ -4316,7 +4344,7 @@ mod model {
             /// current term are committed, so that the voters of any two leaders differ by at most one server. A learner becomes a
             /// voter only when it has caught up, and a voter is removed only if a quorum of the others responds.
             ///
-            /// Macro `HandleOrder(order)`, Raft.tla:775
+            /// Macro `HandleOrder(order)`, Raft.tla:780
             fn handle_order_3(
                 &mut self,
                 section: &mut rt::Section,
@@ -4384,7 +4412,7 @@ mod model {
             /// earlier rounds. Links are FIFO, so only a rejection from that round or a later one means that the retransmission
             /// failed.
             ///
-            /// Macro `HandleAppended(m)`, Raft.tla:803
+            /// Macro `HandleAppended(m)`, Raft.tla:808
             fn handle_appended(
                 &mut self,
                 section: &mut rt::Section,
@@ -4475,7 +4503,7 @@ mod model {
             /// ReadIndex protocol: they wait until a quorum confirms a new heartbeat round. `leads` means that the leader holds a
             /// lease, so no other leader can have committed anything and no round is needed.
             ///
-            /// Macro `HandleRequests(batch, origin)`, Raft.tla:835
+            /// Macro `HandleRequests(batch, origin)`, Raft.tla:840
             fn handle_requests(
                 &mut self,
                 section: &mut rt::Section,
@@ -4579,7 +4607,7 @@ mod model {
             /// ReadIndex protocol: they wait until a quorum confirms a new heartbeat round. `leads` means that the leader holds a
             /// lease, so no other leader can have committed anything and no round is needed.
             ///
-            /// Macro `HandleRequests(batch, origin)`, Raft.tla:835
+            /// Macro `HandleRequests(batch, origin)`, Raft.tla:840
             fn handle_requests_2(
                 &mut self,
                 section: &mut rt::Section,
@@ -4682,7 +4710,7 @@ mod model {
             /// Passes a follower's batch of client requests on to the leader, or redirects their clients. Without a leader the
             /// requests are dropped, and their clients retry.
             ///
-            /// Macro `ForwardRequests(batch)`, Raft.tla:863
+            /// Macro `ForwardRequests(batch)`, Raft.tla:868
             fn forward_requests(
                 &mut self,
                 section: &mut rt::Section,
@@ -4723,7 +4751,7 @@ mod model {
             /// Handles the leader's commit index, which is also the read index of the forwarded reads that come with it. The reads
             /// make the round trip so that a restarted follower cannot take the index for that of later reads.
             ///
-            /// Macro `HandleCommitted(m)`, Raft.tla:876
+            /// Macro `HandleCommitted(m)`, Raft.tla:881
             fn handle_committed(
                 &mut self,
                 section: &mut rt::Section,
@@ -4759,7 +4787,7 @@ mod model {
             /// A learner that returns with a retired disk catches up before it is bound. Until its log has the entry that adds it,
             /// a lagging peer can still dismiss it, and the binding would then lock out the server that replaces it.
             ///
-            /// Macro `HandleResponse(m, disk)`, Raft.tla:891
+            /// Macro `HandleResponse(m, disk)`, Raft.tla:896
             fn handle_response(
                 &mut self,
                 section: &mut rt::Section,
@@ -4802,7 +4830,7 @@ mod model {
             /// a later entry may add it again. A new server that a running cluster has yet to add must not found another one.
             /// A leader keeps its voters even while its only entry is unstable, because `Commit` needs them.
             ///
-            /// Macro `HandleStanding(theirs)`, Raft.tla:911
+            /// Macro `HandleStanding(theirs)`, Raft.tla:916
             fn handle_standing(
                 &mut self,
                 section: &mut rt::Section,
@@ -4839,7 +4867,7 @@ mod model {
 
             /// Starts an election for a leadership transfer. The successor of a removed leader may be the only voter.
             ///
-            /// Macro `HandleTimeoutNow(m)`, Raft.tla:920
+            /// Macro `HandleTimeoutNow(m)`, Raft.tla:925
             fn handle_timeout_now(
                 &mut self,
                 section: &mut rt::Section,
@@ -4858,7 +4886,7 @@ mod model {
 
             /// Handles a message from a server of this cluster, whose disk is `disk`.
             ///
-            /// Macro `HandleMessage(m, disk)`, Raft.tla:930
+            /// Macro `HandleMessage(m, disk)`, Raft.tla:935
             fn handle_message(
                 &mut self,
                 section: &mut rt::Section,
@@ -4995,7 +5023,7 @@ mod model {
             /// opinion of its disk. A leader lacks a committed entry only if other servers have lost data, and this server may
             /// then hold the last copy of that entry.
             ///
-            /// Macro `Receive(envelope)`, Raft.tla:963
+            /// Macro `Receive(envelope)`, Raft.tla:968
             fn receive(
                 &mut self,
                 section: &mut rt::Section,
@@ -5097,7 +5125,7 @@ mod model {
 
             /// Acts on an applied configuration: tells the removed members, and hands over if the leader itself is one of them.
             ///
-            /// Macro `AnnounceRemovals(before)`, Raft.tla:994
+            /// Macro `AnnounceRemovals(before)`, Raft.tla:999
             fn announce_removals(
                 &mut self,
                 section: &mut rt::Section,
@@ -5294,7 +5322,7 @@ mod model {
                 value_2: Envelope,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                section.assert(false, "FALSE", "Raft.tla:317:14")?;
+                section.assert(false, "FALSE", "Raft.tla:322:14")?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(())
             }
@@ -5323,7 +5351,7 @@ mod model {
             ) -> rt::Step<rt::Function<i64, Envelope>> {
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "Raft.tla:325:14")?;
+                section.assert(false, "FALSE", "Raft.tla:330:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -5408,7 +5436,7 @@ mod model {
                 value_2: rt::Seq<Submission>,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                section.assert(false, "FALSE", "Raft.tla:348:14")?;
+                section.assert(false, "FALSE", "Raft.tla:353:14")?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(())
             }
@@ -5432,7 +5460,7 @@ mod model {
             ) -> rt::Step<rt::Seq<Replies>> {
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "Raft.tla:452:14")?;
+                section.assert(false, "FALSE", "Raft.tla:457:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -5673,7 +5701,7 @@ mod model {
                 value_2: Order,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.clone();
-                section.assert(false, "FALSE", "Raft.tla:404:14")?;
+                section.assert(false, "FALSE", "Raft.tla:409:14")?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }
@@ -5741,7 +5769,7 @@ mod model {
             ) -> rt::Step<()> {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let mut variable = self.variable.view(section)?.clone();
-                section.assert(false, "FALSE", "Raft.tla:422:14")?;
+                section.assert(false, "FALSE", "Raft.tla:427:14")?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }
@@ -5809,7 +5837,7 @@ mod model {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "Raft.tla:441:14")?;
+                section.assert(false, "FALSE", "Raft.tla:446:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 

@@ -114,8 +114,8 @@ impl<S: Replicated> Replica<S> {
         self.state.read(checked).await
     }
 
-    /// Calls `query` on the local state, which may lack acknowledged commands. After a restart, it is the state of the
-    /// last snapshot or of the store until the group has a leader.
+    /// Calls `query` on the local state, which may lack acknowledged commands. After a restart, it can go back as far as
+    /// the last snapshot or the store, until the replica has replayed its log.
     ///
     /// This method blocks while commands are applied. Make a long query in `spawn_blocking`, or use [`read`](Self::read).
     ///

@@ -54,7 +54,7 @@ pub struct ServerReport {
     pub cluster: i64,
     pub term: i64,
     pub leader: i64,
-    /// The address and the disk that the server's configuration has for the asker's id.
+    /// The address and the disk under which the server knows the asker's id.
     pub asker: Option<(Str, i64)>,
 }
 

@@ -305,7 +305,7 @@ impl Screen {
                 Some(_) => self.find_member(suspect.id).await,
                 None => None,
             };
-            if let Some((original, member)) = member {
+            if let Some((original, member)) = member.filter(|it| !is_same_process(it)) {
                 let copy = claimed.zip(mover);
                 return self.refuse_copy(suspect, copy, &original, &member).await;
             }
@@ -419,12 +419,16 @@ impl Respondent for Arc<Screen> {
     fn report(&self, asker: i64) -> ServerReport {
         let server = &self.server;
         let (term, leader) = server.leadership();
+
+        // A member that is heard at another address than its record is not the asker, which has then lost nothing.
+        let heard_at = self.senders.lock().admitted.get(&asker).cloned();
+        let address = heard_at.or_else(|| server.address_of(asker));
         ServerReport {
             disk: server.disk(),
             cluster: server.cluster(),
             term,
             leader,
-            asker: server.address_of(asker).zip(server.disk_of(asker)),
+            asker: address.zip(server.disk_of(asker)),
         }
     }
 

@@ -313,6 +313,28 @@ fn a_snapshot_does_not_replace_the_committed_entries_that_a_leader_lacks() {
 }
 
 #[test]
+fn a_majority_that_knows_of_later_commits_elects_no_leader() {
+    simulate(|| async {
+        let [one, two, three] = found().await?;
+        copy("2", "old2");
+        stop([three]).await;
+        append(&one, 600).await;
+        pause(5).await;
+
+        // The third node hears how far the others have come, and stops before it has caught up.
+        let three = restart(3).await?;
+        three.leader_changed(None).await?;
+        stop([three, two, one]).await;
+
+        let two = start(2, "old2", PRODUCTION).await?;
+        let _three = restart(3).await?;
+        pause(10).await;
+        assert_eq!(two.status().leader, None);
+        Ok::<_, Error>(())
+    });
+}
+
+#[test]
 fn an_empty_majority_founds_no_cluster_once_it_has_seen_a_member_with_data() {
     simulate(|| async {
         let [one, two, three] = found().await?;

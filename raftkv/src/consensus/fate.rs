@@ -64,8 +64,8 @@ impl Fate {
         Ok(())
     }
 
-    /// Returns `true` if this server `founds_alone` from an empty directory, or did so in an earlier run. Its directory may
-    /// then replace a wiped one, and the former peers may connect only after a restart.
+    /// Records in a file that this server is founding a cluster alone, if `founds_alone`. Returns `true` if it has done so
+    /// in any run. Its directory may then replace a wiped one, whose former peers can connect at any later time.
     pub(crate) fn note_founding(&self, founds_alone: bool) -> bool {
         let file = EvidenceFile::new(&self.data, "sole-founder");
         let subject = Subject::any_state_of(self.disk);

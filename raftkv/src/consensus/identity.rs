@@ -131,9 +131,12 @@ impl LocalServer for ServerView {
         Some(address.to_string().into())
     }
 
-    /// A restored or forced cluster starts with data, and has left its former peers on purpose.
+    /// A restored or forced cluster starts with data, and has left its former peers on purpose. A cluster that has had
+    /// other members is no accident either.
     fn may_have_lost(&self, _: i64) -> bool {
-        self.is_sole_founder && self.settled.inspect(|now| now.members.len() == 1)
+        let has_stayed_alone =
+            |now: &Configuration| now.members.len() == 1 && now.retired.is_empty();
+        self.is_sole_founder && self.settled.inspect(has_stayed_alone)
     }
 
     fn greet(&self, id: i64) {
