@@ -101,12 +101,11 @@ pub(super) async fn establish(core: &NodeCore) -> Result<()> {
 
     gatekeeper.open(&table);
     spawn(core, Box::pin(store_positions(gatekeeper.clone())));
-    if wal.is_none() {
-        return Ok(());
+    if wal.is_some() {
+        consult_peers(core, &gatekeeper, &table).await?;
+        spawn(core, Box::pin(enforce_failure(gatekeeper.clone())));
     }
-
-    consult_peers(core, &gatekeeper, &table).await?;
-    spawn(core, Box::pin(enforce_failure(gatekeeper)));
+    gatekeeper.change_state(|state| state.is_confirmed = true);
     Ok(())
 }
 
@@ -199,7 +198,8 @@ async fn consult_peers(core: &NodeCore, gatekeeper: &Arc<Gatekeeper>, table: &Ta
     uniqueness?;
 
     // One wrong address must not keep a node from its own cluster, so any peer that admits it outweighs the others.
-    let is_alone = gatekeeper.state.lock().admitted.is_empty();
+    let is_alone =
+        gatekeeper.state.lock().admitted.is_empty() && outcomes.iter().all(Result::is_err);
     for (peer, outcome) in witnesses.into_iter().zip(outcomes) {
         match outcome {
             Ok(()) => continue,

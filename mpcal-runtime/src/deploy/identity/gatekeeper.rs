@@ -53,11 +53,22 @@ pub(in crate::deploy) struct Gatekeeper {
 pub(super) struct State {
     /// `true` once the start of this run is on disk.
     pub(super) is_open: bool,
+    /// `true` once the peers that the node has asked at its start have not accused it. Mailboxes wait for this.
+    pub(super) is_confirmed: bool,
     pub(super) has_log: bool,
     /// The error with which the node stops for a loss of its data.
     pub(super) failure: Option<String>,
     /// The admitted run of each peer.
     pub(super) admitted: BTreeMap<String, (u64, Arc<PeerPosition>)>,
+}
+
+/// A run of a peer that has passed an exchange.
+pub(super) struct Candidate {
+    name: String,
+    run: u64,
+    /// The state of the peer's log, or `None` if it has none.
+    sighting: Option<Sighting>,
+    is_addressed: bool,
 }
 
 impl Gatekeeper {
@@ -112,7 +123,7 @@ impl Gatekeeper {
         self.peer(&theirs.name).or_else(by_process)
     }
 
-    /// Starts to admit peers. The start of this run must be on disk.
+    /// Starts to answer exchanges. The start of this run must be on disk.
     pub(super) fn open(&self, table: &Arc<Table>) {
         self.table.get_or_init(|| Arc::downgrade(table));
         self.change_state(|state| {
@@ -121,7 +132,7 @@ impl Gatekeeper {
         });
     }
 
-    fn change_state(&self, change: impl FnOnce(&mut State)) {
+    pub(super) fn change_state(&self, change: impl FnOnce(&mut State)) {
         change(&mut self.state.lock());
         self.state_changed.notify_waiters();
     }
@@ -184,6 +195,8 @@ impl Gatekeeper {
     }
 
     /// Acts on the two statements of an exchange with the run `run` of `peer`.
+    ///
+    /// Admits the run, or returns it if the peer has yet to confirm it.
     pub(super) fn conclude(
         &self,
         peer: &NodeSpec,
@@ -191,7 +204,7 @@ impl Gatekeeper {
         own: &Statement,
         theirs: &Statement,
         is_addressed: bool,
-    ) -> Result<(), Refusal> {
+    ) -> Result<Option<Candidate>, Refusal> {
         // A caller that has never been seen at its address may be a copy, so it cannot accuse this node.
         let is_credible = |[own, _]: &[Verdict; 2]| is_addressed || *own == Verdict::Intact;
         let Some([own_verdict, their_verdict]) = Verdict::of(own, theirs).filter(is_credible)
@@ -222,17 +235,38 @@ impl Gatekeeper {
             }
         }
 
-        if let Some(log) = &theirs.log {
-            let sighting = Sighting {
-                has_loss: has_loss || their_verdict == Verdict::WarnUntilAccepted,
-                is_addressed,
-                ..log.clone()
-            };
-            self.remember(&peer.name, sighting)?;
-        } else {
-            self.remember_without_log(&peer.name, run, is_addressed)?;
+        let sighting = theirs.log.as_ref().map(|log| Sighting {
+            has_loss: has_loss || their_verdict == Verdict::WarnUntilAccepted,
+            is_addressed,
+            ..log.clone()
+        });
+        let candidate = Candidate {
+            name: peer.name.clone(),
+            run,
+            sighting,
+            is_addressed,
+        };
+        if theirs.is_starting {
+            return Ok(Some(candidate));
         }
-        self.mark_admitted(&peer.name, run, is_addressed);
+
+        self.admit_run(candidate)?;
+        Ok(None)
+    }
+
+    /// Stores the confirmed run of a peer, and lets it use the mailboxes.
+    pub(super) fn admit_run(&self, candidate: Candidate) -> io::Result<()> {
+        let Candidate {
+            name,
+            run,
+            sighting,
+            is_addressed,
+        } = candidate;
+        match sighting {
+            Some(sighting) => self.remember(&name, sighting)?,
+            None => self.remember_without_log(&name, run, is_addressed)?,
+        }
+        self.mark_admitted(&name, run, is_addressed);
         Ok(())
     }
 
@@ -463,7 +497,7 @@ fn evidence(witness: &str, finding: Finding) -> String {
 
 impl Gate for Gatekeeper {
     fn opened(self: Arc<Self>) -> Boxed<()> {
-        Box::pin(async move { self.wait_until(|state| state.is_open).await })
+        Box::pin(async move { self.wait_until(|state| state.is_confirmed).await })
     }
 
     fn credentials(&self) -> Vec<u8> {

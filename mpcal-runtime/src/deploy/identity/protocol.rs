@@ -5,6 +5,8 @@
 //!    and otherwise answers with its own credentials and its [`Sighting`] of the caller.
 //! 3. The caller sends its sighting of the callee, and a [`Statement`] on its own log.
 //! 4. The callee sends its statement. Both nodes then [conclude](Gatekeeper::conclude) the same from the two statements.
+//! 5. A node that is still starting *confirms* its run once none of its peers has accused it. Only then does the other
+//!    node store the run. It would otherwise remember a refused volume, and later accuse the right one.
 //!
 //! Each node thus believes only a process at an address in its own cluster file. A stranger or a copy that merely knows
 //! this node's address can neither accuse it nor change its memory.
@@ -17,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
 use tracing::Instrument;
 
-use super::gatekeeper::Gatekeeper;
+use super::gatekeeper::{Candidate, Gatekeeper};
 use super::lineage::{Finding, Sighting};
 use crate::deploy::cluster::{LostData, NodeSpec};
 use crate::host::{self, Address, HandshakeStage};
@@ -32,6 +34,9 @@ const PING_LIMIT: Duration = Duration::from_secs(2);
 
 /// The time for which a caller waits for an exchange. It exceeds the callee's ping, but not a mailbox handshake.
 const WAIT_LIMIT: Duration = Duration::from_secs(3);
+
+/// The time for which a starting node keeps a connection open in order to confirm its run.
+const CONFIRM_LIMIT: Duration = WAIT_LIMIT.saturating_mul(2);
 
 /// A running node's description of itself.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -60,6 +65,17 @@ pub(super) struct Statement {
     pub(super) stops: bool,
     /// `true` with `lost_data = "continue"`.
     pub(super) continues: bool,
+    /// `true` if the node has yet to confirm its run.
+    pub(super) is_starting: bool,
+}
+
+/// The last step of an exchange.
+struct Confirmation {
+    control: Control,
+    /// `true` if the peer waits for this node to confirm its run.
+    is_owed: bool,
+    /// The peer's run, if the peer has yet to confirm it.
+    candidate: Option<Candidate>,
 }
 
 /// The reason why two nodes do not communicate.
@@ -99,8 +115,8 @@ impl Gatekeeper {
         pinged.await.ok()?.ok()
     }
 
-    /// Performs the exchange with the process at the address of `peer`, and admits that process unless this fails. The
-    /// peer's host has `connect_limit` to accept the connection.
+    /// Performs the exchange with the process at the address of `peer`, and admits that process unless this fails or
+    /// the process is still starting. The peer's host has `connect_limit` to accept the connection.
     ///
     /// The exchange continues after [`WAIT_LIMIT`], or if the future is dropped. On a slow link it could otherwise never end.
     pub(super) async fn call(
@@ -114,8 +130,14 @@ impl Gatekeeper {
             let (done, outcome) = oneshot::channel();
             let (this, peer) = (self.clone(), peer.clone());
             let exchange = async move {
-                let _ = done.send(this.exchange(&peer, connect_limit).await);
+                let exchanged = this.exchange(&peer, connect_limit).await;
+                let _ = done.send(exchanged.as_ref().map(|_| ()).map_err(Refusal::clone));
                 drop(turn);
+
+                // Without a confirmation, the first connection of a mailbox repeats the exchange.
+                if let Ok(confirmation) = exchanged {
+                    let _ = this.confirm(confirmation).await;
+                }
             };
 
             host::spawn(exchange.in_current_span());
@@ -128,7 +150,11 @@ impl Gatekeeper {
             .unwrap_or(Err(Refusal::Unreachable))
     }
 
-    async fn exchange(&self, peer: &NodeSpec, connect_limit: Duration) -> Result<(), Refusal> {
+    async fn exchange(
+        &self,
+        peer: &NodeSpec,
+        connect_limit: Duration,
+    ) -> Result<Confirmation, Refusal> {
         let address = peer.address.channel(CHANNEL);
         let mut control = Control::connect_within(&address, connect_limit, &self.config).await?;
 
@@ -151,7 +177,30 @@ impl Gatekeeper {
         let memory = self.latest_sighting(&peer.name)?;
         control.send(&(memory, &own)).await?;
         let statement = control.receive().await?;
-        self.conclude(peer, theirs.run, &own, &statement, true)
+        Ok(Confirmation {
+            candidate: self.conclude(peer, theirs.run, &own, &statement, true)?,
+            is_owed: own.is_starting,
+            control,
+        })
+    }
+
+    /// Confirms this node's run, and admits that of the peer once the peer has confirmed it.
+    async fn confirm(&self, confirmation: Confirmation) -> io::Result<()> {
+        let Confirmation {
+            mut control,
+            is_owed,
+            candidate,
+        } = confirmation;
+        if is_owed {
+            host::timeout(CONFIRM_LIMIT, self.wait_until(|state| state.is_confirmed)).await?;
+            control.send(&true).await?;
+        }
+
+        if let Some(candidate) = candidate {
+            control.receive::<bool>().await?;
+            self.admit_run(candidate)?;
+        }
+        Ok(())
     }
 
     /// Serves one connection to the channel.
@@ -181,8 +230,17 @@ impl Gatekeeper {
 
         // The caller needs the statement first, because the conclusion may stop this node.
         let sent = control.send(&own).await;
-        let _ = self.conclude(&peer, theirs.run, &own, &statement, is_addressed);
-        sent
+        let Ok(candidate) = self.conclude(&peer, theirs.run, &own, &statement, is_addressed) else {
+            return sent;
+        };
+        sent?;
+
+        let confirmation = Confirmation {
+            control,
+            is_owed: own.is_starting,
+            candidate,
+        };
+        self.confirm(confirmation).await
     }
 
     /// Finds the node that a caller claims to be. Also returns `true` if the caller has that node's address.
@@ -223,6 +281,7 @@ impl Gatekeeper {
             is_restored: lineage.is_some_and(|own| own.is_restored),
             stops: self.policy == Some(LostData::Stop),
             continues: self.policy == Some(LostData::Continue),
+            is_starting: !self.state.lock().is_confirmed,
         })
     }
 }

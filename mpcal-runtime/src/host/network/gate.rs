@@ -10,7 +10,7 @@ use crate::host::Boxed;
 
 /// A node's admission control. Mailboxes consult it in each handshake, after they have authenticated the peer.
 pub(crate) trait Gate: Send + Sync {
-    /// Waits until the node knows its own identity. The other methods are valid only afterwards.
+    /// Waits until the node has compared its identity with its peers' memories. The other methods are valid only then.
     fn opened(self: Arc<Self>) -> Boxed<()>;
 
     /// Returns the encoded description of this node, which its peers pass to [`admit`](Self::admit).

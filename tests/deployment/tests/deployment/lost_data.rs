@@ -147,3 +147,42 @@ fn a_node_can_be_reset_in_a_directory_that_it_shares() {
         Ok(())
     });
 }
+
+#[test]
+fn a_peer_that_cannot_see_the_loss_takes_nothing_from_the_refused_volume() {
+    for is_wipe in [false, true] {
+        warnings_of(async {
+            let mut site = Site::new(Path::new("site"), "lost_data = 'stop'");
+            site.start(0).await?;
+            site.start(1).await?;
+            if !is_wipe {
+                restart(&mut site, &[2]).await?;
+                site.kill(2).await;
+            }
+
+            // Only n2 hears of the records that the wrong volume lacks.
+            sleep(SECOND).await;
+            let wrong = if is_wipe {
+                site.empty_volume()
+            } else {
+                site.snapshot(0)?
+            };
+            site.ask(0, 1).await?;
+            sleep(SECOND).await;
+            site.kill(0).await;
+            site.start(2).await?;
+            site.ask(2, 2).await?;
+
+            let latest = std::mem::replace(&mut site.volumes[0], wrong);
+            assert!(site.start(0).await.is_err());
+            sleep(10 * SECOND).await;
+
+            site.volumes[0] = latest;
+            restart(&mut site, &[0]).await?;
+            for node in NODES {
+                assert_eq!(site.ask(node, 0).await?, Notes::from([1, 2]));
+            }
+            Ok(())
+        });
+    }
+}
