@@ -769,8 +769,10 @@ async fn launch(
         .spawns
         .into_iter()
         .for_each(|spawn| spawn(&mut tasks.node));
-    if let Some(wal) = &core.resources.lock().wal {
-        tasks.node.stop_with(wal);
+
+    // The group of archetypes closes its logs before the services end, and a service may use a late log until then.
+    if let Some(wal) = core.opened_wal().filter(|_| !identity::has_late_log(&core)) {
+        tasks.node.stop_with(&wal);
     }
 
     for task in launches.services {

@@ -7,6 +7,7 @@
 //! Members of open sets have [disk identities](super::membership) instead.
 
 mod gatekeeper;
+mod late_log;
 mod lineage;
 mod protocol;
 mod table;
@@ -21,9 +22,11 @@ use std::time::Duration;
 
 use fnv::FnvHasher;
 use futures_util::future::{join, join_all};
+use futures_util::FutureExt;
 use tracing::Instrument;
 
 pub(super) use self::gatekeeper::Gatekeeper;
+pub(super) use self::late_log::{has_late_log, late_log_failure, open_log};
 use self::lineage::{Lineage, Sighting};
 use self::protocol::{Refusal, CHANNEL};
 use self::table::{Records, Table};
@@ -56,7 +59,7 @@ const STORE_DELAY: Duration = Duration::from_millis(10);
 const STORE_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Puts a gate on the `port` of `core`, if that is one of several fixed nodes. No mailbox connects until [`establish`].
-pub(super) fn guard(core: &NodeCore, port: &Channels) -> Result<()> {
+pub(super) fn guard(core: &Arc<NodeCore>, port: &Channels) -> Result<()> {
     let nodes = core.plan.fixed_nodes(&core.cluster.nodes, &core.placement);
     let own = nodes.iter().find(|node| node.name == core.spec().name);
     let Some(own) = own.filter(|_| nodes.len() > 1) else {
@@ -81,13 +84,14 @@ pub(super) fn guard(core: &NodeCore, port: &Channels) -> Result<()> {
 
 /// Records the start of this run, and compares the log with the memories of the reachable peers. Later calls do nothing.
 ///
-/// The log must be open if the node has one, and must not be paused.
+/// The log must not be paused. One that is not open yet is [late](late_log).
 pub(super) async fn establish(core: &NodeCore) -> Result<()> {
     let gatekeeper = core.resources.lock().gatekeeper.clone();
     let Some(gatekeeper) = gatekeeper.filter(|gatekeeper| !gatekeeper.state.lock().is_open) else {
         return Ok(());
     };
 
+    late_log::reopen(core, &gatekeeper)?;
     let wal = core.opened_wal();
     let table = core.shared("the identities of nodes", || {
         Result::<_>::Ok(Table::open(wal.as_ref())?)
@@ -100,10 +104,19 @@ pub(super) async fn establish(core: &NodeCore) -> Result<()> {
     }
 
     gatekeeper.open(&table);
-    spawn(core, Box::pin(store_positions(gatekeeper.clone())));
+    let storing = store_positions(gatekeeper.clone());
     if wal.is_some() {
+        spawn(core, Box::pin(storing));
         consult_peers(core, &gatekeeper, &table).await?;
         spawn(core, Box::pin(enforce_failure(gatekeeper.clone())));
+    } else {
+        let announcing = late_log::announce(gatekeeper.clone());
+        spawn(core, Box::pin(join(storing, announcing).map(drop)));
+
+        // Only the peers can tell a node that never has a log from one that has lost a late log.
+        if gatekeeper.policy == Some(LostData::Stop) {
+            consult_peers(core, &gatekeeper, &table).await?;
+        }
     }
     gatekeeper.change_state(|state| state.is_confirmed = true);
     Ok(())
@@ -133,7 +146,10 @@ fn start_run(core: &NodeCore, gatekeeper: &Gatekeeper, table: &Table, wal: &Wal)
 
     table.update(|records| {
         if let Some(first_records) = first_records {
-            *records = first_records;
+            records.own = first_records.own;
+            for (name, sighting) in first_records.peers {
+                records.peers.entry(name).or_insert(sighting);
+            }
         }
         if let Some(own) = &mut records.own {
             if is_accepted {
@@ -149,7 +165,9 @@ fn start_run(core: &NodeCore, gatekeeper: &Gatekeeper, table: &Table, wal: &Wal)
 
 /// Returns the records of a log that has none yet. Release 0.1.4 has stored only the identities, among those of members.
 fn first_records(core: &NodeCore, wal: &Wal) -> io::Result<Records> {
-    let released = wal.holds(Wal::IDENTITIES).then(|| Disks::open(wal));
+    // The registry of members may have opened a late log first.
+    let is_readable = wal.holds(Wal::IDENTITIES) && !wal.is_claimed(Wal::IDENTITIES);
+    let released = is_readable.then(|| Disks::open(wal));
     let released = released.transpose()?;
     let identity = |node: &str| {
         let key = Value::Str(format!("mpcal.logs/{node}").into());
@@ -174,15 +192,20 @@ fn expect_log(log: u64) -> Sighting {
     }
 }
 
-/// Calls each peer that may know this log. Fails if the node has lost data, is a copy, or is in the wrong cluster.
-async fn consult_peers(core: &NodeCore, gatekeeper: &Arc<Gatekeeper>, table: &Table) -> Result<()> {
+/// Returns the peers that may know this log.
+fn witnesses(core: &NodeCore, gatekeeper: &Gatekeeper, table: &Table) -> Vec<NodeSpec> {
     let nodes = core.plan.fixed_nodes(&core.cluster.nodes, &core.placement);
     let neighbours = neighbours(&nodes, &core.spec().name);
     let is_witness = |node: &&NodeSpec| {
-        neighbours.contains(node.name.as_str()) || table.peer(&node.name).is_some()
+        let is_admitted = gatekeeper.state.lock().admitted.contains_key(&node.name);
+        is_admitted || neighbours.contains(node.name.as_str()) || table.peer(&node.name).is_some()
     };
-    let witnesses: Vec<_> = nodes.iter().filter(is_witness).collect();
+    nodes.iter().filter(is_witness).cloned().collect()
+}
 
+/// Calls each peer that may know this log. Fails if the node has lost data, is a copy, or is in the wrong cluster.
+async fn consult_peers(core: &NodeCore, gatekeeper: &Arc<Gatekeeper>, table: &Table) -> Result<()> {
+    let witnesses = witnesses(core, gatekeeper, table);
     let calls = join_all(
         witnesses
             .iter()
@@ -282,7 +305,7 @@ async fn enforce_failure(gatekeeper: Arc<Gatekeeper>) {
     let failure = gatekeeper.state.lock().failure.clone();
 
     if let (Some(failure), Ok(table)) = (failure, gatekeeper.table()) {
-        if let (Ok(()), Some(wal)) = (table.flushed().await, &table.wal) {
+        if let (Ok(()), Some(wal)) = (table.flushed().await, table.wal()) {
             wal.halt(failure);
         }
     }

@@ -512,20 +512,21 @@ impl<C: Any + Send + Sync> NodeHandle<C> {
     }
 
     /// Returns the node's write-ahead log, which the first call opens. The node stops if the log fails, provided that
-    /// the log was opened while the node started.
+    /// the log was opened while the node started, or that the cluster has several fixed nodes.
     ///
     /// Open your own stored values in a binding or in a service's closure, not in its future. A starting node takes
     /// a value that is not open for [unused](super::Settings::discard).
     ///
     /// # Errors
-    /// Fails if the log cannot be opened, or if this is not shard 0.
+    /// Fails if the log cannot be opened, if it has evidence of [lost data](super::Settings::lost_data), or if this is not
+    /// shard 0.
     pub fn wal(&self) -> Result<Wal> {
         if self.core.shard > 0 {
             return Err(Error::new(
                 "all shards share one log: take it from `shard(0)`, and put `shard_index()` in the names that you store",
             ));
         }
-        self.core.wal()
+        identity::open_log(&self.core)
     }
 
     /// Returns the value that the processes of this node and shard share under `name`. The first call creates it with `make`.

@@ -13,6 +13,7 @@ use tokio::task::JoinSet;
 
 use super::cluster::Cluster;
 use super::error::{Error, Result};
+use super::identity::late_log_failure;
 use super::node::{addresses, NodeCore, NodeHandle, ProcessHandle};
 use crate::exec::driver::Counters;
 use crate::exec::node::{process, Node};
@@ -134,6 +135,7 @@ impl Tasks {
                 biased;
                 ended = archetypes => ended,
                 failed = failure => failed,
+                error = late_log_failure(core) => Err(error),
             };
             outcome.inspect_err(|_| core.stop.stop())
         })
@@ -146,6 +148,7 @@ impl Tasks {
                 biased;
                 () = core.stop.stopped() => Ok(()),
                 Err(error) = join_services(services) => Err(error),
+                error = late_log_failure(core) => Err(error),
             }
         })
     }

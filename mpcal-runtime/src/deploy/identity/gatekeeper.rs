@@ -32,6 +32,9 @@ pub(in crate::deploy) struct Gatekeeper {
     pub(super) policy: Option<LostData>,
     pub(super) config: MailboxConfig,
     directory: PathBuf,
+    pub(super) core: Weak<NodeCore>,
+    /// The lock under which a [late log](super::late_log) gets its identity.
+    pub(super) attachment: Mutex<()>,
     /// The table, which the node owns. A cancelled task must not keep the log from the node's next start.
     table: OnceLock<Weak<Table>>,
     /// The other fixed nodes.
@@ -55,7 +58,10 @@ pub(super) struct State {
     pub(super) is_open: bool,
     /// `true` once the peers that the node has asked at its start have not accused it. Mailboxes wait for this.
     pub(super) is_confirmed: bool,
+    /// `true` if the node has a log, and the start of this run is on disk there.
     pub(super) has_log: bool,
+    /// `true` once the node has tried to give a [late log](super::late_log) its identity.
+    pub(super) is_log_late: bool,
     /// The error with which the node stops for a loss of its data.
     pub(super) failure: Option<String>,
     /// The admitted run of each peer.
@@ -73,7 +79,7 @@ pub(super) struct Candidate {
 
 impl Gatekeeper {
     /// Creates the gatekeeper of `core`, which is the node `own`.
-    pub(super) fn new(core: &NodeCore, own: &NodeSpec) -> io::Result<Self> {
+    pub(super) fn new(core: &Arc<NodeCore>, own: &NodeSpec) -> io::Result<Self> {
         let settings = &core.cluster.settings;
         Ok(Self {
             own: Credentials {
@@ -87,6 +93,8 @@ impl Gatekeeper {
             policy: settings.lost_data,
             config: settings.mailboxes.clone(),
             directory: core.data().to_owned(),
+            core: Arc::downgrade(core),
+            attachment: Mutex::default(),
             table: OnceLock::new(),
             peers: Mutex::default(),
             state: Mutex::default(),
@@ -125,9 +133,10 @@ impl Gatekeeper {
 
     /// Starts to answer exchanges. The start of this run must be on disk.
     pub(super) fn open(&self, table: &Arc<Table>) {
+        let has_log = table.wal().is_some();
         self.table.get_or_init(|| Arc::downgrade(table));
         self.change_state(|state| {
-            state.has_log = table.wal.is_some();
+            state.has_log = has_log;
             state.is_open = true;
         });
     }
@@ -303,7 +312,7 @@ impl Gatekeeper {
             Some(sighting)
         });
 
-        if table.wal.is_some() {
+        if table.wal().is_some() {
             let _serialized = self.warned.lock();
             if let Err(error) = volumes::record_peer(&self.directory, &self.own.name, name) {
                 tracing::warn!(%error, "cannot list the peers in {}", self.directory.display());
@@ -315,8 +324,10 @@ impl Gatekeeper {
     /// Stores the address of the peer `name`, whose `run` has no log. Warns if it had one.
     fn remember_without_log(&self, name: &str, run: u64, is_addressed: bool) -> io::Result<()> {
         let mut had_log = false;
+        let mut has_late_log = false;
         self.table()?.update_peer(name, |known| {
             had_log = known.is_some_and(|known| known.log != NO_LOG);
+            has_late_log = known.is_some_and(|known| known.run == Some(run));
             let sighting = Sighting {
                 log: NO_LOG,
                 is_addressed,
@@ -325,7 +336,7 @@ impl Gatekeeper {
             (is_addressed && !had_log).then_some(sighting)
         });
 
-        if had_log {
+        if had_log && !has_late_log {
             let warning = format!(
                 "the node `{name}` has started without a log, but `{}` knows it with one: unless its state is no longer \
                  durable, stop it and check its data directory",

@@ -173,6 +173,7 @@ impl Gatekeeper {
             )));
         }
 
+        self.prepare_log(sighting.as_ref()).await?;
         let own = self.statement(sighting.as_ref())?;
         let memory = self.latest_sighting(&peer.name)?;
         control.send(&(memory, &own)).await?;
@@ -226,6 +227,8 @@ impl Gatekeeper {
         control.send(&Greeting::Ok(greeting)).await?;
 
         let (sighting, statement): (Option<Sighting>, Statement) = control.receive().await?;
+        self.prepare_log(sighting.as_ref().filter(|_| is_addressed))
+            .await?;
         let own = self.statement(sighting.as_ref())?;
 
         // The caller needs the statement first, because the conclusion may stop this node.
@@ -271,7 +274,8 @@ impl Gatekeeper {
     /// Compares this node's log with a peer's `sighting` of it.
     fn statement(&self, sighting: Option<&Sighting>) -> io::Result<Statement> {
         let table = self.table()?;
-        let lineage = table.own();
+        let has_log = self.state.lock().has_log;
+        let lineage = table.own().filter(|_| has_log);
         let compared = lineage.as_ref().zip(sighting);
 
         Ok(Statement {

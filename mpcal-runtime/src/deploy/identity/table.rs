@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
 
@@ -19,7 +19,7 @@ const NAME: &str = Wal::NODES;
 /// The table of identities. In the log, the key `None` has the lineage, and the name of a peer has its sighting.
 pub(super) struct Table {
     header: Arc<CellHeader>,
-    pub(super) wal: Option<Wal>,
+    wal: OnceLock<Wal>,
     records: Mutex<Records>,
 }
 
@@ -36,7 +36,7 @@ impl Table {
         let new = |records| {
             Arc::new(Self {
                 header: CellHeader::new(),
-                wal: wal.cloned(),
+                wal: wal.cloned().map_or_else(OnceLock::new, OnceLock::from),
                 records: Mutex::new(records),
             })
         };
@@ -44,16 +44,29 @@ impl Table {
             return Ok(new(Records::default()));
         };
 
-        let (table, _) = wal.claim(NAME, |content| {
-            let records =
-                content.map_or(Some(Records::default()), |content| Records::read(content));
-            let malformed =
-                || format!("the log entry `{NAME}` does not hold the identities of nodes");
-            records
-                .map(new)
-                .ok_or_else(|| io::Error::other(malformed()))
-        })?;
+        let (table, _) = wal.claim(NAME, |content| Records::read(content.as_deref()).map(new))?;
         Ok(table)
+    }
+
+    /// Moves a table in memory to `wal`. A stored sighting prevails, because it may be evidence against the peer.
+    pub(super) fn attach(self: &Arc<Self>, wal: &Wal) -> io::Result<()> {
+        wal.claim(NAME, |content| {
+            let stored = Records::read(content.as_deref())?;
+            let mut records = self.records.lock();
+            records.own = stored.own;
+            records.peers.extend(stored.peers);
+            Ok(self.clone())
+        })?;
+
+        // Within `update`, so that the whole table is logged before any change to it.
+        self.update(|_| {
+            self.wal.get_or_init(|| wal.clone());
+        });
+        Ok(())
+    }
+
+    pub(super) fn wal(&self) -> Option<&Wal> {
+        self.wal.get()
     }
 
     pub(super) fn own(&self) -> Option<Lineage> {
@@ -86,7 +99,7 @@ impl Table {
 
     /// Returns the position up to which the log is on disk, or 0 if there is no log.
     pub(super) fn position(&self) -> u64 {
-        self.wal.as_ref().map_or(0, Wal::flushed)
+        self.wal().map_or(0, Wal::flushed)
     }
 
     /// Changes the records, and logs all of them. The log needs this before any [`update_peer`](Self::update_peer).
@@ -119,7 +132,7 @@ impl Table {
     }
 
     fn append(&self, entry: Entry) {
-        if let Some(wal) = &self.wal {
+        if let Some(wal) = self.wal() {
             let position = wal.append(&[entry]);
             self.header.add_dependency(wal, position);
         }
@@ -127,7 +140,7 @@ impl Table {
 
     /// Waits until the table is on disk. Fails if the log does.
     pub(super) async fn flushed(&self) -> Result<()> {
-        let Some(wal) = &self.wal else {
+        let Some(wal) = self.wal() else {
             return Ok(());
         };
 
@@ -141,16 +154,22 @@ impl Table {
 }
 
 impl Records {
-    fn read(content: &ResourceContent) -> Option<Self> {
+    fn read(content: Option<&ResourceContent>) -> io::Result<Self> {
         let mut records = Self::default();
-        content.entries(|key: Option<String>, value| {
+        let Some(content) = content else {
+            return Ok(records);
+        };
+
+        let replayed = content.entries(|key: Option<String>, value| {
             match key {
                 None => records.own = Some(decode(value?)?),
                 Some(name) => drop(records.peers.insert(name, decode(value?)?)),
             }
             Some(())
-        })?;
-        Some(records)
+        });
+        let malformed = || format!("the log entry `{NAME}` does not hold the identities of nodes");
+        replayed.ok_or_else(|| io::Error::other(malformed()))?;
+        Ok(records)
     }
 
     fn entry(&self) -> Entry {
@@ -177,7 +196,7 @@ impl LoggedResource for Table {
 
 impl Drop for Table {
     fn drop(&mut self) {
-        if let Some(wal) = &self.wal {
+        if let Some(wal) = self.wal() {
             let content = || Some(ResourceContent::whole(&self.records.lock().entry()));
             wal.release(NAME, content);
         }

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 use std::io::{self, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use crate::deploy::error::{Error, Result};
 use crate::host::{self, Access};
@@ -35,7 +35,7 @@ pub(in crate::deploy) fn check_owner(directory: &Path, node: &str) -> Result<()>
 
 /// Records in the `directory` of `node` whether the running `peer`, which has a log, keeps it there too.
 pub(super) fn record_peer(directory: &Path, node: &str, peer: &str) -> io::Result<()> {
-    let path = directory.join(format!("{node}{SUFFIX}"));
+    let path = list_path(directory, node);
     let mut elsewhere = read(&path);
     let has_changed = if has_log(directory, peer) {
         elsewhere.remove(peer)
@@ -55,7 +55,35 @@ pub(super) fn record_peer(directory: &Path, node: &str, peer: &str) -> io::Resul
     disk.rename(&temporary, &path)
 }
 
-fn has_log(directory: &Path, node: &str) -> bool {
+/// Returns `true` if `node` has a log in `directory`, and a list, which shows that the log has an identity.
+///
+/// The log alone does not show that, because a program of edition 1 may open that file by itself.
+pub(super) fn has_identity(directory: &Path, node: &str) -> bool {
+    let has_list = host::disk().exists(&list_path(directory, node));
+    has_list.unwrap_or(false) && has_log(directory, node)
+}
+
+/// Creates an empty list for `node` unless it has one, and makes its name durable.
+pub(super) fn mark_identity(directory: &Path, node: &str) -> io::Result<()> {
+    let disk = host::disk();
+    let path = list_path(directory, node);
+    if !disk.exists(&path)? {
+        disk.open(&path, Access::Create)?;
+    }
+
+    let is_working_directory = directory.as_os_str().is_empty();
+    disk.sync_directory(if is_working_directory {
+        Path::new(".")
+    } else {
+        directory
+    })
+}
+
+fn list_path(directory: &Path, node: &str) -> PathBuf {
+    directory.join(format!("{node}{SUFFIX}"))
+}
+
+pub(super) fn has_log(directory: &Path, node: &str) -> bool {
     let log = directory.join(format!("{node}.wal"));
     host::disk().exists(&log).unwrap_or(false)
 }

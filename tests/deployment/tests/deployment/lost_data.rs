@@ -1,14 +1,25 @@
-//! The values of `lost_data` other than `"stop"`, which [the operator](crate::operator) tests, and shared directories.
+//! The losses that [the operator](crate::operator) does not cause: those without `lost_data = "stop"`, those that only
+//! some peers can see, those in shared directories, and those of a log that only a service opens.
 
 use std::path::Path;
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
-use mpcal_runtime::host::{self, sleep};
+use mpcal_runtime::conformance::commit;
+use mpcal_runtime::deploy::{self, Cluster, LostData, NodeSpec, RunningNode};
+use mpcal_runtime::host::{self, sleep, timeout};
+use mpcal_runtime::resource::Durable;
+use mpcal_runtime::MappingMacro;
 
 use crate::durable_replication::warnings_of;
 use crate::operator::site::{Notes, Site, NODES};
 use crate::warnings::Warnings;
+
+mod overdue {
+    mpcal_runtime::include_model!("overdue");
+}
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -185,4 +196,137 @@ fn a_peer_that_cannot_see_the_loss_takes_nothing_from_the_refused_volume() {
             Ok(())
         });
     }
+}
+
+/// Two nodes of a model of edition 1 without durable state. A service on each counts the node's starts in the log.
+struct StartCounters {
+    cluster: Cluster<overdue::Constants>,
+    /// The count that the service of the last started node has stored, or 0 if the service has not run.
+    count: Arc<AtomicI64>,
+}
+
+impl StartCounters {
+    fn new(lost_data: Option<LostData>) -> Result<Self> {
+        let mut cluster = overdue::deployment().loopback(7000)?;
+        cluster = cluster.timer("tick", 3600 * SECOND).timer("leases", SECOND);
+        cluster.settings.lost_data = lost_data;
+
+        let mut witness: NodeSpec = cluster.nodes[0].clone();
+        witness.name = "witness".to_owned();
+        witness.address = "127.0.0.1:7100".parse()?;
+        witness.processes.clear();
+        witness.data = Some("witness".into());
+        cluster.nodes.push(witness);
+        Ok(Self {
+            cluster,
+            count: Arc::default(),
+        })
+    }
+
+    /// Starts the node at `index` a second after its last run, and gives its service and its peer time to act.
+    async fn start(&self, index: usize) -> deploy::Result<RunningNode<overdue::Constants>> {
+        let count = self.count.clone();
+        let deployment = overdue::deployment().serve(move |node| {
+            let count = count.clone();
+            async move {
+                count.store(-1, Ordering::Relaxed);
+                let wal = node.wal()?;
+                let mut starts = Durable::new(&wal, "starts", 0_i64)?;
+                let next = starts.load() + 1;
+                commit(|section| starts.write(section, &(), next))
+                    .await
+                    .unwrap();
+                wal.sync().await?;
+                count.store(next, Ordering::Relaxed);
+                Ok(())
+            }
+        });
+
+        sleep(SECOND).await;
+        self.count.store(0, Ordering::Relaxed);
+        let started = deployment
+            .start(&self.cluster, &self.cluster.nodes[index].name)
+            .await;
+        sleep(SECOND).await;
+        started
+    }
+
+    fn count(&self) -> i64 {
+        self.count.load(Ordering::Relaxed)
+    }
+
+    fn mount(&mut self, volume: &str) {
+        self.cluster.nodes[0].data = Some(volume.into());
+    }
+
+    /// Returns the error with which the first node refuses to start.
+    async fn refusal(&self) -> String {
+        let error = self.start(0).await.err().expect("the node does not start");
+        assert_eq!(self.count(), 0, "the service has run");
+        error.to_string()
+    }
+}
+
+#[test]
+fn a_wiped_node_stops_although_only_a_service_opens_its_log() {
+    warnings_of(async {
+        let mut nodes = StartCounters::new(Some(LostData::Stop))?;
+        let witness = nodes.start(1).await?;
+        nodes.mount("latest");
+        drop(nodes.start(0).await?);
+
+        // The evidence outlasts a restart of the peer, and then needs no peer.
+        drop(witness);
+        let witness = nodes.start(1).await?;
+        nodes.mount("empty");
+        let error = nodes.refusal().await;
+        assert!(error.contains("has lost its durable state"), "{error}");
+        drop(witness);
+        assert_eq!(nodes.refusal().await, error);
+
+        let _witness = nodes.start(1).await?;
+        nodes.mount("latest");
+        drop(nodes.start(0).await?);
+        assert_eq!(nodes.count(), 2);
+
+        nodes.mount("empty");
+        let id = error[error.len() - 17..][..16].to_owned();
+        nodes.cluster.settings.accept_loss.push(id);
+        let _accepted = nodes.start(0).await?;
+        assert_eq!(nodes.count(), 1);
+        Ok(())
+    });
+}
+
+#[test]
+fn a_node_that_has_opened_its_log_late_stops_when_it_meets_a_witness() {
+    warnings_of(async {
+        let mut nodes = StartCounters::new(Some(LostData::Stop))?;
+        drop((nodes.start(0).await?, nodes.start(1).await?));
+
+        nodes.mount("empty");
+        let mut wiped = nodes.start(0).await?;
+        let _witness = nodes.start(1).await?;
+        let error = timeout(SECOND, wiped.join())
+            .await?
+            .unwrap_err()
+            .to_string();
+        assert!(error.contains("--accept-loss"), "{error}");
+        Ok(())
+    });
+}
+
+#[test]
+fn without_the_key_a_log_that_only_a_service_opens_can_be_reset() {
+    let warnings = warnings_of(async {
+        let mut nodes = StartCounters::new(None)?;
+        let _witness = nodes.start(1).await?;
+        for (volume, count) in [("first", 1), ("first", 2), ("empty", 1), ("empty", 2)] {
+            nodes.mount(volume);
+            nodes.start(0).await?.shut_down().await?;
+            assert_eq!(nodes.count(), count);
+        }
+        Ok(())
+    });
+    assert_eq!(warnings.matches("--accept-loss").count(), 2, "{warnings}");
 }

@@ -1,0 +1,143 @@
+//! The identity of a *late* log: one that no resource has opened at the node's start, such as that of a service's future.
+//!
+//! The node starts without a log, and cannot know whether its program will open one. The log gets its identity when it is
+//! opened, and the node then calls its peers again. A later start opens the log before the first step, either because it
+//! [has an identity](volumes::has_identity), or because a peer remembers it.
+
+use std::future::pending;
+use std::io;
+use std::sync::Arc;
+
+use futures_util::future::{join, join_all};
+
+use super::gatekeeper::Gatekeeper;
+use super::lineage::{Sighting, NO_LOG};
+use super::{enforce_failure, start_run, volumes, witnesses, FIRST_RETRY, MAX_RETRY};
+use crate::deploy::cluster::LostData;
+use crate::deploy::error::{Error, Result};
+use crate::deploy::node::NodeCore;
+use crate::host;
+use crate::wal::Wal;
+
+/// Opens the node's log for the program. Fails if the log is late, and has evidence of a loss that stops the node.
+pub(in crate::deploy) fn open_log(core: &NodeCore) -> Result<Wal> {
+    let wal = core.wal()?;
+    let root = core.root();
+    let gatekeeper = root.resources.lock().gatekeeper.clone();
+    if let Some(gatekeeper) = gatekeeper {
+        gatekeeper.attach_log(root, &wal)?;
+    }
+    Ok(wal)
+}
+
+/// Returns `true` if the node's log is late.
+pub(in crate::deploy) fn has_late_log(core: &NodeCore) -> bool {
+    let gatekeeper = core.resources.lock().gatekeeper.clone();
+    gatekeeper.is_some_and(|gatekeeper| gatekeeper.state.lock().is_log_late)
+}
+
+/// Waits until a late log fails, or cannot be opened although a peer remembers it. Returns the error.
+pub(in crate::deploy) async fn late_log_failure(core: &NodeCore) -> Error {
+    let gatekeeper = core.resources.lock().gatekeeper.clone();
+    let Some(gatekeeper) = gatekeeper else {
+        return pending().await;
+    };
+
+    gatekeeper.wait_until(|state| state.is_log_late).await;
+    match core.opened_wal() {
+        Some(wal) => wal.failure().await.into(),
+        None => Error::new(gatekeeper.state.lock().failure.clone().unwrap_or_default()),
+    }
+}
+
+/// Opens the log if an earlier run has given it an identity, so that its evidence of a loss precedes the first step.
+pub(super) fn reopen(core: &NodeCore, gatekeeper: &Gatekeeper) -> Result<()> {
+    if core.opened_wal().is_none() && volumes::has_identity(core.data(), &core.spec().name) {
+        core.wal()?;
+        gatekeeper.change_state(|state| state.is_log_late = true);
+    }
+    Ok(())
+}
+
+/// Waits until the log of a node that has started without one is opened, and then shows it to the peers.
+pub(super) async fn announce(gatekeeper: Arc<Gatekeeper>) {
+    gatekeeper.wait_until(|state| state.is_log_late).await;
+
+    let node = gatekeeper.core.upgrade().zip(gatekeeper.table().ok());
+    let peers = node.map_or_else(Vec::new, |(core, table)| {
+        witnesses(&core, &gatekeeper, &table)
+    });
+    let calls = join_all(peers.iter().map(|peer| call_again(&gatekeeper, &peer.name)));
+    join(calls, enforce_failure(gatekeeper.clone())).await;
+}
+
+/// Calls the peer `name` until an exchange succeeds or the peer is removed, even if it has been admitted.
+async fn call_again(gatekeeper: &Arc<Gatekeeper>, name: &str) {
+    let mut delay = FIRST_RETRY;
+    while let Some(peer) = gatekeeper.peer(name) {
+        let called = gatekeeper.call(&peer, gatekeeper.config.handshake_timeout);
+        if called.await.is_ok() {
+            return;
+        }
+
+        host::sleep(delay).await;
+        delay = MAX_RETRY.min(2 * delay);
+    }
+}
+
+impl Gatekeeper {
+    /// Records the start of this run in `wal`, unless the table is already stored there or [`establish`](super::establish)
+    /// has yet to run. A failure stops the node.
+    fn attach_log(&self, core: &NodeCore, wal: &Wal) -> Result<()> {
+        let _serialized = self.attachment.lock();
+        let Some(table) = self.table().ok().filter(|table| table.wal().is_none()) else {
+            return Ok(());
+        };
+
+        let attach = || {
+            volumes::mark_identity(core.data(), &self.own.name)?;
+            table.attach(wal)?;
+            start_run(core, self, &table, wal)
+        };
+        let attached = attach().inspect_err(|error| {
+            self.fail_late(error);
+            wal.halt(error.to_string());
+        });
+        self.change_state(|state| state.is_log_late = true);
+        attached
+    }
+
+    fn fail_late(&self, error: &Error) {
+        self.change_state(|state| {
+            state.failure = Some(error.to_string());
+            state.is_log_late = true;
+        });
+    }
+
+    /// Readies a late log for the comparison with a peer's `sighting` of it.
+    pub(super) async fn prepare_log(&self, sighting: Option<&Sighting>) -> io::Result<()> {
+        if self.state.lock().has_log {
+            return Ok(());
+        }
+        let failed = |error: Error| io::Error::other(error.to_string());
+
+        // The node's state may no longer be durable. Only `"stop"` therefore creates a log, to hold the evidence.
+        let is_remembered = sighting.is_some_and(|sighting| sighting.log != NO_LOG);
+        let is_due = |core: &Arc<NodeCore>| {
+            let exists = || volumes::has_log(core.data(), &self.own.name);
+            is_remembered && (self.policy == Some(LostData::Stop) || exists())
+        };
+        if let Some(core) = self.core.upgrade().filter(is_due) {
+            let opened = open_log(&core).inspect_err(|error| self.fail_late(error));
+            opened.map_err(failed)?;
+        }
+
+        // A peer that saw a run which a crash then erased would take the log for an old copy.
+        if self.state.lock().is_log_late {
+            let table = self.table()?;
+            table.flushed().await.map_err(failed)?;
+            self.change_state(|state| state.has_log = table.wal().is_some());
+        }
+        Ok(())
+    }
+}
