@@ -48,8 +48,10 @@ pub(super) fn back_up(layout: Result<Layout>, directory: PathBuf) -> Boxed<Resul
         created.reverse();
         created.push(directory.join(LOCK));
         let removal = run_apart(async move {
+            // Freeing a large file at once would stall the logs that share the disk.
+            let disk = host::disk();
             for path in created {
-                let _ = host::disk().remove(&path);
+                let _ = disk.free_after(&path, &|| disk.remove(&path));
             }
             drop(lock);
             Ok(())

@@ -2,12 +2,14 @@
 //!
 //! Freeing a large file at once can hold up every fsync on its file system for seconds, and with them every commit. Such
 //! a file is therefore truncated in steps after it has lost its name. A file that is still open must keep its contents,
-//! so each handle holds a shared `flock`, and truncation needs the exclusive one.
+//! so each handle holds a shared `flock`, and truncation needs the exclusive one. A thread waits for that lock if necessary,
+//! because the last reader, such as a backup, would otherwise free the whole file by closing it.
 
 use std::fs::{self, File, TryLockError};
 use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
+use std::thread;
 
 const STEP_BYTES: u64 = 8 << 20;
 
@@ -20,26 +22,34 @@ pub(super) fn protect(file: &File) -> io::Result<bool> {
     Ok(file.metadata()?.nlink() > 0)
 }
 
-/// Calls `unlink`, which removes or replaces the file at `path`, and then frees that file.
+/// Calls `unlink`, which removes or replaces the file at `path`, and then frees that file once it has no readers.
 pub(super) fn free_after(path: &Path, unlink: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
     let is_large = fs::symlink_metadata(path).is_ok_and(|file| file.len() > 2 * STEP_BYTES);
     let file = is_large.then(|| File::options().write(true).open(path));
     unlink()?;
 
     // A hard link may be a backup.
-    let is_unused = |file: &File| {
-        file.metadata().is_ok_and(|metadata| metadata.nlink() == 0) && file.try_lock().is_ok()
+    let is_nameless = |file: &File| file.metadata().is_ok_and(|metadata| metadata.nlink() == 0);
+    let Some(file) = file.and_then(Result::ok).filter(is_nameless) else {
+        return Ok(());
     };
-    let Some(file) = file.and_then(Result::ok).filter(is_unused) else {
+    let Ok(directory) = File::open(path.with_file_name(".")) else {
         return Ok(());
     };
 
-    if let Ok(directory) = File::open(path.with_file_name(".")) {
-        // Otherwise a power failure could bring the name back without the contents.
-        directory.sync_all()?;
+    // Otherwise a power failure could bring the name back without the contents.
+    directory.sync_all()?;
 
-        // After a failure, closing the file frees the rest.
-        let _ = truncate(&file);
+    // After a failure, closing the file frees the rest.
+    match file.try_lock() {
+        Ok(()) => drop(truncate(&file)),
+        Err(TryLockError::WouldBlock) => {
+            let free = move || file.lock().and_then(|()| truncate(&file));
+            let _ = thread::Builder::new()
+                .name("deletion".to_owned())
+                .spawn(free);
+        }
+        Err(TryLockError::Error(_)) => {}
     }
     Ok(())
 }
@@ -75,10 +85,17 @@ mod tests {
         assert_eq!(unprotected.metadata().unwrap().len(), 0);
         assert!(!protect(&unprotected).unwrap());
 
-        create();
+        let unprotected = create();
         let reader = FileSystem.open(&path, Access::Read).unwrap();
         free_after(&path, || fs::remove_file(&path)).unwrap();
         assert_eq!(reader.length().unwrap(), LENGTH);
+
+        drop(reader);
+        let is_freed = |_| {
+            thread::sleep(std::time::Duration::from_millis(10));
+            unprotected.metadata().unwrap().len() == 0
+        };
+        assert!((0..3000).any(is_freed));
 
         let linked = create();
         fs::hard_link(&path, directory.path().join("backup")).unwrap();
