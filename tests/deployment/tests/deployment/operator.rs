@@ -1,11 +1,14 @@
 //! A careless operator of generated nodes with `lost_data = "stop"`, judged by a record of the acknowledged writes.
 //!
 //! The operator makes one random mistake after another, each while a random set of nodes is down, and then repairs it as the
-//! error advises. The record says which notes each node must have afterwards, and which it must never get.
+//! error advises. The record says which notes each node must have afterwards, and which it must never get. In half of the
+//! simulated schedules, the network also resets connections and partitions the nodes.
 
+mod network;
 pub(crate) mod site;
 
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{bail, ensure, Context, Result};
@@ -13,6 +16,7 @@ use mpcal_check::simulation::{Faults, Simulation};
 use mpcal_runtime::host::{self, sleep};
 use mpcal_test_support::{env_number, Campaign, RandomSource};
 
+use self::network::Network;
 use self::site::{bulletin, new_address, Notes, Site, LIMIT, NODES};
 
 /// The time after which a node has stored all that it knows of its peers.
@@ -70,6 +74,9 @@ impl Operator {
             required: Default::default(),
             forbidden: Notes::new(),
         };
+        if !host::is_os() && seed.is_multiple_of(2) {
+            operator.site.network = Some(Arc::default());
+        }
         operator.audit().await?;
         Ok(operator)
     }
@@ -89,9 +96,26 @@ impl Operator {
         Ok(())
     }
 
+    /// Partitions the nodes with the chance `percent`, if the network can fail. Returns the network that must then heal.
+    fn partition(&mut self, percent: usize) -> Option<Arc<Network>> {
+        let network = self.site.network.clone();
+        network
+            .filter(|_| self.random.chance(percent))
+            .inspect(|network| network.partition())
+    }
+
     /// Starts the nodes that are down, writes to each node, and compares all of them with the record.
     async fn audit(&mut self) -> Result<()> {
         self.site.start_rest().await?;
+
+        // The fault hits the handshakes and the messages that the last mistake has left in flight.
+        if let Some(network) = self.partition(30) {
+            let node = self.random.below(3);
+            self.write(node).await?;
+            sleep(Duration::from_millis(self.random.below(500) as u64)).await;
+            network.heal();
+        }
+
         for node in NODES {
             for _ in 0..=self.random.below(3) {
                 self.write(node).await?;
@@ -184,7 +208,9 @@ impl Operator {
         let latest = std::mem::replace(&mut self.site.volumes[victim], volume.to_owned());
 
         let mut unwitnessed = Notes::new();
-        let error = if NODES.iter().any(|peer| self.site.is_up(*peer)) {
+        let partition = self.partition(50);
+        let has_peer = NODES.iter().any(|peer| self.site.is_up(*peer));
+        let error = if has_peer && partition.is_none() {
             self.refusal(victim).await?
         } else {
             // No node can know of the loss yet. These writes let the log catch up with the lost one.
@@ -197,7 +223,12 @@ impl Operator {
                     unwitnessed.insert(note);
                 }
             }
-            self.site.start((victim + 1) % 3).await?;
+            if !has_peer {
+                self.site.start((victim + 1) % 3).await?;
+            }
+            if let Some(network) = partition {
+                network.heal();
+            }
             self.site.failure(victim).await?
         };
         ensure!(error.contains("--accept-loss"), "{error}");
@@ -292,6 +323,9 @@ impl Operator {
         let mut other = self.site.sibling();
         other.start_rest().await?;
         self.write_foreign(&mut other).await;
+
+        // A volume that remembers no peer yet would be refused as a wiped one.
+        sleep(SETTLE).await;
         for node in NODES {
             other.kill(node).await;
         }
@@ -328,6 +362,7 @@ impl Operator {
         let first_later = self.last_note + 1;
         self.audit().await?;
         let mut restored = self.site.sibling();
+        restored.network.clone_from(&self.site.network);
         deployment
             .restore(&backup, &restored.cluster()?, backup.nodes())
             .await?;

@@ -7,6 +7,7 @@ use std::io::{Read, Write};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{anyhow, Context, Result};
@@ -14,6 +15,9 @@ use mpcal_runtime::deploy::{Cluster, RunningNode};
 use mpcal_runtime::host::{self, sleep, timeout, Access};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
+use tokio::task::JoinSet;
+
+use super::network::{behind, Network};
 
 pub(crate) mod bulletin {
     mpcal_runtime::include_model!("bulletin");
@@ -43,7 +47,10 @@ pub(crate) struct Site {
     pub(crate) settings: String,
     pub(crate) addresses: [SocketAddr; 3],
     pub(crate) volumes: [PathBuf; 3],
+    /// The network of a simulated cluster that has relays.
+    pub(crate) network: Option<Arc<Network>>,
     nodes: [Option<Node>; 3],
+    relays: [Option<JoinSet<()>>; 3],
 }
 
 impl Site {
@@ -54,7 +61,9 @@ impl Site {
             settings: settings.to_owned(),
             addresses: NODES.map(|_| new_address()),
             volumes: NODES.map(|_| new_path(root)),
+            network: None,
             nodes: [None, None, None],
+            relays: [None, None, None],
         }
     }
 
@@ -96,6 +105,8 @@ impl Site {
         let mut cluster = bulletin::deployment().parse(&self.cluster_file(), "cluster.toml")?;
         for node in NODES {
             cluster.nodes[node].data = Some(self.volumes[node].clone());
+            cluster.nodes[node].listen =
+                self.network.as_ref().map(|_| behind(self.addresses[node]));
         }
         Ok(cluster)
     }
@@ -133,11 +144,24 @@ impl Site {
             let mut cluster = self.cluster()?;
             cluster.settings.accept_loss.extend(loss.map(str::to_owned));
 
+            let relay = match self.network.clone() {
+                Some(network) => Some(network.relay(self.addresses[node]).await?),
+                None => None,
+            };
+
             // The previous run releases the log in the background, after its last flush.
             loop {
                 match deployment.start(&cluster, &name).await {
                     Err(error) if error.to_string().contains("already held") => sleep(POLL).await,
-                    started => break Node::Tasks(started?),
+                    Err(error) => {
+                        drop(relay);
+                        self.kill(node).await;
+                        return Err(error.into());
+                    }
+                    Ok(running) => {
+                        self.relays[node] = relay;
+                        break Node::Tasks(running);
+                    }
                 }
             }
         };
@@ -177,6 +201,7 @@ impl Site {
     }
 
     pub(crate) async fn kill(&mut self, node: usize) {
+        self.relays[node] = None;
         if let Some(Node::Process { mut child, .. }) = self.nodes[node].take() {
             let _ = child.kill().await;
         }
