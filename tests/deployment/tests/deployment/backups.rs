@@ -167,7 +167,11 @@ fn a_partial_mixed_or_damaged_backup_is_refused() {
             flipped[intact.len() / 2] ^= 1;
             let foreign = read(&path.replace("new", "old"))?;
 
-            for damaged in [&flipped[..], &intact[..intact.len() - 1], &foreign[..]] {
+            // An idle log ends with a flush marker, which only the file's checksum covers.
+            let (last, truncated) = intact.split_last().unwrap();
+            let flipped_end = [truncated, &[!last]].concat();
+
+            for damaged in [&flipped[..], &flipped_end[..], truncated, &foreign[..]] {
                 write(path, damaged)?;
                 assert_fails(Backup::open("new").await, "damaged");
             }
