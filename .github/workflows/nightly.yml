@@ -28,6 +28,21 @@ jobs:
       - run: rustup target add x86_64-pc-windows-msvc aarch64-apple-darwin
       - run: cargo xtask nightly --minutes 240
 
+  # The tests workflow runs one shard for each commit.
+  all-shards:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/rust
+      - uses: ./.github/actions/test-tools
+      - run: .ci/run all
+        env:
+          # The script would otherwise install a missing Chromium, which needs root.
+          CHROMIUM: /usr/bin/google-chrome
+
   semver:
     runs-on: ubuntu-24.04
     timeout-minutes: 90

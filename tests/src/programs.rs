@@ -53,11 +53,11 @@ fn artifacts() -> &'static [Value] {
     BUILT.get_or_init(|| {
         let mut build = cargo();
         // Select the whole workspace, so that cargo reuses the artifacts that it built for the tests.
-        // With `--examples`, cargo also enables the features of dev-dependencies, as it does for the tests.
+        // With any example, cargo also enables the features of dev-dependencies, as it does for the tests.
         build.args([
             "build",
             "--workspace",
-            "--examples",
+            "--example=keystrokes",
             "--quiet",
             "--locked",
             "--message-format=json",

@@ -69,6 +69,7 @@ impl Step {
             Self::Book => run(command(tools::mdbook()?, "build docs").env("RUST_LOG", "warn")),
             Self::Tests => crate::test::Suite {
                 all: true,
+                shard: None,
                 require_tlc: true,
                 lint: false,
             }
@@ -106,11 +107,7 @@ fn lints() -> Result<()> {
 /// scripts run.
 fn unoptimized(arguments: &str) -> Command {
     let mut cargo = cargo(arguments);
-    for krate in repository::OPTIMIZED {
-        cargo
-            .arg("--config")
-            .arg(format!("profile.dev.package.{krate}.opt-level=0"));
-    }
+    repository::disable_optimization(&mut cargo);
     cargo
 }
 

@@ -202,11 +202,7 @@ fn target() -> PathBuf {
 /// dependencies.
 pub(crate) fn cargo_in(workspace: &Path) -> Command {
     let mut cargo = cargo("--quiet");
-    for krate in repository::OPTIMIZED {
-        cargo
-            .arg("--config")
-            .arg(format!("profile.dev.package.{krate}.opt-level=0"));
-    }
+    repository::disable_optimization(&mut cargo);
     cargo.envs([
         ("CARGO_PROFILE_DEV_DEBUG", "0"),
         ("CARGO_PROFILE_DEV_LTO", "off"),

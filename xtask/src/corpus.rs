@@ -141,7 +141,7 @@ fn marked_in(source: &str) -> CorpusTests {
     marked
 }
 
-/// Builds the tests as `cargo xtask test` does, and returns those that are listed in `marked`.
+/// Builds the tests as `cargo xtask test --all` does, and returns those that are listed in `marked`.
 fn build(marked: &CorpusTests, inputs: &Inputs) -> Result<Vec<Test>> {
     let mut build =
         suite_cargo("test --workspace --locked --no-run --message-format=json-render-diagnostics");

@@ -44,11 +44,13 @@ enum Task {
         #[arg(value_enum, value_name = "STEP")]
         steps: Vec<ci::Step>,
     },
-    /// Run the first tier of the test suite, or with `--all` both tiers
+    /// Run the first tier of the test suite, or with `--all` both tiers, or with `--shard` the tests of one CI run
     ///
     /// Needs only Rust. With `--all` and Java, TLC is downloaded with Python's pip and the tests compare with it. The
     /// run ends with the total, and lists the tests that it left out.
     Test(test::Suite),
+    /// Print the number of the shard that CI runs for the current commit
+    Shard,
     /// Run the suite at full size, then the randomized tests with new seeds until the time limit
     ///
     /// Results are stored by commit in target/nightly, and a later run resumes with the parts that have not passed.
@@ -71,7 +73,7 @@ enum Task {
     /// Run the tests that need external checkouts or programs, which `cargo test` ignores
     ///
     /// First checks that every checkout, jar and program is available, and otherwise fails with a list of the missing
-    /// inputs and where to get them. No checkout is downloaded. The tests are built as `cargo xtask test` builds
+    /// inputs and where to get them. No checkout is downloaded. The tests are built as `cargo xtask test --all` builds
     /// them.
     ///
     /// Named steps, such as `cargo xtask corpus examples`, compare the model checker with TLC on public models instead.
@@ -154,6 +156,10 @@ fn run(task: Task) -> anyhow::Result<()> {
     match task {
         Task::Ci { steps } => ci::check(&steps),
         Task::Test(suite) => suite.run(),
+        Task::Shard => {
+            println!("{}", test::shard_of_head());
+            Ok(())
+        }
         Task::Nightly(nightly) => nightly.run(),
         Task::Install { methods } => install::check(&methods),
         Task::Bless => bless::regenerate(),
@@ -183,7 +189,10 @@ fn main() -> ExitCode {
         None if std::env::var_os(stand_in::MERGE_DOCTESTS).is_some() => {
             stand_in::run_merged_doctests()
         }
-        None => run(Task::parse()),
+        None => match std::env::var_os(test::wrapper::TIMES) {
+            Some(times) => test::wrapper::run(times).map(|code| std::process::exit(code)),
+            None => run(Task::parse()),
+        },
     };
     match result {
         Ok(()) => ExitCode::SUCCESS,

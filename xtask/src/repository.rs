@@ -9,7 +9,7 @@ use std::process::Command;
 use anyhow::{ensure, Context, Result};
 
 /// The crates that the `dev` profile optimizes.
-pub(crate) const OPTIMIZED: [&str; 5] = [
+const OPTIMIZED: [&str; 5] = [
     "mpcal-check",
     "mpcal-eval",
     "mpcal-prove",
@@ -132,6 +132,15 @@ pub(crate) fn suite_cargo(arguments: &str) -> Command {
         cargo.env("CARGO_PROFILE_DEV_LTO", "false");
     }
     cargo
+}
+
+/// Makes `cargo` build the MPCal crates without optimization.
+pub(crate) fn disable_optimization(cargo: &mut Command) {
+    for krate in OPTIMIZED {
+        cargo
+            .arg("--config")
+            .arg(format!("profile.dev.package.{krate}.opt-level=0"));
+    }
 }
 
 /// Sets and removes the same environment variables for `to` as for `from`.

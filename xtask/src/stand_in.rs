@@ -1,5 +1,6 @@
-//! This program in the place of rustdoc, so that it can change the arguments that cargo passes for doctests.
+//! Copies of this program for cargo to run. In the place of rustdoc, one changes the arguments for doctests.
 
+use std::path::PathBuf;
 use std::process::Command;
 use std::{env, fs};
 
@@ -12,6 +13,12 @@ pub(crate) const MERGE_DOCTESTS: &str = "XTASK_MERGE_DOCTESTS";
 
 /// Makes `cargo` run this program as rustdoc. Tasks that run at the same time need different names.
 pub(crate) fn install(cargo: &mut Command, name: &str) -> Result<()> {
+    cargo.env("RUSTDOC", copy(name)?);
+    Ok(())
+}
+
+/// Returns the path of a new copy of this program. Tasks that run at the same time need different names.
+pub(crate) fn copy(name: &str) -> Result<PathBuf> {
     let directory = target_directory().join("stand-in");
     fs::create_dir_all(&directory)?;
 
@@ -24,9 +31,7 @@ pub(crate) fn install(cargo: &mut Command, name: &str) -> Result<()> {
     }
     let current = env::current_exe()?;
     fs::hard_link(&current, &program).or_else(|_| fs::copy(&current, &program).map(drop))?;
-
-    cargo.env("RUSTDOC", program);
-    Ok(())
+    Ok(program)
 }
 
 /// Runs the doctests in the 2024 edition. In earlier editions, rustdoc compiles and links each example separately.

@@ -1,6 +1,7 @@
 //! The build of the test suite, as cargo's JSON messages describe it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
@@ -8,7 +9,9 @@ use std::time::{Duration, Instant};
 use anyhow::{ensure, Context, Result};
 use serde_json::Value;
 
+use super::cpu::{self, Table};
 use super::targets::{self, Target};
+use super::wrapper::Wrapper;
 use crate::repository::copy_environment;
 
 /// The large libraries that build scripts and tests share because of `tests/features`.
@@ -20,15 +23,22 @@ pub(super) struct Build {
     /// The number of distinct warnings.
     pub(super) warning_count: usize,
     pub(super) duration: Duration,
+    pub(super) cpu: Table,
 }
 
 impl Build {
-    /// Runs a cargo command that builds the tests, and prints each warning and error once.
-    pub(super) fn run(mut cargo: Command) -> Result<Self> {
-        cargo.arg("--message-format=json").stderr(Stdio::inherit());
+    /// Runs a cargo command that builds the `selected` tests, and prints each warning and error once. Other tests among
+    /// the command's targets get no executable.
+    pub(super) fn run(mut cargo: Command, selected: &[Target]) -> Result<Self> {
+        let sources: Vec<&str> = selected.iter().map(|test| test.source.as_str()).collect();
+        let wrapper = Wrapper::install(&mut cargo, &sources)?;
+        cargo.arg("--message-format=json").stdout(Stdio::piped());
+
         let start = Instant::now();
-        let output = cargo.output().context("cannot run cargo")?;
-        let mut messages: Vec<Value> = serde_json::Deserializer::from_slice(&output.stdout)
+        let mut child = cargo.spawn().context("cannot run cargo")?;
+        let output = io::read_to_string(child.stdout.take().context("the output is piped")?)?;
+        let (status, total_time) = cpu::wait(child)?;
+        let mut messages: Vec<Value> = serde_json::Deserializer::from_str(&output)
             .into_iter()
             .collect::<Result<_, _>>()?;
 
@@ -40,7 +50,11 @@ impl Build {
         for diagnostic in &diagnostics {
             println!("{diagnostic}");
         }
-        ensure!(output.status.success(), "the tests do not compile");
+        ensure!(status.success(), "the tests do not compile");
+
+        let mut cpu = wrapper.times()?;
+        let rest = total_time.saturating_sub(cpu.total());
+        cpu.add("cargo, and the runs of all build scripts", rest);
 
         let warning_count = diagnostics.len();
         messages.retain(|message| message["reason"] == "compiler-artifact");
@@ -48,6 +62,7 @@ impl Build {
             artifacts: messages,
             warning_count,
             duration: start.elapsed(),
+            cpu,
         })
     }
 
@@ -65,23 +80,6 @@ impl Build {
             Ok(built.swap_remove(index))
         };
         targets.iter().map(take).collect()
-    }
-
-    /// Warns of the executables of `earlier` that this build has compiled again.
-    pub(super) fn warn_unless_reused(&self, earlier: &Self) {
-        for artifact in &earlier.artifacts {
-            let is_reused = |later: &Value| {
-                later["fresh"] == true && later["filenames"][0] == artifact["filenames"][0]
-            };
-
-            // Cargo reports another path for a library that it was asked to build, so only dependents can be compared.
-            if artifact["executable"].is_string() && !self.artifacts.iter().any(is_reused) {
-                println!(
-                    "warning: {} was compiled in both tiers",
-                    artifact["target"]["name"]
-                );
-            }
-        }
     }
 
     /// Warns if the compiler or the runtime was compiled twice, and lists the features that may be the cause.

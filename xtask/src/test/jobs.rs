@@ -9,18 +9,26 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
 use std::sync::Mutex;
 use std::thread;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use anyhow::{ensure, Context, Result};
 
+use super::cpu;
 use super::totals::{Counts, Totals};
 use crate::repository::target_directory;
 
 /// The fewest jobs that run at once. Each job starts a thread for every core, so many more would make tests time out.
 const MIN_WORKERS: usize = 2;
 
-/// A function that runs a check and counts its tests, even if some fail.
-type Check = Box<dyn FnOnce(&mut Counts) -> Result<()> + Send>;
+/// The tests and the CPU time of a job so far.
+#[derive(Default)]
+struct Tally {
+    counts: Counts,
+    cpu_time: Duration,
+}
+
+/// A function that runs a check and fills in its tally, even if some tests fail.
+type Check = Box<dyn FnOnce(&mut Tally) -> Result<()> + Send>;
 
 /// A named check.
 pub(super) struct Job {
@@ -30,29 +38,37 @@ pub(super) struct Job {
 
 impl Job {
     /// Returns a job that calls `check`.
-    pub(super) fn new(
-        name: &str,
-        check: impl FnOnce(&mut Counts) -> Result<()> + Send + 'static,
-    ) -> Self {
+    fn new(name: &str, check: impl FnOnce(&mut Tally) -> Result<()> + Send + 'static) -> Self {
         Self {
             name: name.to_owned(),
             check: Box::new(check),
         }
     }
 
+    /// Returns a job that runs a program which must succeed.
+    pub(super) fn program(name: &str, command: Command) -> Self {
+        let log = log_path(name);
+        Self::new(name, move |tally| {
+            let (status, _) = run_buffered(command, &log, tally)?;
+            ensure!(status.success(), "{status}");
+            Ok(())
+        })
+    }
+
     /// Returns a job that runs a test executable.
     pub(super) fn tests(name: &str, command: Command) -> Self {
         let log = log_path(name);
-        Self::new(name, move |counts| run_executable(command, &log, counts))
+        Self::new(name, move |tally| run_executable(command, &log, tally))
     }
 
     /// Returns a job that runs tests which other jobs report as ignored.
     pub(super) fn ignored_tests(name: &str, commands: Vec<Command>) -> Self {
         let log = log_path(name);
-        Self::new(name, move |counts| {
+        Self::new(name, move |tally| {
             let result = commands
                 .into_iter()
-                .try_for_each(|command| run_executable(command, &log, counts));
+                .try_for_each(|command| run_executable(command, &log, tally));
+            let counts = &mut tally.counts;
             counts.ignored = -(counts.passed + counts.failed);
             result?;
 
@@ -64,14 +80,14 @@ impl Job {
 
     /// Returns a job that runs `cargo test --doc`, which prints a result for each crate.
     pub(super) fn doctests(cargo: Command) -> Self {
-        Self::new("doctests", |counts| {
-            let (status, output) = run_buffered(cargo, &log_path("doctests"))?;
+        Self::new("doctests", |tally| {
+            let (status, output) = run_buffered(cargo, &log_path("doctests"), tally)?;
             for result in output.lines().filter_map(Counts::parse) {
-                *counts += result;
+                tally.counts += result;
             }
 
             ensure!(status.success(), "{status}");
-            ensure!(counts.passed > 0, "no doctest ran");
+            ensure!(tally.counts.passed > 0, "no doctest ran");
             Ok(())
         })
     }
@@ -79,12 +95,13 @@ impl Job {
     /// Runs the check, prints its result and adds it to `totals`.
     fn run(self, totals: &Mutex<&mut Totals>) {
         let start = Instant::now();
-        let mut counts = Counts::default();
-        let result = (self.check)(&mut counts);
+        let mut tally = Tally::default();
+        let result = (self.check)(&mut tally);
         let seconds = start.elapsed().as_secs();
 
         let mut totals = totals.lock().expect("no job runs under the lock");
-        totals.counts += counts;
+        totals.counts += tally.counts;
+        totals.cpu.add(&self.name, tally.cpu_time);
         match result {
             Ok(()) => println!("== {} passed in {seconds} s", self.name),
             Err(error) => {
@@ -117,21 +134,26 @@ fn log_path(name: &str) -> PathBuf {
     target_directory().join("test-logs").join(file)
 }
 
-/// Runs a test executable that must succeed, and adds its tests to `counts`.
-fn run_executable(command: Command, log: &Path, counts: &mut Counts) -> Result<()> {
-    let (status, output) = run_buffered(command, log)?;
+/// Runs a test executable that must succeed, and adds its tests to `tally`.
+fn run_executable(command: Command, log: &Path, tally: &mut Tally) -> Result<()> {
+    let (status, output) = run_buffered(command, log, tally)?;
 
     // Earlier results are those of child processes: some tests run their executable again.
     let result = output.lines().rev().find_map(Counts::parse);
-    *counts += result.unwrap_or_default();
+    tally.counts += result.unwrap_or_default();
 
     ensure!(status.success(), "{status}");
     ensure!(result.is_some(), "the tests exited without a result");
     Ok(())
 }
 
-/// Runs a command. Prints its output in one piece, so that jobs do not interleave, and returns it.
-fn run_buffered(mut command: Command, log: &Path) -> Result<(ExitStatus, String)> {
+/// Runs a command, and adds its CPU time to `tally`. Prints its output in one piece, so that jobs do not interleave,
+/// and returns it.
+fn run_buffered(
+    mut command: Command,
+    log: &Path,
+    tally: &mut Tally,
+) -> Result<(ExitStatus, String)> {
     // Reading from a pipe would never end if a test left a server running.
     fs::create_dir_all(log.parent().context("a log is in a directory")?)?;
     let file = File::create(log)?;
@@ -139,7 +161,9 @@ fn run_buffered(mut command: Command, log: &Path) -> Result<(ExitStatus, String)
         .stdin(Stdio::null())
         .stdout(file.try_clone()?)
         .stderr(file);
-    let status = command.status().context("cannot start the command")?;
+    let child = command.spawn().context("cannot start the command")?;
+    let (status, cpu_time) = cpu::wait(child)?;
+    tally.cpu_time += cpu_time;
 
     let output = String::from_utf8_lossy(&fs::read(log)?).into_owned();
     print!("{output}");

@@ -5,6 +5,8 @@ use std::ops::AddAssign;
 
 use anyhow::Result;
 
+use super::cpu::Table;
+
 /// Numbers of tests.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(super) struct Counts {
@@ -44,8 +46,7 @@ impl AddAssign for Counts {
 pub(super) struct Totals {
     pub(super) counts: Counts,
     pub(super) failed_jobs: Vec<String>,
-    /// A line for each tier.
-    pub(super) times: Vec<String>,
+    pub(super) cpu: Table,
     /// A line for each group of tests that does not run.
     pub(super) left_out: Vec<String>,
 }
@@ -63,10 +64,6 @@ impl Totals {
 
 impl fmt::Display for Totals {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for line in &self.times {
-            writeln!(f, "{line}")?;
-        }
-
         let Counts {
             passed,
             failed,
