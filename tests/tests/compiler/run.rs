@@ -4,6 +4,7 @@
 //! fixture's `rust` expectation. Model checking the generated code must find the same states as the interpreter.
 
 use std::collections::HashMap;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -68,9 +69,11 @@ fn code_of<M: Model>(_: &M, constants: M::Constants) -> Code {
 }
 
 fn assert_same_states(name: &str, code: Code) {
+    // `build.rs` has compiled this copy of the fixture, which may have another edition.
+    let model = Path::new(env!("OUT_DIR")).join(format!("models/{name}/{name}.tla"));
     let compilation = Config::new()
         .include(fixtures("models/modules"))
-        .compilation(&Fixture::one("models", name).path);
+        .compilation(&model);
     let compilation = compilation.expect("the model can be read");
     let [(expected, expected_warnings), (found, found_warnings)] = [None, Some(code)].map(|code| {
         let system =
