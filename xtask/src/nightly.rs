@@ -74,7 +74,7 @@ const RANDOMIZED: [&str; 7] = [
     "--test runtime --test checker -- crashes:: members:: outbox:: durable:: simulated::",
     "--test checker -- reduced::",
     "--test checker -- raftkv::random_walks",
-    "--test replicas -- congestion:: members:: simulated:: upgrades::",
+    "--test replicas -- congestion:: members:: simulated:: sites:: upgrades::",
 ];
 
 /// The distance between the first seeds of two rounds, which exceeds the number of seeds that any test uses in one.
