@@ -770,7 +770,7 @@ async fn launch(
         .into_iter()
         .for_each(|spawn| spawn(&mut tasks.node));
 
-    // The group of archetypes closes its logs before the services end, and a service may use a late log until then.
+    // `Node` closes its logs before the services end, and a service may use a late log until then.
     if let Some(wal) = core.opened_wal().filter(|_| !identity::has_late_log(&core)) {
         tasks.node.stop_with(&wal);
     }

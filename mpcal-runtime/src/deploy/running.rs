@@ -13,7 +13,7 @@ use tokio::task::JoinSet;
 
 use super::cluster::Cluster;
 use super::error::{Error, Result};
-use super::identity::late_log_failure;
+use super::identity::{has_late_log, late_log_failure, settle_late_log};
 use super::node::{addresses, NodeCore, NodeHandle, ProcessHandle};
 use crate::exec::driver::Counters;
 use crate::exec::node::{process, Node};
@@ -297,6 +297,7 @@ impl Tasks {
             // A log that was opened after the start is still locked, and in edition 2 the next start opens it at once.
             let released = match self.core.opened_wal() {
                 Some(wal) if self.core.plan.is_strict => wal.close().await,
+                Some(wal) if has_late_log(&self.core) => settle_late_log(&wal).await,
                 _ => Ok(()),
             };
 

@@ -257,7 +257,7 @@ impl SectionScope {
         Self(())
     }
 
-    fn is_entered() -> bool {
+    pub(crate) fn is_entered() -> bool {
         IN_SECTION.get()
     }
 }

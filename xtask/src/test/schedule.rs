@@ -282,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn every_shard_is_the_turn_of_some_commit() {
+    fn every_shard_is_selected_by_some_commit() {
         let turns = (0..SHARD_COUNT).map(|number| shard_of(&format!("{number:08x}ffff")).unwrap());
         assert!(turns.eq(shard_contents().into_keys()));
         assert_eq!(shard_of("HEAD"), None);

@@ -56,7 +56,7 @@ pub(in crate::deploy) struct Gatekeeper {
 pub(super) struct State {
     /// `true` once the start of this run is on disk.
     pub(super) is_open: bool,
-    /// `true` once the peers that the node has asked at its start have not accused it. Mailboxes wait for this.
+    /// `true` once the node has consulted its peers, and none has reported a loss. Mailboxes wait for this.
     pub(super) is_confirmed: bool,
     /// `true` if the node has a log, and the start of this run is on disk there.
     pub(super) has_log: bool,

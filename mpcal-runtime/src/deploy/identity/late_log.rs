@@ -7,25 +7,43 @@
 use std::future::pending;
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::future::{join, join_all};
+use futures_util::FutureExt;
 
 use super::gatekeeper::Gatekeeper;
 use super::lineage::{Sighting, NO_LOG};
-use super::{enforce_failure, start_run, volumes, witnesses, FIRST_RETRY, MAX_RETRY};
+use super::{enforce_failure, spawn, start_run, volumes, witnesses, FIRST_RETRY, MAX_RETRY};
 use crate::deploy::cluster::LostData;
 use crate::deploy::error::{Error, Result};
 use crate::deploy::node::NodeCore;
 use crate::host;
+use crate::txn::cell::SectionScope;
 use crate::wal::Wal;
+
+/// The time for which a start waits until an earlier run in this process has released a late log.
+const RELEASE_TIME: Duration = Duration::from_secs(1);
+const RELEASE_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Opens the node's log for the program. Fails if the log is late, and has evidence of a loss that stops the node.
 pub(in crate::deploy) fn open_log(core: &NodeCore) -> Result<Wal> {
     let wal = core.wal()?;
     let root = core.root();
     let gatekeeper = root.resources.lock().gatekeeper.clone();
-    if let Some(gatekeeper) = gatekeeper {
+    let Some(gatekeeper) = gatekeeper else {
+        return Ok(wal);
+    };
+
+    if !SectionScope::is_entered() {
         gatekeeper.attach_log(root, &wal)?;
+    } else if gatekeeper.table().is_ok_and(|table| table.wal().is_none()) {
+        // The table cannot change within a critical section. A failure stops the node, so the task can drop it.
+        let attach = async move {
+            let core = gatekeeper.core.upgrade();
+            drop(core.map(|core| open_log(&core)));
+        };
+        spawn(root, Box::pin(attach));
     }
     Ok(wal)
 }
@@ -51,12 +69,29 @@ pub(in crate::deploy) async fn late_log_failure(core: &NodeCore) -> Error {
 }
 
 /// Opens the log if an earlier run has given it an identity, so that its evidence of a loss precedes the first step.
-pub(super) fn reopen(core: &NodeCore, gatekeeper: &Gatekeeper) -> Result<()> {
-    if core.opened_wal().is_none() && volumes::has_identity(core.data(), &core.spec().name) {
-        core.wal()?;
-        gatekeeper.change_state(|state| state.is_log_late = true);
+pub(super) async fn reopen(core: &NodeCore, gatekeeper: &Gatekeeper) -> Result<()> {
+    if core.opened_wal().is_some() || !volumes::has_identity(core.data(), &core.spec().name) {
+        return Ok(());
     }
+
+    // In edition 1, a node leaves a late log open, and its writer thread ends only after the last handle is dropped.
+    let deadline = host::now() + RELEASE_TIME;
+    while let Err(error) = core.wal() {
+        if host::now() >= deadline {
+            return Err(error);
+        }
+        host::sleep(RELEASE_POLL_INTERVAL).await;
+    }
+
+    gatekeeper.change_state(|state| state.is_log_late = true);
     Ok(())
+}
+
+/// Waits until a late log that stays open is on disk. Fails if the log has failed or was halted.
+pub(in crate::deploy) async fn settle_late_log(wal: &Wal) -> io::Result<()> {
+    wal.sync().await?;
+    let failure = wal.failure().now_or_never();
+    failure.map_or(Ok(()), |error| Err(io::Error::other(error.to_string())))
 }
 
 /// Waits until the log of a node that has started without one is opened, and then shows it to the peers.

@@ -64,7 +64,7 @@ pub(super) fn has_identity(directory: &Path, node: &str) -> bool {
 }
 
 /// Creates an empty list for `node` unless it has one, and makes its name durable.
-pub(super) fn mark_identity(directory: &Path, node: &str) -> io::Result<()> {
+pub(in crate::deploy) fn mark_identity(directory: &Path, node: &str) -> io::Result<()> {
     let disk = host::disk();
     let path = list_path(directory, node);
     if !disk.exists(&path)? {
