@@ -100,10 +100,13 @@ fn a_copy_of_the_cluster_with_one_address_of_the_original_is_ignored() {
 
         let first = start(1, "copy1", [4, 5, 3]).await?;
         let _second = start(2, "copy2", [4, 5, 3]).await?;
+        for id in [2, 1, 2, 1, 2, 1, 2, 1] {
+            first.transfer_leadership(id).await?;
+        }
         append(&first, 1).await;
         pause(5).await;
 
-        // A copy does not step in for an original that goes down.
+        // A copy does not step in for an original that goes down, even if it leads a later term.
         stop([one]).await;
         pause(10).await;
         append(&three, 1).await;
@@ -313,7 +316,7 @@ fn a_snapshot_does_not_replace_the_committed_entries_that_a_leader_lacks() {
 }
 
 #[test]
-fn a_majority_that_knows_of_later_commits_elects_no_leader() {
+fn a_member_that_lags_recognizes_an_old_copy() {
     simulate(|| async {
         let [one, two, three] = found().await?;
         copy("2", "old2");
@@ -328,8 +331,7 @@ fn a_majority_that_knows_of_later_commits_elects_no_leader() {
 
         let two = start(2, "old2", PRODUCTION).await?;
         let _three = restart(3).await?;
-        pause(10).await;
-        assert_eq!(two.status().leader, None);
+        assert_fails(refusal(&two).await, "is an old copy");
         Ok::<_, Error>(())
     });
 }
