@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::*;
 use crate::ledger::Notice;
 use crate::model::{Order, REMOVE};
+use crate::parts::applied_file::EntryId;
 use crate::parts::signal;
 
 #[path = "../../tests/replicas/machine.rs"]
@@ -33,11 +34,11 @@ async fn start(id: u64) -> Result<(Replica<Empty>, signal::Sender<bool>)> {
     let state = backend.state.clone();
     let group = running.open_group(DEFAULT_GROUP).await?;
     let applier = Applier::open(&group, backend).await?;
-    let server = running.start_server(&group, &[1, 2, 3])?;
+    let server = running.start_server(&group, &[1, 2, 3], EntryId::default())?;
 
     let (pause, mut switch) = signal::channel(false);
     running.spawn(&group, async move {
-        let mut applying = pin!(applier.run(server.updates));
+        let mut applying = pin!(applier.run(server.updates, EntryId::default()));
         loop {
             let is_paused = *switch.borrow_and_update();
             tokio::select! {
