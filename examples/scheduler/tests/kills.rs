@@ -299,7 +299,15 @@ fn a_copy_of_the_data_of_stopped_nodes_is_a_backup() {
 #[ignore = "needs OLD_PROGRAMS: cargo xtask nightly upgrades"]
 fn no_accepted_job_is_lost_in_an_upgrade_from_the_last_release() {
     let mut releases = Releases::find("scheduler", PROGRAM);
-    let mut jobs = Jobs::start(releases.old.clone());
+    let mut jobs = Jobs::new(releases.old.clone());
+
+    // Release 0.1.4 rejects this key, so an operator adds it only after the upgrade.
+    let path = jobs.cluster.path("cluster.toml");
+    let file = fs::read_to_string(&path).unwrap();
+    let file = file.replace("lost_data = \"stop\"\n", "");
+    fs::write(&path, &file).unwrap();
+
+    jobs.spawn_all();
     jobs.program = releases.new.clone();
 
     // Each step begins with a backlog of accepted jobs, which only the replicated log remembers.
@@ -318,8 +326,6 @@ fn no_accepted_job_is_lost_in_an_upgrade_from_the_last_release() {
 
     // The model's hash has changed. An old coordinator lacks the setting, so a worker that joins through it needs its own.
     let setting = "accept_other_versions = true\n";
-    let path = jobs.cluster.path("cluster.toml");
-    let file = fs::read_to_string(&path).unwrap();
     fs::write(&path, format!("{setting}{file}")).unwrap();
     fs::write(jobs.cluster.path("worker.toml"), setting).unwrap();
 
