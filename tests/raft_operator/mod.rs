@@ -1,7 +1,8 @@
 //! An operator who makes random mistakes with a cluster of three, for the tests of `mpcal-raft` and of raftkv.
 //!
-//! One member stays intact throughout, so a running peer can always know of the mistake. The operator's own record of
-//! acknowledged writes judges every answer. Each mistake is then undone, after which all members must serve again.
+//! One member stays intact throughout, and runs when each mistake is made, so it can know of it. The operator's own
+//! record of acknowledged writes judges every answer. Each mistake is then undone, after which all members must
+//! serve again.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -185,8 +186,9 @@ impl<S: Site> Operator<S> {
                 self.start_member(victim).await;
             }
             Mistake::Clone => {
-                let copies = self.take_copies(&[victim]).await;
-                self.impersonate(victim, &copies[0].1).await;
+                // The copy must be current, or the peers would refuse it as an old one.
+                let copy = self.take_copy(victim).await;
+                self.impersonate(victim, &copy).await;
             }
             Mistake::Double => {
                 let empty = self.new_name("empty");
@@ -218,11 +220,36 @@ impl<S: Site> Operator<S> {
         for (id, _) in directories {
             self.assert_refused(*id).await;
         }
-        for (id, _) in directories {
-            self.site.stop(*id).await;
+        if directories.len() > 1 {
+            return self.restart_without_witness(directories).await;
         }
+
         for (id, _) in directories {
             self.start_member(*id).await;
+        }
+    }
+
+    /// Restarts a refused majority while the intact member is down, so that only stored evidence can stop it. Then
+    /// restarts all members from their own directories.
+    async fn restart_without_witness(&mut self, directories: &[(usize, String)]) {
+        for slot in PRODUCTION {
+            self.site.stop(slot).await;
+        }
+        for (id, directory) in directories {
+            self.site.start(*id, directory, PRODUCTION).await;
+        }
+
+        // A majority that has forgotten its refusal needs this time for an election.
+        host::sleep(8 * S::ELECTION_TIMEOUT).await;
+        for (id, _) in directories {
+            self.assert_refused(*id).await;
+        }
+
+        for slot in PRODUCTION {
+            self.site.stop(slot).await;
+        }
+        for id in PRODUCTION {
+            self.start_member(id).await;
         }
     }
 
@@ -334,15 +361,20 @@ impl<S: Site> Operator<S> {
         self.assert_healthy().await;
     }
 
+    /// Returns a copy of a member's directory. The member is stopped meanwhile.
+    async fn take_copy(&mut self, id: usize) -> String {
+        let copy = self.new_name("copy");
+        self.site.stop(id).await;
+        self.site.copy(&directory_of(id), &copy).await;
+        self.start_member(id).await;
+        copy
+    }
+
     /// Returns a copy of each member's directory, once the peers know that the member has later writes.
     async fn take_copies(&mut self, ids: &[usize]) -> Vec<(usize, String)> {
         let mut copies = Vec::new();
         for &id in ids {
-            let copy = self.new_name("copy");
-            self.site.stop(id).await;
-            self.site.copy(&directory_of(id), &copy).await;
-            self.start_member(id).await;
-            copies.push((id, copy));
+            copies.push((id, self.take_copy(id).await));
         }
 
         self.assert_healthy().await;
