@@ -12,22 +12,22 @@
 //! Peers with different hashes reject each other, so running clusters depend on this encoding. Changing it requires a
 //! new [`VERSION`] and an entry in the upgrade guide. `tests/fingerprint.rs` pins the values.
 
-use std::hash::Hasher as _;
-
-use fnv::FnvHasher;
+// The crate `fnv` is in many programs, and the compiler must share no dependency with them; see `Cargo.toml`.
+const FNV_OFFSET_BASIS: u64 = 0xcbf2_9ce4_8422_2325;
+const FNV_PRIME: u64 = 0x0100_0000_01b3;
 
 /// The version of the byte encoding that model fingerprints are computed from. It is hashed first, so a new version
 /// changes every fingerprint.
 const VERSION: u64 = 1;
 
 /// The state of a 64-bit FNV-1a hash.
-pub(crate) struct Hasher(FnvHasher);
+pub(crate) struct Hasher(u64);
 
 impl Hasher {
     /// Starts a hash. `subject` names the kind of thing that is hashed, so that different kinds with the same encoding
     /// get different hashes (domain separation).
     pub(crate) fn new(subject: &str) -> Self {
-        let mut hasher = Self(FnvHasher::default());
+        let mut hasher = Self(FNV_OFFSET_BASIS);
         hasher.number(VERSION);
         hasher.word(subject);
         hasher
@@ -35,11 +35,13 @@ impl Hasher {
 
     /// Returns the hash of everything that has been written so far.
     pub(crate) fn finish(&self) -> u64 {
-        self.0.finish()
+        self.0
     }
 
     fn bytes(&mut self, bytes: &[u8]) {
-        self.0.write(bytes);
+        for byte in bytes {
+            self.0 = (self.0 ^ u64::from(*byte)).wrapping_mul(FNV_PRIME);
+        }
     }
 }
 

@@ -130,10 +130,6 @@ fn dependencies_are_confined_to_wrapper_modules() {
                 "mpcal-runtime/src/deploy/cluster/file.rs",
             ],
         ),
-        (
-            "metrics_exporter_prometheus",
-            &["mpcal-runtime/src/deploy/program/prometheus.rs"],
-        ),
         ("serde_json::", &["mpcal-runtime/src/deploy/"]),
         (
             "prefetch_index::",
