@@ -66,6 +66,9 @@ pub(crate) use crate::base::warning::log_warning;
 /// A boxed future that can be sent to another thread.
 pub type Boxed<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
+/// A boxed future for a public `async fn` to await, whose own future has always been `Sync`.
+pub(crate) type SyncFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + Sync + 'a>>;
+
 /// The environment that a node runs in: its clock, scheduler, randomness, network and disk.
 ///
 /// The operating system is the default. Implement this trait to run nodes in a simulator, and install the host with
@@ -276,12 +279,16 @@ pub(crate) fn boxed_task(future: impl Future<Output = ()> + Send + 'static) -> W
 }
 
 /// Spawns a task that inherits the current task's host.
+pub(crate) fn spawn(future: impl Future<Output = ()> + Send + 'static) -> AbortHandle {
+    spawn_boxed(Box::pin(future))
+}
+
 #[allow(
     clippy::disallowed_methods,
     reason = "the wrapper lets the host schedule the task"
 )]
-pub(crate) fn spawn(future: impl Future<Output = ()> + Send + 'static) -> AbortHandle {
-    tokio::spawn(boxed_task(future)).abort_handle()
+fn spawn_boxed(future: Boxed<()>) -> AbortHandle {
+    tokio::spawn(task(future)).abort_handle()
 }
 
 /// Runs blocking or long-running `work` in the background on the current host. See [`Host::run_apart`].

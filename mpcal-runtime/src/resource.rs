@@ -58,7 +58,7 @@ pub use net::signed::{Certificates, Signed, SigningKey, Statement, VerifyingKey}
 pub(crate) use net::wire5;
 pub(crate) use net::{
     failure_detector::{HeartbeatAuthentication, WatchId, Watcher},
-    mailbox::{Control, DrainGoal},
+    mailbox::{AnyIndex, AnyMailboxes, Control, DrainGoal, MailboxSettings, MailboxTypes, ToValue},
     tunnel::Tunnels,
 };
 pub use replicated::{Replicated, ReplicatedConfig, ReplicatedSet};

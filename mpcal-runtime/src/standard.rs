@@ -38,6 +38,7 @@ pub(crate) use self::call::CallTable;
 pub use self::call::{CallConfig, Caller, Service};
 pub(crate) use self::checked::{AcceptedSet, RequestFilter};
 pub use self::checked::{CheckedClient, CheckedSender, RequestError};
+pub(crate) use self::client::PairingTable;
 pub use self::client::{ClientHandle, ReplyQueue, RequestQueue};
 pub use self::crash::NoCrash;
 pub use self::lease::{GrantorTimer, HolderTimer, LeaseConfig};

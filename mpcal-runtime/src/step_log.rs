@@ -225,7 +225,7 @@ impl StepLogWriter {
 }
 
 /// Returns the identity of the message `number` from `sender` to the mailbox `index`.
-pub(crate) fn message_id(sender: u64, index: &impl Hash, number: u64) -> MessageId {
+pub(crate) fn message_id(sender: u64, index: &(impl Hash + ?Sized), number: u64) -> MessageId {
     let mut hasher = StreamHasher(sender);
     index.hash(&mut hasher);
     MessageId {

@@ -55,7 +55,13 @@ pub(crate) fn encoded_size<T: Serialize + ?Sized>(value: &T) -> Option<usize> {
 /// Serializes a large value in two passes, so that the only allocation has the exact size.
 pub(crate) fn encode_exact<T: Serialize + ?Sized>(value: &T) -> Option<Vec<u8>> {
     let mut bytes = Vec::with_capacity(encoded_size(value)?);
-    postcard::serialize_with_flavor(value, Sink(&mut bytes)).ok()?;
+
+    // With the sink of `encode`, a type's serializer is not compiled a third time.
+    let sink = BoundedSink {
+        out: &mut bytes,
+        limit: usize::MAX,
+    };
+    postcard::serialize_with_flavor(value, sink).ok()?;
     Some(bytes)
 }
 

@@ -19,6 +19,7 @@ mod protocol;
 mod restore;
 mod source;
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::future::Future;
 use std::io;
@@ -30,8 +31,8 @@ use self::manifest::Manifest;
 pub(super) use self::restore::{check_restore_finished, take_restored_marker};
 pub(super) use self::source::{serve, LibraryFiles};
 use super::cluster::{AnyCluster, Cluster, NodeSpec};
+use super::definition::Definition;
 use super::error::{list, Error, Result};
-use super::plan::Plan;
 use super::wiring::Wiring;
 use super::Deployment;
 use crate::host::{self, Boxed};
@@ -114,7 +115,8 @@ impl<M: Wiring> Deployment<M> {
         cluster: &Cluster<M::Constants>,
         directory: impl AsRef<Path>,
     ) -> impl Future<Output = Result<Backup>> + Send {
-        coordinator::back_up(self.layout(cluster), directory.as_ref().to_owned())
+        self.definition
+            .backup(cluster.erased(), directory.as_ref().to_owned())
     }
 
     /// Creates the files of the given `nodes` from `backup`, in the data directories that `cluster` gives them.
@@ -132,12 +134,23 @@ impl<M: Wiring> Deployment<M> {
         nodes: impl IntoIterator<Item = &'n str>,
     ) -> impl Future<Output = Result<()>> + Send {
         let nodes = nodes.into_iter().map(str::to_owned).collect();
-        restore::restore(backup.clone(), self.layout(cluster), nodes)
+        self.definition
+            .restore(backup.clone(), cluster.erased(), nodes)
+    }
+}
+
+impl Definition {
+    pub(super) fn backup(&self, cluster: AnyCluster, directory: PathBuf) -> Boxed<Result<Backup>> {
+        coordinator::back_up(Layout::new(self, cluster), directory)
     }
 
-    fn layout(&self, cluster: &Cluster<M::Constants>) -> Result<Layout> {
-        let (plan, _) = self.survey(&cluster.constants)?;
-        Layout::new(M::NAME, &plan, cluster.erased())
+    pub(super) fn restore(
+        &self,
+        backup: Backup,
+        cluster: AnyCluster,
+        nodes: BTreeSet<String>,
+    ) -> Boxed<Result<()>> {
+        restore::restore(backup, Layout::new(self, cluster), nodes)
     }
 }
 
@@ -150,10 +163,11 @@ struct Layout {
 }
 
 impl Layout {
-    fn new(model: &'static str, plan: &Plan, cluster: AnyCluster) -> Result<Self> {
+    fn new(definition: &Definition, cluster: AnyCluster) -> Result<Self> {
+        let (plan, _) = definition.survey(&cluster.constants)?;
         let placement = plan.place(&cluster.nodes, &cluster.settings)?;
         Ok(Self {
-            model,
+            model: definition.model.name,
             fixed_nodes: plan.fixed_nodes(&cluster.nodes, &placement),
             has_open_set: !plan.open_sets.is_empty(),
             cluster,

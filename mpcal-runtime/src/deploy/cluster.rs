@@ -13,6 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::error::{list, Error, Result};
+use super::model::{typed, AnyConstants};
 use crate::host::Address;
 use crate::resource::{FailureDetectorConfig, MailboxConfig};
 use crate::step_log::StepLog;
@@ -305,43 +306,66 @@ impl<C: ?Sized> Cluster<C> {
 
     /// Returns the position of the node `name` in `nodes`.
     pub(super) fn position(&self, name: &str) -> Result<usize> {
-        let missing = || {
-            Error::new(format!(
-                "there is no node `{name}`; the nodes are {}",
-                list(self.names())
-            ))
-        };
-        self.names()
-            .position(|known| known == name)
-            .ok_or_else(missing)
+        position(&self.nodes, name)
+    }
+}
+
+/// Returns the position of the node `name` in `nodes`.
+pub(super) fn position(nodes: &[NodeSpec], name: &str) -> Result<usize> {
+    let found = nodes.iter().position(|node| node.name == name);
+    found.ok_or_else(|| {
+        let names = list(nodes.iter().map(|node| &node.name));
+        Error::new(format!("there is no node `{name}`; the nodes are {names}"))
+    })
+}
+
+impl AnyCluster {
+    /// Describes a cluster of `nodes` with the default settings.
+    pub(super) fn of(constants: AnyConstants, nodes: Vec<NodeSpec>) -> Self {
+        Self {
+            constants,
+            nodes,
+            settings: Settings::default(),
+            step_logs: None,
+        }
     }
 }
 
 impl<C: Any + Send + Sync> Cluster<C> {
     pub(super) fn erased(&self) -> AnyCluster {
-        let Self {
-            constants,
-            nodes,
-            settings,
-            step_logs,
-        } = self.clone();
-        Cluster {
-            constants,
-            nodes,
-            settings,
-            step_logs,
+        self.with_constants(self.constants.clone() as AnyConstants)
+    }
+
+    pub(super) fn typed(erased: AnyCluster) -> Self {
+        Self {
+            constants: typed(&erased.constants),
+            nodes: erased.nodes,
+            settings: erased.settings,
+            step_logs: erased.step_logs,
         }
     }
 }
 
-impl<C: ?Sized> Clone for Cluster<C> {
-    fn clone(&self) -> Self {
-        Self {
-            constants: self.constants.clone(),
-            nodes: self.nodes.clone(),
-            settings: self.settings.clone(),
+impl<C: ?Sized> Cluster<C> {
+    fn with_constants<D: ?Sized>(&self, constants: Arc<D>) -> Cluster<D> {
+        let (nodes, settings) = copy(&self.nodes, &self.settings);
+        Cluster {
+            constants,
+            nodes,
+            settings,
             step_logs: self.step_logs.clone(),
         }
+    }
+}
+
+/// Clones the parts of a cluster. Their derived `clone` methods would be compiled in each crate that calls them.
+fn copy(nodes: &[NodeSpec], settings: &Settings) -> (Vec<NodeSpec>, Settings) {
+    (nodes.to_vec(), settings.clone())
+}
+
+impl<C: ?Sized> Clone for Cluster<C> {
+    fn clone(&self) -> Self {
+        self.with_constants(self.constants.clone())
     }
 }
 

@@ -8,22 +8,16 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::cluster::AnyCluster;
+use super::definition::Definition;
 use super::error::{BoxError, Error, Result};
 use super::node::{BindContext, NodeCore, NodeHandle, NodeResources, Process, ProcessHandle};
 use super::plan::Plan;
-use super::wiring::{Launches, Wiring};
-use super::Deployment;
+use super::wiring::Launches;
 use crate::base::identity::Identity;
 use crate::host::{Address, Boxed};
 use crate::resource::WatchId;
 use crate::resource::{self, Hears, Says};
 use crate::value::Data;
-
-/// A function that runs the `prepare` hooks of a model on a node.
-type Prepare = dyn Fn(&Arc<NodeCore>) -> Result<()> + Send + Sync;
-
-/// A function that opens the resources of a model on a node.
-type Open = dyn Fn(&Arc<NodeCore>, &mut Launches) -> Result<()> + Send + Sync;
 
 /// A surveyed model that runs on the nodes of another.
 pub(super) struct EmbeddedModel {
@@ -33,31 +27,24 @@ pub(super) struct EmbeddedModel {
     pub(super) plan: Arc<Plan>,
     /// For each process, the position in the outer plan of the process with the same id.
     pub(super) partners: Vec<usize>,
-    prepare: Box<Prepare>,
-    open: Box<Open>,
+    definition: Arc<Definition>,
 }
 
-impl<M: Wiring> Deployment<M> {
+impl Definition {
     /// Surveys the model as a part of the model whose plan is `outer`.
-    pub(super) fn survey_embedded(self, outer: &Plan) -> Result<EmbeddedModel> {
+    pub(super) fn survey_embedded(self: Arc<Self>, outer: &Plan) -> Result<EmbeddedModel> {
         let constants = self.own_constants()?;
         let (plan, identity) = self.survey(&constants)?;
         super::aliasing::check(&plan.aliases)?;
         let partners = partners(&plan, outer)?;
 
-        let deployment = self.clone();
-        let prepare = Box::new(move |core: &Arc<NodeCore>| deployment.run_hooks(core));
-        let open = Box::new(move |core: &Arc<NodeCore>, launches: &mut Launches| {
-            self.wire(core, launches, None)
-        });
         Ok(EmbeddedModel {
-            name: M::NAME,
+            name: self.model.name,
             constants,
             identity,
             plan: Arc::new(plan),
             partners,
-            prepare,
-            open,
+            definition: self,
         })
     }
 }
@@ -126,7 +113,9 @@ impl NodeCore {
     /// Runs the `prepare` hooks of the embedded models.
     pub(super) fn prepare_embedded(&self) -> Result<()> {
         for (core, model) in self.embedded().iter().zip(&self.plan.embedded) {
-            (model.prepare)(core)
+            model
+                .definition
+                .run_hooks(core)
                 .map_err(|error| error.about(format!("the model `{}`", model.name)))?;
         }
         Ok(())
@@ -135,7 +124,9 @@ impl NodeCore {
     /// Opens the resources of the embedded models.
     pub(super) fn open_embedded(&self, launches: &mut Launches) -> Result<()> {
         for (core, model) in self.embedded().iter().zip(&self.plan.embedded) {
-            (model.open)(core, launches)
+            model
+                .definition
+                .wire(core, launches, None)
                 .map_err(|error| error.about(format!("the model `{}`", model.name)))?;
         }
         Ok(())

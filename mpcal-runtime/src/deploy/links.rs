@@ -8,7 +8,8 @@ use super::error::{list, Error, Result};
 use super::membership::Directory;
 use super::node::NodeCore;
 use crate::host::{Address, Boxed};
-use crate::resource::{Delivery, DrainGoal, MailboxConfig, Mailboxes, MailboxesBuilder, Peers};
+use crate::resource::{AnyIndex, AnyMailboxes, MailboxSettings, MailboxTypes, ToValue};
+use crate::resource::{Delivery, DrainGoal, MailboxConfig, Mailboxes, Peers};
 use crate::txn::section::Section;
 use crate::value::{Data, Value};
 
@@ -24,27 +25,16 @@ pub(super) struct LinkPlan {
 }
 
 /// The mailboxes of a durable link, without their types.
-pub(super) trait DurableLink: Send + Sync {
-    fn settle(&self) -> Vec<(Value, usize)>;
-    fn delivered(&self) -> Boxed<()>;
-    fn describe_received(&self, section: &mut Section, link: &str) -> Vec<(String, String)>;
+#[derive(Clone)]
+pub(super) struct DurableLink {
+    mailboxes: Arc<AnyMailboxes>,
+    to_value: ToValue,
 }
 
-impl<K: Data, M: Data> DurableLink for Mailboxes<K, M> {
-    fn settle(&self) -> Vec<(Value, usize)> {
-        Mailboxes::settle(self)
-            .into_iter()
-            .map(|(index, count)| (index.to_value(), count))
-            .collect()
-    }
-
-    fn delivered(&self) -> Boxed<()> {
-        let mailboxes = self.clone();
+impl DurableLink {
+    pub(super) fn delivered(&self) -> Boxed<()> {
+        let mailboxes = self.mailboxes.clone();
         Box::pin(async move { mailboxes.reach(DrainGoal::Empty).await })
-    }
-
-    fn describe_received(&self, section: &mut Section, link: &str) -> Vec<(String, String)> {
-        Mailboxes::describe_received(self, section, link)
     }
 }
 
@@ -56,62 +46,64 @@ impl NodeCore {
         delivery: Delivery,
         settings: &ResourceSettings,
     ) -> Result<Mailboxes<K, M>> {
-        let mailboxes = self.shared(&format!("the link {variable}"), || {
-            self.open_link::<K, M>(variable, delivery, settings)
+        let mailboxes = self.shared(&link_name(variable), || {
+            let types = MailboxTypes::of::<K, M>();
+            let erased = self.open_link(types, ToValue::of::<M>(), variable, delivery, settings)?;
+            Ok::<_, Error>(Mailboxes::<K, M>::of(erased, None))
         })?;
 
-        let opened = mailboxes.delivery();
-        if opened != delivery {
-            let message = format!(
-                "`{variable}` is both a {opened} and a {delivery} link: map it in one way only"
-            );
-            return Err(Error::new(message));
-        }
+        check_delivery(variable, mailboxes.delivery(), delivery)?;
         Ok(mailboxes)
     }
 
-    fn open_link<K: Data, M: Data>(
+    fn open_link(
         &self,
+        types: MailboxTypes,
+        to_value: ToValue,
         variable: &str,
         delivery: Delivery,
         settings: &ResourceSettings,
-    ) -> Result<Mailboxes<K, M>> {
+    ) -> Result<Arc<AnyMailboxes>> {
         let fixed = self.fixed_receivers(variable, delivery)?;
         let typed =
-            |(index, process): (&Value, &usize)| Some((K::from_value(index).ok()?, *process));
+            |(index, process): (&Value, &usize)| Some(((types.index_from_value)(index)?, *process));
         let receivers: Vec<_> = fixed.iter().filter_map(typed).collect();
         let peers = self.peers(variable, receivers.clone());
-        let local = receivers
-            .iter()
-            .filter(|(_, process)| self.is_local(*process));
 
         let config = MailboxConfig {
             delivery,
             ..self.mailbox_config(settings)
         };
-        let builder = match self.plan.links.get(variable) {
-            Some(link) => self.standard_builder(variable, link, &receivers, config),
-            None => Mailboxes::builder(&config),
+        let mut link_settings = match self.plan.links.get(variable) {
+            Some(link) => self.standard_link(types, variable, link, &receivers, config),
+            None => MailboxSettings::new(types, &config),
         };
-        let mut builder = builder
-            .listener(self.listener(variable)?)
-            .local(local.map(|(index, _)| index.clone()))
-            .peers(&peers)
-            .model_name(self.model)
-            .accept_other_versions(self.cluster.settings.accept_other_versions)
-            .link_limits(settings.max_message.unwrap_or(0));
-        if delivery == Delivery::Durable {
-            builder = builder.durable(&self.wal()?, &self.stored_name(variable, None)?);
-        }
-        if let Some(directory) = self.directory(delivery) {
-            builder = builder.transient_peers(fixed.keys().cloned());
-            follow_members(&directory, variable, self.route(variable), fixed, peers);
+        link_settings.listener = Some(self.listener(variable)?);
+        link_settings.peers = Arc::new(peers.clone());
+        for (index, process) in receivers {
+            if self.is_local(process) {
+                link_settings.add_local(index);
+            }
         }
 
-        let mailboxes = builder.open()?;
+        link_settings.model_name(self.model.to_owned());
+        link_settings.accept_other_versions(self.cluster.settings.accept_other_versions);
+        link_settings.link_limits(settings.max_message.unwrap_or(0));
+        if delivery == Delivery::Durable {
+            link_settings.durable(&self.wal()?, &self.stored_name(variable, None)?);
+        }
+        if let Some(directory) = self.directory(delivery) {
+            link_settings.transient_peers(fixed.keys().cloned().collect());
+            let route = self.route(variable);
+            follow_members(&directory, types, variable, route, fixed, peers);
+        }
+
+        let mailboxes = link_settings.open()?;
         self.drain(&mailboxes);
         match delivery {
-            Delivery::Durable => self.register_durable(self.qualified(variable), &mailboxes),
+            Delivery::Durable => {
+                self.register_durable(self.qualified(variable), &mailboxes, to_value)
+            }
             Delivery::Reliable => self.register_reliable(self.qualified(variable), &mailboxes),
             Delivery::Relaxed => {}
         }
@@ -149,14 +141,15 @@ impl NodeCore {
         Ok(receivers)
     }
 
-    /// Returns a builder for mailboxes with one queue for each pair of a sending process and an inbox.
-    fn standard_builder<K: Data, M: Data>(
+    /// Returns the settings of mailboxes with one queue for each pair of a sending process and an inbox.
+    fn standard_link(
         &self,
+        types: MailboxTypes,
         variable: &str,
         link: &LinkPlan,
-        receivers: &[(K, usize)],
+        receivers: &[(AnyIndex, usize)],
         mut config: MailboxConfig,
-    ) -> MailboxesBuilder<K, M> {
+    ) -> MailboxSettings {
         let is_open = self.directory(config.delivery).is_some();
         let joining_count = if is_open {
             self.cluster.settings.max_members
@@ -185,16 +178,19 @@ impl NodeCore {
         // An inbox without a reader may get one when a member joins.
         let mut unread = BTreeSet::new();
         for index in link.indices.iter().flatten().filter(|_| !is_open) {
-            unread.extend(K::from_value(index));
+            unread.extend((types.index_from_value)(index));
         }
         for (index, _) in receivers {
             unread.remove(index);
         }
 
-        Mailboxes::builder(&config)
-            .senders(senders, member_count)
-            .smallest_bound(link.bounds.first().copied())
-            .unreachable(absent.map(|(index, _)| index.clone()).collect(), unread)
+        let mut link_settings = MailboxSettings::new(types, &config);
+        link_settings.senders = senders;
+        link_settings.member_count = member_count;
+        link_settings.smallest_bound = link.bounds.first().copied();
+        link_settings.absent = absent.map(|(index, _)| index.clone()).collect();
+        link_settings.unread = unread;
+        link_settings
     }
 
     /// Returns the ids of this node's processes that use the link over `variable`.
@@ -206,10 +202,10 @@ impl NodeCore {
             .collect()
     }
 
-    fn register_reliable<K: Data, M: Data>(&self, name: String, mailboxes: &Mailboxes<K, M>) {
+    fn register_reliable(&self, name: String, mailboxes: &Arc<AnyMailboxes>) {
         let mailboxes = mailboxes.clone();
         let unconfirmed = move || {
-            let describe = |index: &K| format!("{name}[{}]", index.to_value());
+            let describe = |index: &Value| format!("{name}[{index}]");
             mailboxes.unconfirmed().iter().map(describe).collect()
         };
         self.root()
@@ -241,21 +237,26 @@ impl NodeCore {
         Ok(())
     }
 
-    fn register_durable<K: Data, M: Data>(&self, name: String, mailboxes: &Mailboxes<K, M>) {
+    fn register_durable(&self, name: String, mailboxes: &Arc<AnyMailboxes>, to_value: ToValue) {
         let ids = &self.cluster.settings.set_aside;
         if !ids.is_empty() {
             let directory = self.data().join(format!("{}.set-aside", self.spec().name));
-            mailboxes.set_aside(name.clone(), ids.clone(), directory);
+            mailboxes.set_aside(name.clone(), ids.clone(), directory, to_value);
         }
+
+        let link = DurableLink {
+            mailboxes: mailboxes.clone(),
+            to_value,
+        };
         self.root()
             .resources
             .lock()
             .durable_links
-            .push((name, Arc::new(mailboxes.clone())));
+            .push((name, link));
     }
 
     /// Returns the durable links of all models on the node, each with its name.
-    pub(super) fn durable_links(&self) -> Vec<(String, Arc<dyn DurableLink>)> {
+    pub(super) fn durable_links(&self) -> Vec<(String, DurableLink)> {
         self.root().resources.lock().durable_links.clone()
     }
 
@@ -264,7 +265,8 @@ impl NodeCore {
         let mut outboxes = Vec::new();
         for (name, link) in self.durable_links() {
             outboxes.extend(
-                link.settle()
+                link.mailboxes
+                    .settle()
                     .into_iter()
                     .map(|(index, count)| format!("{count} to `{name}[{index}]`")),
             );
@@ -281,7 +283,10 @@ impl NodeCore {
         }
 
         for (name, link) in self.durable_links() {
-            for (id, message) in link.describe_received(section, &name) {
+            for (id, message) in link
+                .mailboxes
+                .describe_received(section, &name, link.to_value)
+            {
                 self.root().resources.lock().failure_notes.push_str(&format!(
                     "\n  note: `{process}` read the durable message {message}, and gets it again after a restart\
                      \n  help: to move the message to a file, start the node with `--set-aside {id}`"
@@ -296,18 +301,32 @@ impl NodeCore {
     }
 }
 
+/// Returns the name under which the processes of a node share the link over `variable`.
+fn link_name(variable: &str) -> String {
+    format!("the link {variable}")
+}
+
+/// Fails if the link over `variable` was `opened` with another delivery than the `wanted` one.
+fn check_delivery(variable: &str, opened: Delivery, wanted: Delivery) -> Result<()> {
+    if opened == wanted {
+        return Ok(());
+    }
+    Err(Error::new(format!(
+        "`{variable}` is both a {opened} and a {wanted} link: map it in one way only"
+    )))
+}
+
 /// Makes the address book of the link over `variable` follow the members' inboxes, which never replace a `fixed` one.
-fn follow_members<K: Data>(
+fn follow_members(
     directory: &Directory,
+    types: MailboxTypes,
     variable: &str,
     route: impl Fn(&Address) -> Address + Send + 'static,
     fixed: BTreeMap<Value, usize>,
-    peers: Peers<K>,
+    peers: Peers<AnyIndex>,
 ) {
     let update = move |index: &Value, address: Option<&Address>| {
-        let Some(index) = K::from_value(index)
-            .ok()
-            .filter(|_| !fixed.contains_key(index))
+        let Some(index) = (types.index_from_value)(index).filter(|_| !fixed.contains_key(index))
         else {
             return;
         };

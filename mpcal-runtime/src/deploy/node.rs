@@ -17,6 +17,7 @@ use super::error::{list, BoxError, Error, Result};
 use super::identity::{self, Gatekeeper};
 use super::links::DurableLink;
 use super::membership::Directory;
+use super::model::typed;
 use super::plan::{Placement, Plan};
 use super::replication::SetMember;
 use crate::base::identity::Identity;
@@ -26,7 +27,9 @@ use crate::host::{self, Address, Boxed, Channels, Listener, Members};
 use crate::resource::{
     self, Delivery, FailureDetector, Input, MailboxConfig, Mailboxes, Message, Output, Peers,
 };
-use crate::resource::{DrainGoal, HeartbeatAuthentication, Monitor, SizeLimit, Tunnels};
+use crate::resource::{
+    AnyMailboxes, DrainGoal, HeartbeatAuthentication, Monitor, SizeLimit, Tunnels,
+};
 use crate::value::{Data, Value};
 use crate::wal::Wal;
 
@@ -81,7 +84,7 @@ pub(super) struct NodeResources {
     /// `true` once all processes of the node have finished. Only the outermost model sets this.
     pub(super) has_finished: Arc<AtomicBool>,
     /// The durable links of all models, each with its name. Only the outermost model has these.
-    pub(super) durable_links: Vec<(String, Arc<dyn DurableLink>)>,
+    pub(super) durable_links: Vec<(String, DurableLink)>,
     /// For each reliable link of all models, the function that names the inboxes at which messages may not have arrived.
     /// Only the outermost model has these.
     pub(super) unconfirmed: Vec<Box<dyn Fn() -> Vec<String> + Send>>,
@@ -204,21 +207,39 @@ impl NodeCore {
         name: &str,
         make: impl FnOnce() -> Result<T, E>,
     ) -> Result<T, E> {
-        if let Some(known) = self.resources.lock().shared.get(name) {
-            let mismatch = || {
-                Error::new(format!(
-                    "`{name}` is already open, and is not a `{}`",
-                    type_name::<T>()
-                ))
-            };
-            return Ok(known.downcast_ref::<T>().ok_or_else(mismatch)?.clone());
+        let mut copy = None;
+        let mut try_copy = |known: &dyn Any| {
+            copy = known.downcast_ref::<T>().cloned();
+            copy.is_some()
+        };
+        self.find_shared(name, type_name::<T>(), &mut try_copy)?;
+        if let Some(known) = copy {
+            return Ok(known);
         }
+
         let made = make()?;
-        self.resources
-            .lock()
-            .shared
-            .insert(name.to_owned(), Box::new(made.clone()));
+        self.insert_shared(name, Box::new(made.clone()));
         Ok(made)
+    }
+
+    /// Passes the value `name`, if there is one, to `try_copy`. Fails if that returns `false`, which means that the
+    /// value has another type.
+    fn find_shared(
+        &self,
+        name: &str,
+        type_name: &str,
+        try_copy: &mut dyn FnMut(&dyn Any) -> bool,
+    ) -> Result<()> {
+        match self.resources.lock().shared.get(name) {
+            Some(known) if !try_copy(&**known) => Err(Error::new(format!(
+                "`{name}` is already open, and is not a `{type_name}`"
+            ))),
+            Some(_) | None => Ok(()),
+        }
+    }
+
+    fn insert_shared(&self, name: &str, value: Box<dyn Any + Send>) {
+        self.resources.lock().shared.insert(name.to_owned(), value);
     }
 
     /// Returns the name that `channel` has on the node's port, which embedded models share with the outer one.
@@ -250,7 +271,11 @@ impl NodeCore {
 
     /// Returns an address book for `channel` that follows the cluster's description. `receivers` has the process that
     /// each index stands for.
-    pub(super) fn peers<K: Data>(&self, channel: &str, receivers: Vec<(K, usize)>) -> Peers<K> {
+    pub(super) fn peers<K: Ord + Clone + Send + 'static>(
+        &self,
+        channel: &str,
+        receivers: Vec<(K, usize)>,
+    ) -> Peers<K> {
         let peers: Peers<K> = Peers::new();
         let book = peers.clone();
         let route = self.route(channel);
@@ -310,7 +335,7 @@ impl NodeCore {
         }
     }
 
-    pub(super) fn drain<K: Data, M: Message>(&self, mailboxes: &Mailboxes<K, M>) {
+    pub(super) fn drain(&self, mailboxes: &Arc<AnyMailboxes>) {
         let wait = |goal| {
             let mailboxes = mailboxes.clone();
             Box::new(move || {
@@ -388,13 +413,56 @@ impl NodeCore {
         process: usize,
         parameter: &str,
     ) -> Option<T> {
-        self.resources
-            .lock()
-            .processes
-            .get(&process)?
-            .get(parameter)?
-            .downcast_ref()
-            .cloned()
+        let mut copy = None;
+        self.visit_handle(process, parameter, &mut |handle| {
+            copy = handle.downcast_ref().cloned()
+        });
+        copy
+    }
+
+    fn visit_handle(&self, process: usize, parameter: &str, visit: &mut dyn FnMut(&dyn Any)) {
+        let resources = self.resources.lock();
+        let handles = resources.processes.get(&process);
+        if let Some(handle) = handles.and_then(|handles| handles.get(parameter)) {
+            visit(&**handle);
+        }
+    }
+
+    /// Returns the error for a `parameter` that has no handle of the type `type_name`.
+    fn missing_handle(&self, process: usize, parameter: &str, type_name: &str) -> Error {
+        if self.resources.lock().channels.is_none() {
+            return self.ended();
+        }
+        Error::new(format!(
+            "`{parameter}` of `{}` has no handle of the type `{type_name}`: a `bind_` method must `provide` one, and the \
+             queues of a client exist only after its `unpair_` method",
+            self.plan.describe(process),
+        ))
+    }
+
+    /// Returns the positions in the plan of this node's instances of the process declaration `name`.
+    pub(super) fn instances(&self, name: &str) -> Vec<usize> {
+        let is_instance = |position: &usize| {
+            self.plan.processes[*position].name == name && self.is_local(*position)
+        };
+        (0..self.plan.processes.len()).filter(is_instance).collect()
+    }
+
+    /// Returns the position of the instance `id` of the process declaration `name`, if this node runs it.
+    fn instance(&self, name: &str, id: &Value) -> Option<usize> {
+        let mut processes = self.plan.processes.iter();
+        let position = processes.position(|known| known.name == name && known.id == *id);
+        position.filter(|position| self.is_local(*position))
+    }
+
+    /// Returns the error for the process `name(id)`, which this node does not run.
+    fn not_local(&self, name: &str, id: &Value) -> Error {
+        let local = (0..self.placement.len()).filter(|process| self.is_local(*process));
+        let local = list(local.map(|process| self.plan.describe(process)));
+        let node = &self.spec().name;
+        Error::new(format!(
+            "`{name}({id})` is not on the node `{node}`, which runs {local}"
+        ))
     }
 }
 
@@ -415,10 +483,9 @@ impl<C> Clone for NodeHandle<C> {
 
 impl<C: Any + Send + Sync> NodeHandle<C> {
     pub(super) fn new(core: &Arc<NodeCore>) -> Self {
-        let constants = core.cluster.constants.clone().downcast();
         Self {
             core: core.clone(),
-            constants: constants.expect("a node has the constants of its deployment's model"),
+            constants: typed(&core.cluster.constants),
         }
     }
 
@@ -473,11 +540,9 @@ impl<C: Any + Send + Sync> NodeHandle<C> {
     /// Returns the handles of the node's instances of one process declaration. `H` is its generated handle type.
     #[must_use]
     pub fn processes<H: ProcessHandle<Constants = C>>(&self) -> Vec<H> {
-        let all = self.core.plan.processes.iter().enumerate();
-        let local = all
-            .filter(|(position, process)| process.name == H::NAME && self.core.is_local(*position));
-        local
-            .map(|(position, _)| H::new(Process::new(&self.core, position)))
+        let positions = self.core.instances(H::NAME).into_iter();
+        positions
+            .map(|position| H::new(Process::new(&self.core, position)))
             .collect()
     }
 
@@ -487,28 +552,13 @@ impl<C: Any + Send + Sync> NodeHandle<C> {
     /// Fails if the process is not on this node.
     pub fn process<H: ProcessHandle<Constants = C>>(&self, id: impl Into<H::Id>) -> Result<H> {
         let id = id.into().to_value();
-        self.find(&id).ok_or_else(|| {
-            let local =
-                (0..self.core.placement.len()).filter(|process| self.core.is_local(*process));
-            let local = list(local.map(|process| self.core.plan.describe(process)));
-            Error::new(format!(
-                "`{}({id})` is not on the node `{}`, which runs {local}",
-                H::NAME,
-                self.name()
-            ))
-        })
+        self.find(&id)
+            .ok_or_else(|| self.core.not_local(H::NAME, &id))
     }
 
     pub(super) fn find<H: ProcessHandle<Constants = C>>(&self, id: &Value) -> Option<H> {
-        let position = self
-            .core
-            .plan
-            .processes
-            .iter()
-            .position(|known| known.name == H::NAME && known.id == *id)?;
-        self.core
-            .is_local(position)
-            .then(|| H::new(Process::new(&self.core, position)))
+        let position = self.core.instance(H::NAME, id)?;
+        Some(H::new(Process::new(&self.core, position)))
     }
 
     /// Returns the node's write-ahead log, which the first call opens. The node stops if the log fails, provided that
@@ -546,7 +596,7 @@ impl<C: Any + Send + Sync> NodeHandle<C> {
     /// Makes the node wait at shutdown until the peers have taken the messages sent through `mailboxes`. The node does
     /// so by itself for the mailboxes that it opens.
     pub fn drain<K: Data, M: Message>(&self, mailboxes: &Mailboxes<K, M>) {
-        self.core.drain(mailboxes);
+        self.core.drain(mailboxes.erased());
     }
 
     /// Stops every archetype of the node before its next step.
@@ -643,15 +693,8 @@ impl<C: Any + Send + Sync, I: Data> Process<C, I> {
     /// Fails if the parameter has no handle of the type `T`, or if the node has ended.
     pub fn handle<T: Clone + 'static>(&self, parameter: &str) -> Result<T> {
         let core = &self.node.core;
-        core.provided(self.position, parameter).ok_or_else(|| match core.resources.lock().channels {
-            None => core.ended(),
-            Some(_) => Error::new(format!(
-                "`{parameter}` of `{}` has no handle of the type `{}`: a `bind_` method must `provide` one, and the \
-                 queues of a client exist only after its `unpair_` method",
-                core.plan.describe(self.position),
-                type_name::<T>(),
-            )),
-        })
+        core.provided(self.position, parameter)
+            .ok_or_else(|| core.missing_handle(self.position, parameter, type_name::<T>()))
     }
 }
 

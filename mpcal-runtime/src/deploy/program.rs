@@ -12,9 +12,11 @@ use std::process::ExitCode;
 use futures_util::future::LocalBoxFuture;
 
 use self::arguments::{Command, Join, Remedies, Restore};
-use super::cluster::{file, Cluster};
+use super::cluster::{file, AnyCluster};
+use super::definition::Definition;
 use super::error::{list, Error, Result};
-use super::node::NodeHandle;
+use super::node::NodeCore;
+use super::running::Group;
 use super::wiring::{Console, Wiring};
 use super::{Backup, Deployment, Member};
 use crate::exec::node::process;
@@ -39,7 +41,7 @@ impl<M: Wiring> Deployment<M> {
     /// The function starts a tokio runtime, and logs to standard error as `RUST_LOG` says. Ctrl-C and `SIGTERM` shut
     /// the node down gracefully, and `SIGHUP` makes it read the peers from the cluster file again. Requests and replies
     /// that no service handles are JSON lines on standard input and output. `SIGUSR1` prints the
-    /// [status](NodeHandle::status) of the processes.
+    /// [status](super::NodeHandle::status) of the processes.
     ///
     /// The exit code is 0 after a graceful shutdown, 1 after a failure, and 2 for a wrong command line.
     ///
@@ -47,6 +49,12 @@ impl<M: Wiring> Deployment<M> {
     /// Panics if called inside a tokio runtime.
     #[must_use]
     pub fn main(&self) -> ExitCode {
+        self.definition.main()
+    }
+}
+
+impl Definition {
+    fn main(&self) -> ExitCode {
         let report = |error: Error, code: u8| {
             let _ = writeln!(io::stderr(), "error: {error}");
             ExitCode::from(code)
@@ -64,13 +72,13 @@ impl<M: Wiring> Deployment<M> {
         match command {
             Command::Help => print(&format!(
                 "Runs the nodes of the model `{}`.\n\n{}",
-                M::NAME,
+                self.model.name,
                 arguments::USAGE
             )),
             Command::PrintCluster { base_port } => {
                 let cluster = self.loopback(base_port)?;
                 self.check(&cluster)?;
-                print(&file::print::<M>(&cluster)?)
+                print(&file::print(&self.model, &cluster)?)
             }
             Command::All { data, remedies } => {
                 // Declared first, so that the directory is removed after the runtime has stopped.
@@ -87,7 +95,7 @@ impl<M: Wiring> Deployment<M> {
             Command::Join(join) => block_on(Box::pin(self.run_member(join))),
             Command::Backup { cluster, directory } => {
                 let cluster = self.load(&cluster)?;
-                write_backup(Box::pin(self.backup(&cluster, directory)))
+                write_backup(self.backup(cluster, directory))
             }
             Command::VerifyBackup(directory) => verify_backup(&directory),
             Command::Restore(restore) => block_on(Box::pin(self.run_restore(restore))),
@@ -106,7 +114,8 @@ impl<M: Wiring> Deployment<M> {
             Some(name) => vec![name.as_str()],
             None => backup.nodes().collect(),
         };
-        self.restore(&backup, &cluster, nodes.clone()).await?;
+        let names = nodes.iter().copied().map(str::to_owned).collect();
+        self.restore(backup.clone(), cluster, names).await?;
         print(&format!("restored {} from {backup}\n", list(nodes)))
     }
 
@@ -116,14 +125,11 @@ impl<M: Wiring> Deployment<M> {
         remedies.apply(&mut cluster.settings);
 
         let console = Console::default();
-        let mut running = self.start_all_with(&cluster, Some(&console)).await?;
-        let handles = running
-            .nodes()
-            .iter()
-            .map(super::RunningNode::handle)
-            .collect();
+        let (_, mut nodes) = self.start_all(cluster, Some(&console)).await?;
+        let handles = nodes.iter().map(|node| node.core.clone()).collect();
+        let mut group = Group::default();
         tokio::select! {
-            ended = console::attach(console, running.run()) => ended.map(drop),
+            ended = console::attach(console, group.run(nodes.iter_mut().collect(), None)) => ended.map(drop),
             never = status::serve(status_requests, handles) => match never {},
         }
     }
@@ -152,14 +158,14 @@ impl<M: Wiring> Deployment<M> {
         let console = Console::default();
         let mut node = tokio::select! {
             biased;
-            started = self.start_with(&cluster, &name, Some(&console), None) => started?,
+            started = self.start(cluster, &name, Some(&console), None) => started?,
             // A node whose last step is in doubt may wait for its peers indefinitely.
             () = &mut shutdown => return Ok(()),
         };
         process::notify_ready();
-        let handle = node.handle();
+        let handle = node.core.clone();
         tokio::select! {
-            ended = console::attach(console, node.run_until(shutdown)) => ended.map(drop),
+            ended = console::attach(console, Box::pin(node.run_until(shutdown))) => ended.map(drop),
             never = status::serve(status_requests, vec![handle.clone()]) => match never {},
             never = self.reload_on(hangups, path, &handle) => match never {},
         }
@@ -182,11 +188,10 @@ impl<M: Wiring> Deployment<M> {
 
         let cluster = self.discover(&member).await?;
         let console = Console::default();
-        let mut node = self
-            .start_with(&cluster, &cluster.nodes[0].name, Some(&console), None)
-            .await?;
+        let name = cluster.nodes[0].name.clone();
+        let mut node = self.start(cluster, &name, Some(&console), None).await?;
 
-        let handle = node.handle();
+        let handle = node.core.clone();
         tokio::select! {
             ended = console::attach(console, node.run()) => ended.map(drop),
             never = status::serve(status_requests, vec![handle]) => match never {},
@@ -198,16 +203,16 @@ impl<M: Wiring> Deployment<M> {
         &self,
         mut hangups: process::Signals,
         path: &Path,
-        node: &NodeHandle<M::Constants>,
+        node: &NodeCore,
     ) -> std::convert::Infallible {
         let reload = || {
             let cluster = self.load(path)?;
-            if M::identify(&cluster.constants)? != node.core.identity {
+            if (self.model.identify)(&cluster.constants)? != node.identity {
                 return Err(Error::new(
                     "the constants change only when all nodes restart",
                 ));
             }
-            node.update_peers(&cluster)
+            node.update_peers(&cluster.nodes, &cluster.settings)
         };
         loop {
             hangups.next().await;
@@ -244,7 +249,7 @@ fn print(text: &str) -> Result<()> {
 }
 
 /// Returns the node's name from `MPCAL_NODE`, or else the node that is named like this machine.
-fn own_name<C>(cluster: &Cluster<C>) -> Result<String> {
+fn own_name(cluster: &AnyCluster) -> Result<String> {
     if let Some(name) = std::env::var_os("MPCAL_NODE").filter(|name| !name.is_empty()) {
         return Ok(name.to_string_lossy().into_owned());
     }

@@ -1,25 +1,34 @@
-//! Started nodes and clusters: waiting for them, changing their peers, and shutting them down.
+//! Started nodes: waiting for them, changing their peers, and shutting them down.
+//!
+//! [`Tasks`] is one node and `group` runs the nodes of a cluster, both without the model's types. `handles` has their
+//! public, typed shells.
 
-use std::any::Any;
+mod group;
+mod handles;
+mod signal;
+
 use std::future::{pending, ready, Future};
-use std::ops::Deref;
 use std::pin::pin;
 use std::sync::atomic::Ordering;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::{join, join3, join_all, select, try_join_all, BoxFuture};
+use futures_util::future::{join, join3, join_all, select, BoxFuture};
 use tokio::task::JoinSet;
+use tracing::Instrument;
 
-use super::cluster::Cluster;
+#[cfg(feature = "deploy")]
+pub(super) use self::group::Group;
+pub use self::handles::{RunningCluster, RunningNode};
+use self::signal::Relay;
+use super::cluster::{position, NodeSpec, Settings};
 use super::error::{Error, Result};
 use super::identity::{has_late_log, late_log_failure, settle_late_log};
-use super::node::{addresses, NodeCore, NodeHandle, ProcessHandle};
+use super::node::{addresses, NodeCore};
 use crate::exec::driver::Counters;
 use crate::exec::node::{process, Node};
 use crate::host::{self, Boxed};
 use crate::resource::Monitor;
-use crate::value::Data;
 
 /// The time that a node's services get to pass on the last replies after the node has stopped.
 const SERVICE_GRACE: Duration = Duration::from_millis(100);
@@ -108,7 +117,11 @@ async fn finish_work(core: &NodeCore) {
 
 // The futures are boxed so that they are compiled here, and not in the crate of each model.
 impl Tasks {
-    fn join(&mut self) -> BoxFuture<'_, Result<Counters>> {
+    pub(super) fn spawn_service(&mut self, service: Boxed<Result<()>>) {
+        self.services.spawn(host::task(service.in_current_span()));
+    }
+
+    pub(super) fn join(&mut self) -> BoxFuture<'_, Result<Counters>> {
         Box::pin(async move {
             let Self {
                 core,
@@ -141,7 +154,8 @@ impl Tasks {
         })
     }
 
-    fn wait_for_stop(&mut self) -> BoxFuture<'_, Result<()>> {
+    /// Waits until the node is stopped or a service fails.
+    pub(super) fn wait_for_stop(&mut self) -> BoxFuture<'_, Result<()>> {
         Box::pin(async move {
             let Self { core, services, .. } = self;
             tokio::select! {
@@ -153,17 +167,15 @@ impl Tasks {
         })
     }
 
-    async fn join_until(&mut self, signal: impl Future<Output = ()>) -> Result<Counters> {
+    async fn join_until(&mut self, signal: &Relay) -> Result<Counters> {
         let stop = self.core.stop.clone();
-        let ended = {
-            let mut joined = pin!(self.join());
-            tokio::select! {
-                biased;
-                ended = &mut joined => return ended,
-                () = signal => stop.stop(),
-            }
-            joined.await
-        };
+        let mut joined = self.join();
+        if let Some(ended) = signal.unless_fired(&mut joined).await {
+            return ended;
+        }
+
+        stop.stop();
+        let ended = joined.await;
         self.is_interrupted = true;
         ended
     }
@@ -308,139 +320,61 @@ impl Tasks {
         })
     }
 
-    async fn run_until(&mut self, signal: impl Future<Output = ()>) -> Result<Counters> {
-        let mut signal = pin!(signal);
-        let mut outcome = self.join_until(&mut signal).await;
-        if outcome.is_ok() {
-            let has_terminated = !self.core.stop.is_stopped();
-            if !self.is_interrupted {
-                select(
-                    pin!(join(self.wait_for_absent_peers(), self.announce_finish())),
-                    signal,
-                )
-                .await;
+    /// Runs the node until its archetypes end or `signal` fires, and then shuts it down.
+    fn run_relayed<'a>(&'a mut self, signal: &'a Relay) -> BoxFuture<'a, Result<Counters>> {
+        Box::pin(async move {
+            let mut outcome = self.join_until(signal).await;
+            if outcome.is_ok() {
+                let has_terminated = !self.core.stop.is_stopped();
+                if !self.is_interrupted {
+                    let waits = join(self.wait_for_absent_peers(), self.announce_finish());
+                    signal.unless_fired(waits).await;
+                }
+                self.drain().await;
+                outcome = self.check_delivered(has_terminated).and(outcome);
             }
-            self.drain().await;
-            outcome = self.check_delivered(has_terminated).and(outcome);
-        }
-        self.close(outcome).await
-    }
-}
-
-/// A started node. It dereferences to its [`NodeHandle`].
-///
-/// Dropping the node cancels its tasks and closes its port, which looks like a crash to its peers.
-pub struct RunningNode<C> {
-    handle: NodeHandle<C>,
-    tasks: Tasks,
-}
-
-impl<C> Deref for RunningNode<C> {
-    type Target = NodeHandle<C>;
-
-    fn deref(&self) -> &NodeHandle<C> {
-        &self.handle
-    }
-}
-
-impl<C: Any + Send + Sync> RunningNode<C> {
-    pub(super) fn new(tasks: Tasks) -> Self {
-        Self {
-            handle: NodeHandle::new(&tasks.core),
-            tasks,
-        }
+            self.close(outcome).await
+        })
     }
 
-    /// Returns a handle that can be moved to another task.
-    #[must_use]
-    pub fn handle(&self) -> NodeHandle<C> {
-        self.handle.clone()
+    pub(super) async fn run_until(&mut self, signal: impl Future<Output = ()>) -> Result<Counters> {
+        let relay = Relay::default();
+        relay.run(self.run_relayed(&relay), signal).await
     }
 
-    /// Returns the group of the node's archetypes, in which the program can spawn further ones.
-    pub fn archetypes(&mut self) -> &mut Node {
-        &mut self.tasks.node
-    }
-
-    /// Waits until every archetype has ended, and returns the sum of their statistics. The node's resources stay open.
-    ///
-    /// # Errors
-    /// Returns the first failure of an archetype, a service or the log.
-    ///
-    /// # Cancel safety
-    /// This method is cancel safe.
-    pub async fn join(&mut self) -> Result<Counters> {
-        self.tasks.join().await
-    }
-
-    /// Waits until the node is stopped or a service fails.
-    pub(super) async fn wait_for_stop(&mut self) -> Result<()> {
-        self.tasks.wait_for_stop().await
-    }
-
-    /// Runs the node until its archetypes end or `signal` completes. Then waits until its peers have taken its
-    /// messages, closes its log and ends its services.
-    ///
-    /// # Errors
-    /// Returns the first failure of an archetype, a service or the log. Also fails if the archetypes have terminated
-    /// and durable messages remain [undelivered](super::Settings::peer_wait). From edition 2 on, that includes
-    /// reliable messages and the [work of library resources](super::ResourceContext::delay_exit).
-    pub async fn run_until(&mut self, signal: impl Future<Output = ()>) -> Result<Counters> {
-        self.tasks.run_until(signal).await
-    }
-
-    /// Reports readiness in the log and to systemd, and [runs](Self::run_until) the node until Ctrl-C or `SIGTERM`.
-    ///
-    /// # Errors
-    /// Returns the first failure of an archetype, a service or the log.
-    pub async fn run(&mut self) -> Result<Counters> {
+    /// Reports readiness, and runs the node until Ctrl-C or `SIGTERM`.
+    pub(super) fn run(&mut self) -> BoxFuture<'_, Result<Counters>> {
         let signal = process::shutdown_signal();
         process::notify_ready();
-        self.tasks.node.call_ready_callbacks();
-        self.run_until(signal).await
+        self.node.call_ready_callbacks();
+        Box::pin(self.run_until(signal))
     }
 
-    /// Returns `true` if a signal ended [`run`](Self::run) or [`run_until`](Self::run_until) before the archetypes did.
-    #[must_use]
-    pub fn is_interrupted(&self) -> bool {
-        self.tasks.is_interrupted
-    }
-
-    /// Stops the archetypes, and shuts the node down [gracefully](Self::run_until).
-    ///
-    /// # Errors
-    /// Returns the first failure of an archetype, a service or the log.
-    pub async fn shut_down(mut self) -> Result<Counters> {
-        self.stop();
-        self.run_until(ready(())).await
+    pub(super) fn shut_down(&mut self) -> BoxFuture<'_, Result<Counters>> {
+        self.core.stop.stop();
+        Box::pin(self.run_until(ready(())))
     }
 }
 
-impl<C: Any + Send + Sync> NodeHandle<C> {
-    /// Makes the node use the peers of `cluster`, in which other nodes may have been added, removed or moved.
-    ///
-    /// The node keeps its constants, settings and port.
-    ///
-    /// # Errors
-    /// Fails, and changes nothing, if `cluster` is invalid or gives this node other processes.
-    pub fn update_peers(&self, cluster: &Cluster<C>) -> Result<()> {
-        let core = &self.core;
-        let placement = core.plan.place(&cluster.nodes, &cluster.settings)?;
-        let this_node = Some(cluster.position(self.name())?);
+impl NodeCore {
+    /// Makes the node use `nodes` as its peers.
+    pub(super) fn update_peers(&self, nodes: &[NodeSpec], settings: &Settings) -> Result<()> {
+        let name = &self.spec().name;
+        let placement = self.plan.place(nodes, settings)?;
+        let this_node = Some(position(nodes, name)?);
         if placement
             .iter()
             .enumerate()
-            .any(|(process, node)| (*node == this_node) != core.is_local(process))
+            .any(|(process, node)| (*node == this_node) != self.is_local(process))
         {
             return Err(Error::new(format!(
-                "the processes of `{}` change only when it restarts",
-                self.name()
+                "the processes of `{name}` change only when it restarts"
             )));
         }
-        core.update_addresses(&addresses(&cluster.nodes, &placement));
+        self.update_addresses(&addresses(nodes, &placement));
 
-        let fixed = core.plan.fixed_nodes(&cluster.nodes, &placement);
-        let resources = core.resources.lock();
+        let fixed = self.plan.fixed_nodes(nodes, &placement);
+        let resources = self.resources.lock();
         if let Some(gatekeeper) = &resources.gatekeeper {
             gatekeeper.set_nodes(fixed.clone());
         }
@@ -449,328 +383,4 @@ impl<C: Any + Send + Sync> NodeHandle<C> {
         }
         Ok(())
     }
-}
-
-/// The nodes of a cluster that run in this operating-system process.
-pub struct RunningCluster<C> {
-    cluster: Cluster<C>,
-    nodes: Vec<RunningNode<C>>,
-    /// `true` if other programs run some nodes of the cluster.
-    has_remote_peers: bool,
-    /// The future that completes on a termination signal, between two calls that wait for it.
-    signal: Option<Boxed<()>>,
-    is_interrupted: bool,
-}
-
-impl<C: Any + Send + Sync> RunningCluster<C> {
-    pub(super) fn new(cluster: Cluster<C>, nodes: Vec<RunningNode<C>>) -> Self {
-        let has_remote_peers = nodes.len() < cluster.nodes.len();
-        Self {
-            cluster,
-            nodes,
-            has_remote_peers,
-            signal: None,
-            is_interrupted: false,
-        }
-    }
-
-    /// Returns the description of the cluster, in which each port 0 is replaced by the port that was chosen.
-    #[must_use]
-    pub fn cluster(&self) -> &Cluster<C> {
-        &self.cluster
-    }
-
-    /// Returns the running nodes.
-    #[must_use]
-    pub fn nodes(&self) -> &[RunningNode<C>] {
-        &self.nodes
-    }
-
-    fn position(&self, name: &str) -> Result<usize> {
-        self.cluster.position(name)?;
-        let position = self.nodes.iter().position(|node| node.name() == name);
-        position.ok_or_else(|| {
-            Error::new(format!(
-                "the node `{name}` was taken out, or runs in another program"
-            ))
-        })
-    }
-
-    /// Returns the node `name`.
-    ///
-    /// # Errors
-    /// Fails if there is no such node.
-    pub fn node(&mut self, name: &str) -> Result<&mut RunningNode<C>> {
-        self.position(name)
-            .map(|position| &mut self.nodes[position])
-    }
-
-    /// Takes the node `name` out, so that the caller can shut it down or drop it.
-    ///
-    /// # Errors
-    /// Fails if there is no such node.
-    pub fn take(&mut self, name: &str) -> Result<RunningNode<C>> {
-        self.position(name)
-            .map(|position| self.nodes.remove(position))
-    }
-
-    /// Drops the node of the process `id`, which looks like a crash to its peers.
-    /// [`Deployment::restart`](super::Deployment::restart) starts it again.
-    ///
-    /// # Errors
-    /// Fails if that node does not run here.
-    pub fn kill(&mut self, id: impl Data) -> Result<()> {
-        let position = self.position(self.cluster.node_of(id)?)?;
-        drop(self.nodes.remove(position));
-        Ok(())
-    }
-
-    /// Adds a node, such as one that was [taken](Self::take) out and started again.
-    pub fn insert(&mut self, node: RunningNode<C>) {
-        self.nodes.push(node);
-    }
-
-    /// Returns the handle of the process `id`. `H` is the generated handle type of its declaration.
-    ///
-    /// # Errors
-    /// Fails if no node runs the process.
-    pub fn process<H: ProcessHandle<Constants = C>>(&self, id: impl Into<H::Id>) -> Result<H> {
-        let id = id.into().to_value();
-        let found = self.nodes.iter().find_map(|node| node.find(&id));
-        found.ok_or_else(|| Error::new(format!("no node runs the process `{}({id})`", H::NAME)))
-    }
-
-    /// Returns the handles of all instances of one process declaration. `H` is its generated handle type.
-    #[must_use]
-    pub fn processes<H: ProcessHandle<Constants = C>>(&self) -> Vec<H> {
-        self.nodes
-            .iter()
-            .flat_map(|node| node.processes())
-            .collect()
-    }
-
-    /// Waits until all archetypes have ended, and returns the sum of their statistics.
-    ///
-    /// # Errors
-    /// Returns the first failure of any node.
-    pub async fn join(&mut self) -> Result<Counters> {
-        self.join_nodes(|_| true).await
-    }
-
-    /// Waits until the archetypes have ended on each node that runs an instance of one process declaration, and returns
-    /// the sum of their statistics. `H` is the declaration's generated handle type.
-    ///
-    /// # Errors
-    /// Returns the first failure of any node.
-    pub async fn join_processes<H: ProcessHandle<Constants = C>>(&mut self) -> Result<Counters> {
-        self.join_nodes(|node| !node.processes::<H>().is_empty())
-            .await
-    }
-
-    async fn join_nodes(
-        &mut self,
-        is_awaited: impl Fn(&NodeHandle<C>) -> bool,
-    ) -> Result<Counters> {
-        let (awaited, others): (Vec<_>, Vec<_>) =
-            self.nodes.iter_mut().partition(|node| is_awaited(node));
-        let failure = async {
-            try_join_all(others.into_iter().map(named_join)).await?;
-            pending().await
-        };
-        tokio::select! {
-            biased;
-            failed = failure => failed,
-            ended = try_join_all(awaited.into_iter().map(named_join)) => ended.map(sum),
-        }
-    }
-
-    /// Waits for `work` and returns its result, unless a node fails first. The nodes keep running afterwards.
-    ///
-    /// # Errors
-    /// Returns the error of `work`, or the first failure of any node.
-    pub async fn watch<T, E: From<Error>>(
-        &mut self,
-        work: impl Future<Output = Result<T, E>>,
-    ) -> Result<T, E> {
-        tokio::select! {
-            biased;
-            Err(error) = self.join() => Err(error.into()),
-            outcome = work => outcome,
-        }
-    }
-
-    /// Runs the nodes until all archetypes end, one node fails or `signal` completes. Then closes the nodes' logs.
-    ///
-    /// The nodes wait for undelivered messages only if other programs run a part of the cluster.
-    ///
-    /// # Errors
-    /// Returns the first failure of any node.
-    pub async fn run_until(&mut self, signal: impl Future<Output = ()>) -> Result<Counters> {
-        self.run_nodes(signal, |_| true).await
-    }
-
-    async fn run_nodes(
-        &mut self,
-        signal: impl Future<Output = ()>,
-        is_awaited: impl Fn(&NodeHandle<C>) -> bool,
-    ) -> Result<Counters> {
-        let handles: Vec<_> = self.nodes.iter().map(RunningNode::handle).collect();
-        let mut awaited: Vec<_> = handles.iter().filter(|node| is_awaited(node)).collect();
-        let finishing = self.nodes.iter().filter(|node| is_awaited(node));
-        let announcements = join_all(finishing.map(|node| node.tasks.announce_finish()));
-        let mut signal = pin!(signal);
-        let (outcome, is_interrupted) = {
-            let mut joined = pin!(self.join_nodes(is_awaited));
-            tokio::select! {
-                biased;
-                ended = &mut joined => (ended, false),
-                () = &mut signal => {
-                    handles.iter().for_each(NodeHandle::stop);
-                    (joined.await, true)
-                }
-            }
-        };
-        self.is_interrupted |= is_interrupted;
-        awaited.retain(|node| !node.core.stop.is_stopped());
-        let terminated: Vec<_> = awaited.into_iter().map(NodeHandle::name).collect();
-
-        if outcome.is_ok() && !is_interrupted && self.has_remote_peers {
-            let waits = join_all(
-                self.nodes
-                    .iter()
-                    .map(|node| node.tasks.wait_for_absent_peers()),
-            );
-            select(pin!(join(waits, announcements)), signal).await;
-        }
-        let closed = self.close(outcome.is_ok(), &terminated).await;
-        outcome.and_then(|counters| closed.map(|()| counters))
-    }
-
-    /// Stops the nodes and closes their logs. `is_graceful` is `false` after a failure. `terminated` names the nodes
-    /// whose processes have ended by themselves.
-    async fn close(&mut self, is_graceful: bool, terminated: &[&str]) -> Result<()> {
-        self.nodes.iter().for_each(|node| node.stop());
-        let mut results = Vec::new();
-        if is_graceful && self.has_remote_peers {
-            join_all(self.nodes.iter_mut().map(|node| node.tasks.drain())).await;
-            results.extend(self.nodes.iter().map(|node| {
-                node.tasks
-                    .check_delivered(terminated.contains(&node.name()))
-            }));
-        }
-
-        let closed = join_all(
-            self.nodes
-                .iter_mut()
-                .map(|node| node.tasks.close(Ok(Counters::default()))),
-        )
-        .await;
-        closed
-            .into_iter()
-            .map(|closed| closed.map(drop))
-            .chain(results)
-            .collect()
-    }
-
-    /// Registers a `callback` that is called with each node once readiness is reported, as by [`run`](Self::run). From
-    /// then on, a termination signal causes a graceful shutdown.
-    pub fn when_ready(&mut self, callback: impl FnOnce(&NodeHandle<C>) + Clone + Send + 'static) {
-        for node in &mut self.nodes {
-            let callback = callback.clone();
-            let handle = node.handle();
-            node.tasks.node.when_ready(move || callback(&handle));
-        }
-    }
-
-    /// Returns the future that completes on Ctrl-C or `SIGTERM`, and reports readiness if it is new.
-    fn take_signal(&mut self) -> Boxed<()> {
-        if self.is_interrupted {
-            return Box::pin(ready(()));
-        }
-        self.signal.take().unwrap_or_else(|| {
-            let signal = Box::pin(process::shutdown_signal());
-            process::notify_ready();
-            self.nodes
-                .iter_mut()
-                .for_each(|node| node.tasks.node.call_ready_callbacks());
-            signal
-        })
-    }
-
-    /// Reports readiness, and [runs](Self::run_until) the nodes until Ctrl-C or `SIGTERM`.
-    ///
-    /// # Errors
-    /// Returns the first failure of any node.
-    pub async fn run(&mut self) -> Result<Counters> {
-        let signal = self.take_signal();
-        self.run_until(signal).await
-    }
-
-    /// Runs the nodes like [`run`](Self::run), but only until the archetypes have ended on each node that runs an
-    /// instance of one process declaration. Returns the statistics of those nodes. `H` is the declaration's generated
-    /// handle type. If no instance runs in this program, the method waits for all nodes.
-    ///
-    /// # Errors
-    /// Returns the first failure of any node.
-    pub async fn run_processes<H: ProcessHandle<Constants = C>>(&mut self) -> Result<Counters> {
-        let signal = self.take_signal();
-        let is_absent = self.processes::<H>().is_empty();
-        self.run_nodes(signal, move |node| {
-            is_absent || !node.processes::<H>().is_empty()
-        })
-        .await
-    }
-
-    /// Reports readiness, and waits for `work` like [`watch`](Self::watch). Ctrl-C or `SIGTERM` cancels the work and
-    /// shuts the nodes down, and the result is then `None`.
-    ///
-    /// # Errors
-    /// Returns the error of `work` or the first failure of any node, after the nodes have shut down.
-    pub async fn run_during<T, E: From<Error>>(
-        &mut self,
-        work: impl Future<Output = Result<T, E>>,
-    ) -> Result<Option<T>, E> {
-        let mut signal = self.take_signal();
-        let outcome = tokio::select! {
-            biased;
-            () = &mut signal => Ok(None),
-            outcome = self.watch(work) => outcome.map(Some),
-        };
-        match &outcome {
-            Ok(Some(_)) => self.signal = Some(signal),
-            Ok(None) => {
-                self.is_interrupted = true;
-                self.close(true, &[]).await?;
-            }
-            Err(_) => drop(self.close(false, &[]).await),
-        }
-        outcome
-    }
-
-    /// Returns `true` if a signal ended [`run`](Self::run) or one of its variants.
-    #[must_use]
-    pub fn is_interrupted(&self) -> bool {
-        self.is_interrupted
-    }
-
-    /// Stops the archetypes of all nodes, and closes their logs.
-    ///
-    /// # Errors
-    /// Returns the first failure of any node.
-    pub async fn shut_down(mut self) -> Result<Counters> {
-        self.nodes.iter().for_each(|node| node.stop());
-        self.run_until(ready(())).await
-    }
-}
-
-async fn named_join<C: Any + Send + Sync>(node: &mut RunningNode<C>) -> Result<Counters> {
-    node.join()
-        .await
-        .map_err(|error| error.about(format!("node `{}`", node.name())))
-}
-
-fn sum(all: Vec<Counters>) -> Counters {
-    let mut total = Counters::default();
-    all.into_iter().for_each(|counters| total += counters);
-    total
 }

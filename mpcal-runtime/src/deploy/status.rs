@@ -7,6 +7,7 @@ use futures_util::future::join_all;
 
 use super::node::{NodeCore, NodeHandle};
 use crate::exec::probe::{Activity, Probe, Report};
+use crate::host::SyncFuture;
 use crate::txn::explanation::BlockedPath;
 use crate::value::Value;
 
@@ -60,15 +61,21 @@ impl<C> NodeHandle<C> {
     /// # Cancel safety
     /// This method is cancel safe.
     pub async fn status(&self) -> Vec<ProcessStatus> {
+        self.core.status().await
+    }
+}
+
+impl NodeCore {
+    pub(super) fn status(self: &Arc<Self>) -> SyncFuture<'static, Vec<ProcessStatus>> {
         let mut requests = Vec::new();
-        let mut cores = vec![self.core.clone()];
+        let mut cores = vec![self.clone()];
         while let Some(core) = cores.pop() {
             for process in (0..core.placement.len()).filter(|process| core.is_local(*process)) {
                 requests.push(status_of(core.clone(), process));
             }
             cores.extend(core.resources.lock().embedded.iter().rev().cloned());
         }
-        join_all(requests).await
+        Box::pin(join_all(requests))
     }
 }
 

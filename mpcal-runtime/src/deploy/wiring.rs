@@ -18,6 +18,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::marker::PhantomData;
 use std::sync::Arc;
 
+use tracing::span::EnteredSpan;
+
 use self::adapters::Unopened;
 pub(super) use self::clients::Console;
 #[cfg(feature = "deploy")]
@@ -38,8 +40,9 @@ pub use crate::__deployment as deployment;
 pub use crate::__handle as handle;
 use crate::base::identity::Identity;
 use crate::exec::archetype::{Archetype, Model};
-use crate::exec::driver::Driver;
+use crate::exec::driver::{Driver, FailureHook};
 use crate::exec::node::Node;
+use crate::exec::probe::Probe;
 use crate::exec::stepper::Stepper;
 use crate::host::Boxed;
 use crate::resource::Shared;
@@ -149,6 +152,32 @@ pub(super) struct Bindings {
     pub(super) is_in_memory: bool,
 }
 
+impl Bindings {
+    pub(super) fn set_binder(&mut self, name: &'static str, binder: Arc<dyn Any + Send + Sync>) {
+        self.binders.insert(name, binder);
+    }
+
+    pub(super) fn set_service(&mut self, name: &'static str, factory: Arc<dyn Any + Send + Sync>) {
+        self.services.insert(name, factory);
+    }
+
+    pub(super) fn set_argument(
+        &mut self,
+        name: &'static str,
+        argument: Arc<dyn Any + Send + Sync>,
+    ) {
+        self.arguments.insert(name, argument);
+    }
+
+    pub(super) fn unpair(&mut self, requests: &'static str) {
+        self.unpaired.insert(requests);
+    }
+
+    pub(super) fn store_as(&mut self, name: &str, stored: &str) {
+        self.stored_names.insert(name.to_owned(), stored.to_owned());
+    }
+}
+
 /// A node that is starting.
 pub(super) struct Start<'a> {
     pub(super) core: &'a Arc<NodeCore>,
@@ -203,8 +232,11 @@ impl<'a> NodeWiring<'a> {
 
     /// Visits the instance `id` of the process declaration `name`. Returns `None` if it runs on another node.
     pub fn process(&mut self, name: &'static str, id: &impl Data) -> Option<ProcessWiring<'_, 'a>> {
+        self.visit(name, id.to_value())
+    }
+
+    fn visit(&mut self, name: &'static str, id: Value) -> Option<ProcessWiring<'_, 'a>> {
         let position = self.count;
-        let id = id.to_value();
         self.count += 1;
         match &mut self.mode {
             Mode::Survey(plan) => plan.processes.push(PlannedProcess {
@@ -251,6 +283,15 @@ impl<'a> ProcessWiring<'_, 'a> {
 
     /// Starts to describe the `ref` parameter `name`.
     pub fn parameter<I, R, W>(&mut self, name: &'static str) -> Parameter<'_, 'a, I, R, W> {
+        let usage = self.usage(name);
+        Parameter {
+            node: self.node,
+            usage,
+            types: PhantomData,
+        }
+    }
+
+    fn usage(&self, name: &'static str) -> Usage {
         let target = Target {
             process: self.position,
             parameter: name,
@@ -259,7 +300,7 @@ impl<'a> ProcessWiring<'_, 'a> {
             is_joint: false,
             is_durable: false,
         };
-        let usage = Usage {
+        Usage {
             target,
             name: self.name,
             id: self.id.clone(),
@@ -267,11 +308,6 @@ impl<'a> ProcessWiring<'_, 'a> {
             domain: Vec::new(),
             provider: Provider::Standard,
             is_written: false,
-        };
-        Parameter {
-            node: self.node,
-            usage,
-            types: PhantomData,
         }
     }
 
@@ -308,17 +344,26 @@ impl<'a> ProcessWiring<'_, 'a> {
             let process = self.position;
             start.spawns.push(Box::new(move |node| {
                 let mut driver = Driver::with_observation(stepper, core.shard == 0);
-                let observer = core.clone();
-                driver.on_failure = Some(Box::new(move |section| {
-                    observer.note_failure(process, section)
-                }));
-
-                let span = tracing::info_span!("shard", index = core.shard);
-                let _entered = (core.shard > 0).then(|| span.enter());
-                core.provide(process, PROBE, driver.probe.clone());
+                let _entered = core.observe(process, &driver.probe, &mut driver.on_failure);
                 core.provide(process, FINAL_STATE, Arc::new(node.drive(driver)));
             }));
         }
+    }
+}
+
+impl NodeCore {
+    /// Connects the driver of `process` to the node's status and errors. Returns the span in which to spawn it.
+    fn observe(
+        self: &Arc<Self>,
+        process: usize,
+        probe: &Arc<Probe>,
+        on_failure: &mut Option<FailureHook>,
+    ) -> Option<EnteredSpan> {
+        let core = self.clone();
+        *on_failure = Some(Box::new(move |section| core.note_failure(process, section)));
+        self.provide(process, PROBE, probe.clone());
+
+        (self.shard > 0).then(|| tracing::info_span!("shard", index = self.shard).entered())
     }
 }
 
@@ -338,6 +383,51 @@ struct Usage {
 }
 
 impl Usage {
+    fn add_key(&mut self, key: Value) {
+        let keys = self.keys.get_or_insert_default();
+        if !keys.contains(&key) {
+            keys.push(key);
+        }
+    }
+
+    /// Records that the program or a library supplies the resource, which may use any setting and the node's port.
+    fn survey_custom(&self, plan: &mut Plan) {
+        self.configurable(plan, ResourceSettings::ALL);
+        let members = plan.members.entry(self.target.channel()).or_default();
+        members.insert(self.target.process);
+    }
+
+    /// Prefixes `error` with the parameter and its process.
+    fn blame(&self, error: Error) -> Error {
+        error.about(format!(
+            "`{}` of `{}({})`",
+            self.target.parameter, self.name, self.id
+        ))
+    }
+
+    /// Selects the source of the resource. A survey calls `survey` if the parameter gets its default resource.
+    fn supplier<'n, 'a>(
+        &self,
+        node: &'n mut NodeWiring<'a>,
+        survey: &dyn Fn(&Self, &mut Plan),
+    ) -> Supplier<'n, 'a> {
+        let binder = node.bindings.binders.get(self.target.binding);
+        match (&mut node.mode, binder) {
+            (Mode::Survey(plan), None) => {
+                self.alias(plan, self.provider);
+                survey(self, plan);
+                Supplier::Survey
+            }
+            (Mode::Survey(plan), Some(_)) => {
+                self.alias(plan, Provider::Program);
+                self.survey_custom(plan);
+                Supplier::Survey
+            }
+            (Mode::Start(start), None) => Supplier::Default(start),
+            (Mode::Start(start), Some(binder)) => Supplier::Program(&**binder, start.core),
+        }
+    }
+
     /// Returns the name under which the processes of a node share the parameter's variable, and the log stores it.
     fn storage_name(&self) -> String {
         self.target
@@ -439,6 +529,15 @@ impl Usage {
     }
 }
 
+/// The source of a parameter's resource.
+enum Supplier<'n, 'a> {
+    /// A survey opens no resource.
+    Survey,
+    Default(&'n Start<'a>),
+    /// The program's [`Binder`].
+    Program(&'n dyn Any, &'a Arc<NodeCore>),
+}
+
 /// A `ref` parameter with the index type `I`, the read type `R` and the write type `W`.
 ///
 /// The first methods describe the parameter. Each of the others chooses a default resource, and returns that or the
@@ -477,11 +576,7 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
 
     /// Declares one of the entries that the process uses. For a link, these are the inboxes that it reads.
     pub fn at(mut self, key: &impl Data) -> Self {
-        let keys = self.usage.keys.get_or_insert_default();
-        let key = key.to_value();
-        if !keys.contains(&key) {
-            keys.push(key);
-        }
+        self.usage.add_key(key.to_value());
         self
     }
 
@@ -521,13 +616,7 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
         mut self,
     ) -> Result<Erased<I, R, W>> {
         self.usage.provider = Provider::Program;
-        let survey = |usage: &Usage, plan: &mut Plan| {
-            usage.configurable(plan, ResourceSettings::ALL);
-            let members = plan.members.entry(usage.target.channel()).or_default();
-            members.insert(usage.target.process);
-        };
-
-        self.bind(survey, |usage, start| {
+        self.bind(Usage::survey_custom, |usage, start| {
             let opened = T::open(&ResourceContext::new(start.core, &usage.target)?);
             opened
                 .map(Erased::new)
@@ -538,41 +627,22 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
     /// Returns the program's resource if it supplies one. Otherwise calls `survey` or `open`, depending on the mode.
     fn bind(
         self,
-        survey: impl FnOnce(&Usage, &mut Plan),
+        survey: impl Fn(&Usage, &mut Plan),
         open: impl FnOnce(&Usage, &Start<'_>) -> Result<Erased<I, R, W>>,
     ) -> Result<Erased<I, R, W>> {
         let Self { node, usage, .. } = self;
-        let binder = node.bindings.binders.get(usage.target.binding);
-        let opened = match (&mut node.mode, binder) {
-            (Mode::Survey(plan), None) => {
-                usage.alias(plan, usage.provider);
-                survey(&usage, plan);
-                Ok(Erased::new(Unopened::default()))
-            }
-            (Mode::Survey(plan), Some(_)) => {
-                usage.alias(plan, Provider::Program);
-                usage.configurable(plan, ResourceSettings::ALL);
-                plan.members
-                    .entry(usage.target.channel())
-                    .or_default()
-                    .insert(usage.target.process);
-                Ok(Erased::new(Unopened::default()))
-            }
-            (Mode::Start(start), None) => open(&usage, start),
-            (Mode::Start(start), Some(binder)) => {
+        let opened = match usage.supplier(node, &survey) {
+            Supplier::Survey => Ok(Erased::wrap(Unopened::default())),
+            Supplier::Default(start) => open(&usage, start),
+            Supplier::Program(binder, core) => {
                 let binder = binder.downcast_ref::<Binder<I, R, W>>();
                 binder.expect("a `bind_` method has the types of its parameters")(
-                    start.core,
+                    core,
                     &usage.target,
                 )
             }
         };
-        opened.map_err(|error| {
-            error.about(format!(
-                "`{}` of `{}({})`",
-                usage.target.parameter, usage.name, usage.id
-            ))
-        })
+        opened.map_err(|error| usage.blame(error))
     }
 }
 

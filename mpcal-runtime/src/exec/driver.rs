@@ -13,6 +13,8 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
+use futures_util::future::BoxFuture;
+
 use crate::base::error::Error;
 use crate::exec::archetype::Archetype;
 use crate::exec::probe::{Activity, Probe, Report};
@@ -32,7 +34,7 @@ use crate::txn::wait_list::WakePermits;
 const PESSIMISTIC_STEPS: u32 = 16;
 
 /// A function that inspects the section of a failed step before it is rolled back.
-type FailureHook = Box<dyn Fn(&mut Section) + Send + Sync>;
+pub(crate) type FailureHook = Box<dyn Fn(&mut Section) + Send + Sync>;
 
 /// The result of [`Driver::step`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -209,7 +211,8 @@ impl<A: Archetype> Driver<A> {
                 .await
                 .map_err(|error| *error)?;
             if is_probed {
-                self.report(progress);
+                let label = self.stepper.archetype().label();
+                report(&self.probe, &mut self.stepper.section, label, progress);
             }
 
             match progress {
@@ -236,31 +239,6 @@ impl<A: Archetype> Driver<A> {
         }
     }
 
-    /// Answers the probe after a step that was attempted with an explanation.
-    #[cold]
-    fn report(&mut self, progress: Progress) {
-        let paths = self
-            .stepper
-            .section
-            .explanation
-            .take()
-            .unwrap_or_default()
-            .paths;
-        let label = Some(self.stepper.archetype().label());
-        self.probe.answer(&match progress {
-            Progress::Committed => Report {
-                label,
-                ..Activity::Running.into()
-            },
-            Progress::Blocked => Report {
-                activity: Activity::Blocked,
-                label,
-                paths,
-            },
-            Progress::Done => Activity::Done.into(),
-        });
-    }
-
     /// Counts an attempt, and yields to other tasks if that ends the turn.
     async fn maybe_yield(&mut self, has_committed: bool) {
         if self.turn.count_attempt(has_committed) {
@@ -285,8 +263,7 @@ impl<A: Archetype> Driver<A> {
     async fn next_step(&mut self) -> Result<Progress, Box<Error>> {
         // An earlier step may have committed and then been cancelled before its `print` output was written.
         if !self.stepper.is_open() && self.stepper.section.has_prints() {
-            // Printing is rare. Boxing its future keeps the future of every step small.
-            Box::pin(self.flush_prints()).await;
+            flush_prints(&mut self.stepper.section).await;
         }
         if !self.stepper.begin() {
             self.stepper.section.deferred_notify().notify();
@@ -301,7 +278,7 @@ impl<A: Archetype> Driver<A> {
                 Outcome::Taken => {
                     self.committed();
                     if self.stepper.section.has_prints() {
-                        Box::pin(self.flush_prints()).await;
+                        flush_prints(&mut self.stepper.section).await;
                     }
                     return Ok(Progress::Committed);
                 }
@@ -346,26 +323,50 @@ impl<A: Archetype> Driver<A> {
         let label = self.stepper.label();
         self.counters.commits += 1;
         self.meter.count(label, CounterKind::Commits);
-        tracing::trace!(
-            archetype = self.stepper.archetype().name(),
-            label,
-            "committed"
-        );
+        trace_commit(self.stepper.archetype().name(), label);
         if let Some(host) = &self.host {
             report_effects(host.as_ref(), &mut self.stepper.section);
             host.stepped(&|| Inspection::of(self.stepper.archetype()));
         }
     }
+}
 
-    /// Writes the values of the model's `print` statements to standard output. A value may depend on changes that are
-    /// not on disk yet, so this method first waits for the write-ahead log to make those changes durable.
-    async fn flush_prints(&mut self) {
-        self.stepper.section.deferred_notify().notify();
-        self.stepper.section.barrier().flushed().await;
-        for value in self.stepper.section.take_prints() {
+#[inline]
+fn trace_commit(archetype: &'static str, label: &'static str) {
+    tracing::trace!(archetype, label, "committed");
+}
+
+/// Writes the values of the model's `print` statements to standard output. A value may depend on changes that are not
+/// on disk yet, so this function first waits for the write-ahead log to make those changes durable.
+///
+/// Printing is rare. Boxing its future keeps the future of every step small.
+fn flush_prints(section: &mut Section) -> BoxFuture<'_, ()> {
+    Box::pin(async move {
+        section.deferred_notify().notify();
+        section.barrier().flushed().await;
+        for value in section.take_prints() {
             println!("{value}");
         }
-    }
+    })
+}
+
+/// Answers `probe` after a step that was attempted with an explanation. `label` is that of the next step.
+#[cold]
+fn report(probe: &Probe, section: &mut Section, label: &'static str, progress: Progress) {
+    let paths = section.explanation.take().unwrap_or_default().paths;
+    let label = Some(label);
+    probe.answer(&match progress {
+        Progress::Committed => Report {
+            label,
+            ..Activity::Running.into()
+        },
+        Progress::Blocked => Report {
+            activity: Activity::Blocked,
+            label,
+            paths,
+        },
+        Progress::Done => Activity::Done.into(),
+    });
 }
 
 /// Tells `host` what the committed `section` has read and written, if the host has asked for that.

@@ -6,20 +6,16 @@
 
 mod pairing;
 
-use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::Mutex;
-
+pub(crate) use self::pairing::PairingTable;
 use self::pairing::{Pairing, NO_KEY};
 use super::RequestError;
 use crate::base::error::{Error, StepResult};
 use crate::host::{self, Warnings};
-use crate::resource::{
-    input, AnswerError, Backlog, Client, Durable, Input, InputSender, SizeLimit,
-};
+use crate::resource::{input, AnswerError, Backlog, Client, Input, InputSender, SizeLimit};
 use crate::txn::mapping::{Durability, MappingMacro};
 use crate::txn::section::Section;
 use crate::value::{Data, Schema, Str, Value};
@@ -91,8 +87,7 @@ struct HandleState<Request: Data, Reply: Data> {
     /// `true` if a checked call may return [`RequestError::AmbiguousReply`]. Released programs expect a time-out.
     returns_ambiguity: AtomicBool,
     warnings: Warnings,
-    /// The pairing state of each process.
-    pairings: Mutex<BTreeMap<Value, Pairing>>,
+    pairings: PairingTable,
 }
 
 /// The part of a handle that its resources use, without the type of the other direction.
@@ -102,11 +97,7 @@ trait Pairings: Send + Sync {
 
 impl<Request: Data, Reply: Data> Pairings for HandleState<Request, Reply> {
     fn of(&self, process: &Value) -> Pairing {
-        self.pairings
-            .lock()
-            .entry(process.clone())
-            .or_insert_with(Pairing::sequential)
-            .clone()
+        self.pairings.of(process)
     }
 }
 
@@ -169,7 +160,7 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
             dropped_count,
             returns_ambiguity: AtomicBool::new(false),
             warnings: Warnings::default(),
-            pairings: Mutex::default(),
+            pairings: PairingTable::default(),
         });
         Self {
             state,
@@ -285,13 +276,8 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
         }
     }
 
-    /// Declares that `process` may read a request before it has answered the previous one. `open_count` stores the
-    /// number of its unanswered calls, if it still answers them after a crash.
-    pub(crate) fn expect_overlap(&self, process: Value, open_count: Option<Durable<i64>>) {
-        self.state
-            .pairings
-            .lock()
-            .insert(process, Pairing::overlapping(open_count));
+    pub(crate) fn pairings(&self) -> &PairingTable {
+        &self.state.pairings
     }
 
     fn pairing(&self) -> PairingCache {

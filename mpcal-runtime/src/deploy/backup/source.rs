@@ -119,7 +119,7 @@ pub(in crate::deploy) fn serve(core: &Arc<NodeCore>) -> Result<()> {
     resources.address_books.push(Box::new(update));
     resources
         .background
-        .spawn(host::task(server.in_current_span()));
+        .spawn(host::boxed_task(server.in_current_span()));
     Ok(())
 }
 

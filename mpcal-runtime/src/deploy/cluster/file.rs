@@ -7,7 +7,6 @@ use std::fmt;
 use std::net::SocketAddr;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::time::Duration;
 
 use serde::Deserialize;
@@ -15,8 +14,10 @@ use serde_json::Value as Json;
 use toml::Spanned;
 use toml_writer::{ToTomlKey, ToTomlValue, TomlWrite, WriteTomlValue};
 
-use super::{Cluster, LostData, NodeSpec, ResourceSettings, Settings};
+use super::{AnyCluster, Cluster, LostData, NodeSpec, ResourceSettings, Settings};
+use crate::deploy::definition::Definition;
 use crate::deploy::error::{list, Error, Result};
+use crate::deploy::model::{AnyModel, Source};
 use crate::deploy::plan::{Fault, Site};
 use crate::deploy::wiring::{ConstantSource, Wiring};
 use crate::deploy::{json, Deployment};
@@ -107,7 +108,7 @@ fn error_at(
 }
 
 /// The `[constants]` of a cluster file.
-struct GivenConstants<'f> {
+pub(in crate::deploy) struct GivenConstants<'f> {
     source: &'f ConfigSource<'f>,
     values: &'f BTreeMap<Spanned<String>, Spanned<Json>>,
     /// The constants that the model has asked for.
@@ -142,8 +143,7 @@ impl<M: Wiring> Deployment<M> {
     /// # Errors
     /// Fails if the file cannot be read, is malformed or does not fit the model. The message has the line and column.
     pub fn load(&self, path: impl AsRef<Path>) -> Result<Cluster<M::Constants>> {
-        let path = path.as_ref();
-        self.parse(&read(path)?, path)
+        self.definition.load(path.as_ref()).map(Cluster::typed)
     }
 
     /// Parses the `text` of a cluster file. `path` names the file in errors, and is the base of relative paths.
@@ -151,17 +151,26 @@ impl<M: Wiring> Deployment<M> {
     /// # Errors
     /// Fails in the same cases as [`load`](Self::load).
     pub fn parse(&self, text: &str, path: impl AsRef<Path>) -> Result<Cluster<M::Constants>> {
-        let source = &ConfigSource {
-            file: path.as_ref(),
-            text,
-        };
+        self.definition
+            .parse(text, path.as_ref())
+            .map(Cluster::typed)
+    }
+}
+
+impl Definition {
+    pub(in crate::deploy) fn load(&self, path: &Path) -> Result<AnyCluster> {
+        self.parse(&read(path)?, path)
+    }
+
+    fn parse(&self, text: &str, file: &Path) -> Result<AnyCluster> {
+        let source = &ConfigSource { file, text };
         let mut document = Document::parse(source)?;
         let mut given = GivenConstants {
             source,
             values: &document.constants,
             known: Vec::new(),
         };
-        let constants = Arc::new(self.read_constants(&mut given)?);
+        let constants = self.read_constants(Source::Given(&mut given))?;
         document.check_constants(source, &given.known)?;
         let first_constant = document
             .constants
@@ -171,7 +180,7 @@ impl<M: Wiring> Deployment<M> {
         let (plan, _) = self
             .survey(&constants)
             .map_err(|error| error_at(source, first_constant, error))?;
-        let mut cluster = Cluster::new(constants, document.nodes(source)?);
+        let mut cluster = AnyCluster::of(constants, document.nodes(source)?);
         cluster.settings = document.settings(source)?;
         plan.place(&cluster.nodes, &cluster.settings)
             .map_err(|fault| document.locate(source, fault))?;
@@ -345,7 +354,7 @@ impl Document {
 }
 
 /// A source that keeps each constant's default, and collects the lines of `[constants]`.
-struct PrintedConstants(String);
+pub(in crate::deploy) struct PrintedConstants(String);
 
 impl ConstantSource for PrintedConstants {
     fn value<T: Data>(&mut self, name: &'static str, base: Option<&T>) -> Result<T> {
@@ -360,12 +369,12 @@ impl ConstantSource for PrintedConstants {
 }
 
 /// Returns a cluster file with the constants and nodes of `cluster`.
-pub(in crate::deploy) fn print<M: Wiring>(cluster: &Cluster<M::Constants>) -> Result<String> {
+pub(in crate::deploy) fn print(model: &AnyModel, cluster: &AnyCluster) -> Result<String> {
     let mut constants = PrintedConstants(String::new());
-    M::constants(&mut constants, Some(&cluster.constants))?;
+    (model.constants)(Source::Printed(&mut constants), Some(&cluster.constants))?;
     let mut text = format!(
         "# A cluster of `{}`. All nodes read the same file.\n\nlost_data = \"stop\"\n\n[constants]\n{}",
-        M::NAME,
+        model.name,
         constants.0
     );
     text.extend(cluster.nodes.iter().map(node_table));

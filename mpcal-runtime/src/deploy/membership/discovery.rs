@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::io;
 use std::mem::discriminant;
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
@@ -12,8 +11,10 @@ use futures_util::future::BoxFuture;
 use super::protocol::{Description, Request, Response};
 use super::CHANNEL;
 use crate::base::identity::Identity;
-use crate::deploy::cluster::{Cluster, NodeSpec, Settings};
+use crate::deploy::cluster::{AnyCluster, Cluster, NodeSpec, Settings};
+use crate::deploy::definition::Definition;
 use crate::deploy::error::{list, Error, Result};
+use crate::deploy::model::{AnyConstants, AnyModel, Source};
 use crate::deploy::plan::Plan;
 use crate::deploy::wiring::{ConstantSource, Wiring};
 use crate::deploy::Deployment;
@@ -100,7 +101,7 @@ impl Member {
 pub(in crate::deploy) type ConstantValues = BTreeMap<String, Value>;
 
 /// A source that gives the values in its table, and records the default of every other constant there.
-struct ConstantTable<'t>(&'t mut ConstantValues);
+pub(in crate::deploy) struct ConstantTable<'t>(&'t mut ConstantValues);
 
 impl ConstantSource for ConstantTable<'_> {
     fn value<T: Data>(&mut self, name: &'static str, base: Option<&T>) -> Result<T> {
@@ -116,11 +117,15 @@ impl ConstantSource for ConstantTable<'_> {
     }
 }
 
-pub(in crate::deploy) fn constant_values<M: Wiring>(
-    constants: &M::Constants,
+pub(in crate::deploy) fn constant_values(
+    model: &AnyModel,
+    constants: &AnyConstants,
 ) -> Result<ConstantValues> {
     let mut values = ConstantValues::new();
-    M::constants(&mut ConstantTable(&mut values), Some(constants))?;
+    (model.constants)(
+        Source::Table(&mut ConstantTable(&mut values)),
+        Some(constants),
+    )?;
     Ok(values)
 }
 
@@ -137,22 +142,32 @@ impl<M: Wiring> Deployment<M> {
     /// Fails if the contact does not answer within [`Settings::peer_wait`] or runs another model. Also fails if the id
     /// has the wrong type, belongs to another process declaration, or violates an `ASSUME`.
     pub async fn discover(&self, member: &Member) -> Result<Cluster<M::Constants>> {
-        let mut found = Discovery::ask(member, M::NAME).await?;
-        let constants =
-            self.read_constants(&mut ConstantTable(&mut found.description.constants))?;
-        let (plan, identity) = self.survey(&Arc::new(constants))?;
-        found.check_version(identity)?;
+        self.definition.discover(member).await.map(Cluster::typed)
+    }
+}
 
-        let checked = M::checked().map(|constants| constant_values::<M>(&constants));
-        found.add(member, &plan, &checked.transpose()?.unwrap_or_default())?;
-        let constants =
-            self.read_constants(&mut ConstantTable(&mut found.description.constants))?;
-        M::identify(&constants)
-            .map_err(|error| Error::from(error).about(format!("invalid id {}", member.id)))?;
+impl Definition {
+    pub(in crate::deploy) fn discover<'a>(
+        &'a self,
+        member: &'a Member,
+    ) -> BoxFuture<'a, Result<AnyCluster>> {
+        let read = |values: &mut _| self.read_constants(Source::Table(&mut ConstantTable(values)));
+        Box::pin(async move {
+            let model = &self.model;
+            let mut found = Discovery::ask(member, model.name).await?;
+            let (plan, identity) = self.survey(&read(&mut found.description.constants)?)?;
+            found.check_version(identity)?;
 
-        let mut cluster = Cluster::new(constants, found.nodes);
-        cluster.settings = found.settings;
-        Ok(cluster)
+            let checked = (model.checked)().map(|constants| constant_values(model, &constants));
+            found.add(member, &plan, &checked.transpose()?.unwrap_or_default())?;
+            let constants = read(&mut found.description.constants)?;
+            (model.identify)(&constants)
+                .map_err(|error| Error::from(error).about(format!("invalid id {}", member.id)))?;
+
+            let mut cluster = AnyCluster::of(constants, found.nodes);
+            cluster.settings = found.settings;
+            Ok(cluster)
+        })
     }
 }
 
@@ -167,32 +182,30 @@ struct Discovery {
 
 impl Discovery {
     /// Asks the member's contact, which may still be starting.
-    fn ask<'m>(member: &'m Member, model: &'m str) -> BoxFuture<'m, Result<Self>> {
-        Box::pin(async move {
-            let contact = &member.contact;
-            let start = host::now();
-            let warnings = Warnings::default();
-            let found = loop {
-                let problem = match Self::ask_once(member).await {
-                    Ok(found) => break found,
-                    Err(error) => format!("cannot join through {contact}: {error}"),
-                };
-                if host::now() - start >= member.settings.peer_wait {
-                    return Err(Error::new(problem));
-                }
-
-                warnings.local(&problem);
-                host::sleep(RETRY_INTERVAL).await;
+    async fn ask(member: &Member, model: &str) -> Result<Self> {
+        let contact = &member.contact;
+        let start = host::now();
+        let warnings = Warnings::default();
+        let found = loop {
+            let problem = match Self::ask_once(member).await {
+                Ok(found) => break found,
+                Err(error) => format!("cannot join through {contact}: {error}"),
             };
-
-            let other = &found.description.model;
-            if other != model {
-                return Err(Error::new(format!(
-                    "{contact} runs the model `{other}`, not `{model}`"
-                )));
+            if host::now() - start >= member.settings.peer_wait {
+                return Err(Error::new(problem));
             }
-            Ok(found)
-        })
+
+            warnings.local(&problem);
+            host::sleep(RETRY_INTERVAL).await;
+        };
+
+        let other = &found.description.model;
+        if other != model {
+            return Err(Error::new(format!(
+                "{contact} runs the model `{other}`, not `{model}`"
+            )));
+        }
+        Ok(found)
     }
 
     async fn ask_once(member: &Member) -> io::Result<Self> {

@@ -5,11 +5,11 @@
 //! output line starts with the process's id.
 
 use std::convert::Infallible;
-use std::future::{pending, Future};
+use std::future::pending;
 use std::io::{self, BufRead, Write};
 use std::time::Duration;
 
-use futures_util::future::{join_all, LocalBoxFuture};
+use futures_util::future::{join_all, BoxFuture, LocalBoxFuture};
 use tokio::sync::mpsc::{channel, Receiver};
 
 use crate::deploy::error::{list, Error, Result};
@@ -22,7 +22,7 @@ use crate::value::Value;
 const LAST_REPLIES: Duration = Duration::from_millis(20);
 
 /// Serves the console until `running` completes, and returns its result.
-pub(super) async fn attach<T>(console: Console, running: impl Future<Output = T>) -> T {
+pub(super) async fn attach<T>(console: Console, running: BoxFuture<'_, T>) -> T {
     let ports = console.0.into_inner();
     let result = tokio::select! {
         result = running => result,

@@ -2,8 +2,9 @@
 
 use std::convert::Infallible;
 use std::io::{self, Write};
+use std::sync::Arc;
 
-use crate::deploy::node::NodeHandle;
+use crate::deploy::node::NodeCore;
 use crate::exec::node::process::Signals;
 
 /// The environment variable with a line for the node to print whenever it is ready for a request.
@@ -19,7 +20,7 @@ pub(super) fn listen() -> Signals {
 }
 
 /// Prints the status of the processes of `nodes` after each signal.
-pub(super) async fn serve<C>(mut requests: Signals, nodes: Vec<NodeHandle<C>>) -> Infallible {
+pub(super) async fn serve(mut requests: Signals, nodes: Vec<Arc<NodeCore>>) -> Infallible {
     loop {
         requests.next().await;
 

@@ -12,8 +12,8 @@ use crate::value::{Data, Eval, Slot, Value};
 
 /// Erases the type of `resource`. It is wrapped only if its types differ from those of the parameter.
 pub(super) fn adapt<I: Data, R: Data, W: Data>(resource: impl MappingMacro) -> Erased<I, R, W> {
-    cast(Erased::new(resource)).unwrap_or_else(|inner| {
-        Erased::new(Converted {
+    cast(Erased::wrap(resource)).unwrap_or_else(|inner| {
+        Erased::wrap(Converted {
             inner,
             types: PhantomData,
         })

@@ -6,13 +6,15 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 
 use super::adapters::{adapt, AnyIndex};
-use super::{Bindings, Erased, Parameter, Start, Usage};
+use super::{Bindings, Erased, Mode, NodeWiring, Parameter, Start, Usage};
 use crate::deploy::error::{Error, Result};
-use crate::deploy::node::CAPACITY;
+use crate::deploy::node::{NodeCore, CAPACITY};
 use crate::deploy::plan::Plan;
 use crate::host::Boxed;
 use crate::resource::{input, Backlog, Durable, InputSender, OutputReceiver};
-use crate::standard::{AcceptedSet, CheckedClient, CheckedSender, ClientHandle, RequestFilter};
+use crate::standard::{
+    AcceptedSet, CheckedClient, CheckedSender, ClientHandle, PairingTable, RequestFilter,
+};
 use crate::value::opaque::readable;
 use crate::value::{Data, Eval, Value};
 
@@ -117,6 +119,38 @@ impl Usage {
             .map(|(console, _)| console)
     }
 
+    fn survey_client(&self, plan: &mut Plan, has_open_count: bool) {
+        self.configurable(plan, REQUEST_SETTINGS);
+        plan.durable
+            .extend(has_open_count.then(|| self.own_pattern()));
+    }
+
+    /// Declares that the process's requests can overlap. If `is_durable`, its unanswered calls survive a crash.
+    fn expect_overlap(
+        &self,
+        core: &NodeCore,
+        pairings: &PairingTable,
+        is_durable: bool,
+    ) -> Result<()> {
+        let open_count = is_durable.then(|| {
+            let stored = core.stored_name(&self.own_pattern(), Some(&self.id))?;
+            Ok::<_, Error>(Durable::new(&core.wal()?, &stored, 0)?)
+        });
+        pairings.expect_overlap(self.id.clone(), open_count.transpose()?);
+        Ok(())
+    }
+
+    /// Returns `true` if the parameter cannot share a client handle with the binding `partner`.
+    fn is_alone(&self, node: &NodeWiring<'_>, partner: &str) -> bool {
+        let is_on_console =
+            matches!(&node.mode, Mode::Start(start) if self.console(start).is_some());
+        let Bindings {
+            binders, unpaired, ..
+        } = node.bindings;
+        let is_unpaired = unpaired.contains(partner) || unpaired.contains(self.target.binding);
+        is_on_console || is_unpaired || binders.contains_key(partner)
+    }
+
     fn capacity(&self, start: &Start<'_>) -> usize {
         self.target
             .settings(start.core)
@@ -179,7 +213,7 @@ impl<I: Data, R: Data, W: Data> RequestParameter<'_, '_, I, R, W> {
 
     /// Binds the process's only `Requests`. Its only `Replies` has the binding `replies` and the type `A`.
     pub fn requests_with<A: Data>(self, replies: &str) -> Result<Erased<I, R, W>> {
-        if self.parameter.is_alone(replies) {
+        if self.parameter.usage.is_alone(self.parameter.node, replies) {
             return self.requests();
         }
 
@@ -189,11 +223,8 @@ impl<I: Data, R: Data, W: Data> RequestParameter<'_, '_, I, R, W> {
             self.queue_name(),
             self.parameter.usage.name
         );
-        let survey = |usage: &Usage, plan: &mut Plan| {
-            usage.configurable(plan, REQUEST_SETTINGS);
-            plan.durable
-                .extend((self.overlap == Some(true)).then(|| usage.own_pattern()));
-        };
+        let has_open_count = self.overlap == Some(true);
+        let survey = |usage: &Usage, plan: &mut Plan| usage.survey_client(plan, has_open_count);
         self.parameter.bind(
             survey,
             |usage @ Usage { target, .. }, start @ Start { core, .. }| {
@@ -204,11 +235,7 @@ impl<I: Data, R: Data, W: Data> RequestParameter<'_, '_, I, R, W> {
                     client.return_ambiguity();
                 }
                 if let Some(is_durable) = self.overlap {
-                    let open_count = is_durable.then(|| {
-                        let stored = core.stored_name(&usage.own_pattern(), Some(&usage.id))?;
-                        Ok::<_, Error>(Durable::new(&core.wal()?, &stored, 0)?)
-                    });
-                    client.expect_overlap(usage.id.clone(), open_count.transpose()?);
+                    usage.expect_overlap(core, client.pairings(), is_durable)?;
                 }
 
                 let queue = client.requests();
@@ -293,7 +320,7 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
     /// Binds the process's only `Replies`. It must follow the only `Requests`, which has the binding `binding`
     /// and the type `Q`.
     pub fn replies_to<Q: Data>(self, _requests: &str, binding: &str) -> Result<Erased<I, R, W>> {
-        if self.is_alone(binding) {
+        if self.usage.is_alone(self.node, binding) {
             return self.replies();
         }
         let open = |usage: &Usage, start: &Start<'_>| {
@@ -307,17 +334,6 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
             )))
         };
         self.bind(|_, _| {}, open)
-    }
-
-    /// Returns `true` if the parameter cannot share a client handle with the binding `partner`.
-    fn is_alone(&self, partner: &str) -> bool {
-        let is_on_console = matches!(&self.node.mode, super::Mode::Start(start) if self.usage.console(start).is_some());
-        let Bindings {
-            binders, unpaired, ..
-        } = self.node.bindings;
-        let is_unpaired =
-            unpaired.contains(partner) || unpaired.contains(self.usage.target.binding);
-        is_on_console || is_unpaired || binders.contains_key(partner)
     }
 
     /// Binds `Requests` to a queue.

@@ -1,7 +1,7 @@
 //! The default resources of the standard links and broadcasts.
 
 use super::adapters::adapt;
-use super::{Erased, Mode, Parameter, Start, Usage};
+use super::{Erased, Mode, NodeWiring, Parameter, Start, Usage};
 use crate::base::error::StepResult;
 use crate::deploy::error::Result;
 use crate::deploy::links::LinkPlan;
@@ -9,7 +9,7 @@ use crate::deploy::plan::{Claim, Plan};
 use crate::resource::{Delivery, Each, Mailboxes};
 use crate::txn::mapping::{Durability, MappingMacro};
 use crate::txn::section::Section;
-use crate::value::{Data, Eval, Value};
+use crate::value::{Data, Eval, Str, Value};
 
 /// One process's end of a standard link.
 struct LinkEnd<K: Data, M: Data> {
@@ -68,6 +68,22 @@ impl Usage {
         }
     }
 
+    fn survey_link(&self, plan: &mut Plan, delivery: Delivery) {
+        let channel = self.target.channel();
+        plan.durable
+            .extend((delivery == Delivery::Durable).then(|| channel.to_owned()));
+        let inboxes = self
+            .keys
+            .clone()
+            .unwrap_or_else(|| self.own_inboxes(&plan.links[channel]));
+        self.join_link(plan, inboxes);
+    }
+
+    fn survey_broadcast(&self, plan: &mut Plan) {
+        plan.links.entry(self.target.channel()).or_default();
+        self.join_link(plan, Vec::new());
+    }
+
     /// Returns the indices that are the process's id, or a tuple that starts with it.
     fn own_inboxes(&self, link: &LinkPlan) -> Vec<Value> {
         let is_own = |key: &&Value| match key {
@@ -101,31 +117,58 @@ impl Usage {
     }
 }
 
-impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
-    /// Returns the plan of the parameter's link, or `None` if this is not a survey.
-    fn link_plan(&mut self) -> Option<&mut LinkPlan> {
-        match &mut self.node.mode {
-            Mode::Survey(plan) => Some(plan.links.entry(self.usage.target.channel()).or_default()),
+impl NodeWiring<'_> {
+    /// Returns the plan of the link that `usage` refers to, or `None` if this is not a survey.
+    fn link_plan(&mut self, usage: &Usage) -> Option<&mut LinkPlan> {
+        match &mut self.mode {
+            Mode::Survey(plan) => Some(plan.links.entry(usage.target.channel()).or_default()),
             Mode::Start(_) => None,
         }
     }
 
-    /// Declares the inboxes of a link by its `initial` value or that value's domain. A survey evaluates it once.
-    pub fn inboxes<T: Data>(mut self, initial: impl FnOnce() -> Eval<T>) -> Self {
-        if let Some(link) = self.link_plan().filter(|link| link.indices.is_none()) {
-            link.indices = initial().ok().map(|initial| indices(&initial.to_value()));
+    fn declare_inboxes(&mut self, usage: &Usage, initial: &mut dyn FnMut() -> Option<Value>) {
+        if let Some(link) = self.link_plan(usage).filter(|link| link.indices.is_none()) {
+            link.indices = initial().as_ref().map(indices);
         }
+    }
+
+    fn declare_named_inboxes(&mut self, usage: &Usage, names: &[&'static str]) {
+        let domain = names.iter().map(|name| Value::Str(Str::literal(name)));
+        self.declare_inboxes(usage, &mut || Some(Value::Set(domain.clone().collect())));
+    }
+
+    fn declare_computed_reader(&mut self, usage: &Usage) {
+        if let Some(link) = self.link_plan(usage) {
+            link.computed_readers.insert(usage.target.process);
+            link.indices.get_or_insert_with(|| usage.domain.clone());
+        }
+    }
+
+    fn declare_bound(&mut self, usage: &Usage, bound: Option<usize>) {
+        if let Some(link) = self.link_plan(usage) {
+            link.bounds.extend(bound);
+        }
+    }
+}
+
+impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
+    /// Declares the inboxes of a link by its `initial` value or that value's domain. A survey evaluates it once.
+    pub fn inboxes<T: Data>(self, initial: impl FnOnce() -> Eval<T>) -> Self {
+        let mut initial = Some(initial);
+        let mut evaluate = || Some(initial.take()?().ok()?.to_value());
+        self.node.declare_inboxes(&self.usage, &mut evaluate);
+        self
+    }
+
+    /// Declares the inboxes of a link whose initial value is a record with the fields `names`.
+    pub fn named_inboxes(self, names: &[&'static str]) -> Self {
+        self.node.declare_named_inboxes(&self.usage, names);
         self
     }
 
     /// Declares that the process may read any inbox in the [domain](Self::domain) of a link.
-    pub fn anywhere(mut self) -> Self {
-        let process = self.usage.target.process;
-        let domain = self.usage.domain.clone();
-        if let Some(link) = self.link_plan() {
-            link.computed_readers.insert(process);
-            link.indices.get_or_insert(domain);
-        }
+    pub fn anywhere(self) -> Self {
+        self.node.declare_computed_reader(&self.usage);
         self
     }
 
@@ -154,20 +197,9 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
         bound: Option<usize>,
     ) -> Result<Erased<I, R, W>> {
         self.usage.target.is_joint = true;
-        if let Some(link) = self.link_plan() {
-            link.bounds.extend(bound);
-        }
+        self.node.declare_bound(&self.usage, bound);
 
-        let survey = |usage: &Usage, plan: &mut Plan| {
-            let channel = usage.target.channel();
-            plan.durable
-                .extend((delivery == Delivery::Durable).then(|| channel.to_owned()));
-            let inboxes = usage
-                .keys
-                .clone()
-                .unwrap_or_else(|| usage.own_inboxes(&plan.links[channel]));
-            usage.join_link(plan, inboxes);
-        };
+        let survey = |usage: &Usage, plan: &mut Plan| usage.survey_link(plan, delivery);
         self.bind(survey, |usage, start| {
             Ok(adapt(usage.open_link::<K, M>(start, delivery, bound)?))
         })
@@ -176,11 +208,7 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
     /// Binds a write to several receivers of a link.
     pub fn broadcast<K: Data, M: Data>(mut self, delivery: Delivery) -> Result<Erased<I, R, W>> {
         self.usage.target.is_joint = true;
-        let survey = |usage: &Usage, plan: &mut Plan| {
-            plan.links.entry(usage.target.channel()).or_default();
-            usage.join_link(plan, Vec::new());
-        };
-        self.bind(survey, |usage, start| {
+        self.bind(Usage::survey_broadcast, |usage, start| {
             Ok(adapt(Each(usage.open_link::<K, M>(start, delivery, None)?)))
         })
     }

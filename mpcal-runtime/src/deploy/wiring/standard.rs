@@ -73,6 +73,10 @@ impl Usage {
         kind: &str,
         make: impl FnOnce() -> T,
     ) -> Result<T> {
+        core.shared(&self.per_process_name(core, kind)?, || Ok(make()))
+    }
+
+    fn per_process_name(&self, core: &NodeCore, kind: &str) -> Result<String> {
         if self
             .siblings(core)
             .any(|sibling| sibling.provider == Provider::Program)
@@ -86,7 +90,7 @@ impl Usage {
             self.name,
             self.id
         );
-        core.shared(&name, || Ok(make()))
+        Ok(name)
     }
 
     /// Reports that the program makes two resources of one variable, because a sibling has `cause`.

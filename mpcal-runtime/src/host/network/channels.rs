@@ -182,7 +182,7 @@ impl ChannelTable {
                 let this = self.clone();
                 let stage = HandshakeStage::default();
                 let reached = stage.clone();
-                let task = tasks.spawn(host::task(async move {
+                let task = tasks.spawn(host::boxed_task(async move {
                     let routed = timeout(HEADER_TIMEOUT, this.route(stream, from, &reached)).await;
                     match routed.unwrap_or_else(|elapsed| Err(elapsed.into())) {
                         Ok(()) => {}

@@ -10,8 +10,6 @@
 
 pub(in crate::resource) mod backlog;
 
-use std::sync::Arc;
-
 use super::queue::Queue;
 use crate::base::encoding::encoded_size;
 use crate::base::error::{Error, StepResult};
@@ -45,7 +43,7 @@ use crate::value::Data;
 /// ```
 #[must_use]
 pub fn input<T: Data>(capacity: usize) -> (InputSender<T>, Input<T>) {
-    let queue = Arc::new(Queue::new(capacity));
+    let queue = Queue::new(capacity);
     let sender = InputSender {
         queue: queue.clone(),
         limit: SizeLimit::NONE,
@@ -56,14 +54,14 @@ pub fn input<T: Data>(capacity: usize) -> (InputSender<T>, Input<T>) {
 /// Creates a channel from an archetype to the application. The channel holds at most `capacity` values.
 #[must_use]
 pub fn output<T: Data>(capacity: usize) -> (Output<T>, OutputReceiver<T>) {
-    let queue = Arc::new(Queue::new(capacity));
+    let queue = Queue::new(capacity);
     (Output(queue.clone()), OutputReceiver(queue))
 }
 
 /// Creates a channel from one archetype to another. The channel holds at most `capacity` values.
 #[must_use]
 pub fn link<T: Data>(capacity: usize) -> (Output<T>, Input<T>) {
-    let queue = Arc::new(Queue::new(capacity));
+    let queue = Queue::new(capacity);
     (Output(queue.clone()), Input(queue))
 }
 
@@ -111,18 +109,18 @@ impl SizeLimit {
 /// The sender that a generated node provides refuses a value above its parameter's `max_message`, if set, and logs that.
 /// Use [`checked`](Self::checked) to get an error instead.
 pub struct InputSender<T: Data> {
-    queue: Arc<Queue<T>>,
+    queue: Queue<T>,
     pub(crate) limit: SizeLimit,
 }
 
 /// The archetype's receiving end of a channel. A read takes the next value, and blocks while the channel is empty.
-pub struct Input<T: Data>(Arc<Queue<T>>);
+pub struct Input<T: Data>(Queue<T>);
 
 /// The archetype's sending end of a channel. A write appends a value, and blocks while the channel is full.
-pub struct Output<T: Data>(Arc<Queue<T>>);
+pub struct Output<T: Data>(Queue<T>);
 
 /// The application's receiving end of an output channel.
-pub struct OutputReceiver<T: Data>(Arc<Queue<T>>);
+pub struct OutputReceiver<T: Data>(Queue<T>);
 
 macro_rules! same_channel {
     ($($name:ident)+) => {$(
@@ -201,7 +199,7 @@ impl<T: Data> MappingMacro for Input<T> {
     type Write = T;
 
     fn read(&mut self, section: &mut Section, (): &()) -> StepResult<T> {
-        self.0.receive(section.stage(&self.0))
+        self.0.receive(section)
     }
 
     fn write(&mut self, _: &mut Section, (): &(), value: T) -> StepResult<()> {
@@ -226,7 +224,7 @@ impl<T: Data> MappingMacro for Output<T> {
     }
 
     fn write(&mut self, section: &mut Section, (): &(), value: T) -> StepResult<()> {
-        self.0.deliver(section.stage(&self.0), value)
+        self.0.deliver(section, value)
     }
 
     fn class(&self) -> Durability {

@@ -2,23 +2,33 @@
 //!
 //! Critical sections stage their receives and sends, which take effect when they commit. Code outside sections, such as
 //! the application or a connection, changes the queue directly.
+//!
+//! [`AnyQueue`] has all the logic, and is compiled once. It keeps the messages in a typed [`Buffer`], in the same order as
+//! their metadata. [`Queue`] is its typed handle.
 
+mod buffer;
 mod durable;
 mod selective;
 mod senders;
+mod typed;
 
+use std::any::Any;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
 
+pub(in crate::resource) use self::buffer::{message_in, new_buffer, NewBuffer};
+use self::buffer::{Buffer, StagedMessages};
 use self::senders::SenderCounts;
+pub(in crate::resource) use self::typed::Queue;
 use super::waiters::Waiters;
 use crate::base::error::{Abort, StepResult};
 use crate::measure::Gauge;
 use crate::resource::net::mailbox::persistence::{self, MailboxStore, LOCAL_SENDER};
 use crate::txn::cell::{Cell, CellHeader};
+use crate::txn::section::Section;
 use crate::txn::wait_list::{Availability, Awaits};
 use crate::wal::{Entry, FlushBarrier, Wal};
 
@@ -36,9 +46,12 @@ pub(in crate::resource) trait MessageOrigin: Send + Sync {
 }
 
 /// A bounded FIFO queue that both critical sections and ordinary async code can send to and receive from.
-pub(in crate::resource) struct Queue<M> {
+///
+/// Its methods pass messages in [slots](buffer).
+pub(in crate::resource) struct AnyQueue {
     core: Arc<CellHeader>,
-    state: Mutex<QueueState<M>>,
+    state: Mutex<QueueState>,
+    new_buffer: NewBuffer,
     capacity: usize,
     /// The tasks outside critical sections that wait for a message or for space.
     waiters: Waiters,
@@ -48,8 +61,10 @@ pub(in crate::resource) struct Queue<M> {
     store: Option<MailboxStore>,
 }
 
-struct QueueState<M> {
-    messages: VecDeque<QueueEntry<M>>,
+struct QueueState {
+    messages: VecDeque<QueueEntry>,
+    /// The content of each entry of `messages`.
+    contents: Box<dyn Buffer>,
     /// The total number of messages ever consumed from the queue. Critical sections use it to detect conflicts.
     ///
     /// A critical section notes the total at its first receive. If the total differs when the section commits, another
@@ -63,8 +78,8 @@ struct QueueState<M> {
     counts: SenderCounts,
 }
 
-struct QueueEntry<M> {
-    content: M,
+/// The metadata of a queued message.
+struct QueueEntry {
     /// The id of the sender. A selective receive keeps the order of the messages that have the same id.
     sender: u64,
     /// The sender's sequence number for the message, which identifies it in the step log, or 0 if it has none.
@@ -80,10 +95,9 @@ struct QueueEntry<M> {
     origin: Option<(Arc<dyn MessageOrigin>, u64)>,
 }
 
-impl<M> QueueEntry<M> {
-    fn new(content: M, sender: u64) -> Self {
+impl QueueEntry {
+    fn new(sender: u64) -> Self {
         Self {
-            content,
             sender,
             number: 0,
             encoded: Bytes::new(),
@@ -94,8 +108,7 @@ impl<M> QueueEntry<M> {
 }
 
 /// A critical section's uncommitted receives from, and sends to, a queue.
-#[derive(Debug)]
-pub(in crate::resource) struct QueueStaging<M> {
+pub(in crate::resource) struct QueueStaging {
     /// The number of messages that the section has received.
     taken: usize,
     /// The positions of those messages that were received selectively. The others are the queue's first messages.
@@ -120,7 +133,7 @@ pub(in crate::resource) struct QueueStaging<M> {
     /// The change to the queue that a blocked critical section is waiting for, such as a new message or free space.
     /// `None` if the section is not waiting for this queue.
     awaits: Option<Awaits>,
-    delivered: Vec<M>,
+    delivered: StagedMessages,
     /// The serialized form of each message in `delivered`, to be written to the write-ahead log. Empty if the queue is
     /// not durable.
     encoded: Vec<Bytes>,
@@ -129,7 +142,7 @@ pub(in crate::resource) struct QueueStaging<M> {
     marks: FlushBarrier,
 }
 
-impl<M> Default for QueueStaging<M> {
+impl Default for QueueStaging {
     fn default() -> Self {
         Self {
             taken: 0,
@@ -141,14 +154,14 @@ impl<M> Default for QueueStaging<M> {
             seen_taken: None,
             seen_end: false,
             awaits: None,
-            delivered: Vec::new(),
+            delivered: StagedMessages::default(),
             encoded: Vec::new(),
             marks: FlushBarrier::default(),
         }
     }
 }
 
-impl<M> QueueStaging<M> {
+impl QueueStaging {
     /// Returns the sequence number of the message that the section sent last. The section's messages are numbered
     /// consecutively, and its first one gets the number `unused`.
     pub(in crate::resource) fn number_last_sent(&mut self, unused: u64) -> u64 {
@@ -177,65 +190,68 @@ impl<M> QueueStaging<M> {
     }
 }
 
-impl<M: Clone + Send + Sync + 'static> Queue<M> {
-    pub(in crate::resource) fn new(capacity: usize) -> Self {
-        Self::measured(capacity, Gauge::noop())
+impl AnyQueue {
+    /// Creates a volatile queue without a gauge.
+    pub(in crate::resource) fn volatile(new_buffer: NewBuffer, capacity: usize) -> Arc<Self> {
+        Arc::new(Self::new(new_buffer, capacity, Gauge::noop()))
     }
 
     /// Creates a volatile queue that reports its length to a gauge.
-    pub(in crate::resource) fn measured(capacity: usize, length: Gauge) -> Self {
-        Self::with_store(
-            capacity,
-            length,
-            None,
-            persistence::Watermarks::new(),
-            Vec::new(),
-        )
-    }
-
-    /// Creates a queue from the state that was recovered from the write-ahead log. The queue is durable if `store` is
-    /// `Some`.
-    ///
-    /// `last` has the last consumed sequence number of each sender. `recovered` yields the unconsumed messages, each
-    /// with its sender and its serialized form.
-    pub(in crate::resource) fn with_store(
-        capacity: usize,
-        length: Gauge,
-        store: Option<MailboxStore>,
-        last: persistence::Watermarks,
-        recovered: Vec<(u64, M, Bytes)>,
-    ) -> Self {
-        let mut messages = VecDeque::new();
-        let mut delivered = last.clone();
-        for (sender, message, encoded) in recovered {
-            messages.push_back(QueueEntry {
-                encoded,
-                ..QueueEntry::new(message, sender)
-            });
-            *delivered.entry(sender).or_default() += 1;
-        }
-
+    pub(in crate::resource) fn new(new_buffer: NewBuffer, capacity: usize, length: Gauge) -> Self {
         let state = Mutex::new(QueueState {
-            messages,
+            messages: VecDeque::new(),
+            contents: new_buffer(),
             taken: 0,
-            last,
-            delivered,
+            last: persistence::Watermarks::new(),
+            delivered: persistence::Watermarks::new(),
             counts: SenderCounts::default(),
         });
         Self {
             core: CellHeader::new(),
             state,
+            new_buffer,
             capacity: capacity.max(1),
             waiters: Waiters::default(),
             length,
-            store,
+            store: None,
         }
+    }
+
+    /// Makes a new queue durable, with the state that was recovered from the write-ahead log.
+    ///
+    /// `last` has the last consumed sequence number of each sender. `recovered` has the slots of the unconsumed messages,
+    /// each with its sender and its serialized form.
+    pub(in crate::resource) fn with_store(
+        mut self,
+        store: MailboxStore,
+        last: persistence::Watermarks,
+        recovered: Vec<(u64, Box<dyn Any + Send>, Bytes)>,
+    ) -> Self {
+        let state = self.state.get_mut();
+        state.delivered.clone_from(&last);
+        state.last = last;
+        for (sender, mut slot, encoded) in recovered {
+            let entry = QueueEntry {
+                encoded,
+                ..QueueEntry::new(sender)
+            };
+            state.push(entry, &mut *slot);
+            *state.delivered.entry(sender).or_default() += 1;
+        }
+
+        self.store = Some(store);
+        self
     }
 
     /// Returns the sequence number of the last message from `sender` that was consumed from this queue. Returns 0 if no
     /// such message was consumed, or if the queue is not durable.
     pub(in crate::resource) fn last_of(&self, sender: u64) -> u64 {
         self.state.lock().last.get(&sender).copied().unwrap_or(0)
+    }
+
+    /// Returns an empty slot, for a caller that does not know the type of the messages.
+    pub(in crate::resource) fn empty_slot(&self) -> Box<dyn Any> {
+        self.state.lock().contents.empty_slot()
     }
 
     /// Returns the number of messages that have ever been consumed.
@@ -254,88 +270,83 @@ impl<M: Clone + Send + Sync + 'static> Queue<M> {
         self.waiters.wake();
     }
 
-    /// Receives the next message on behalf of a critical section. Blocks the section if there is no message.
-    pub(in crate::resource) fn receive(&self, staged: &mut QueueStaging<M>) -> StepResult<M> {
+    /// Receives the next message into `slot`, on behalf of `section`. Blocks the section if there is no message.
+    pub(in crate::resource) fn receive(
+        self: &Arc<Self>,
+        section: &mut Section,
+        slot: &mut dyn Any,
+    ) -> StepResult<()> {
+        let staged = section.stage(self);
         if staged.selected.is_empty() {
-            self.receive_first(staged).map(|(message, _)| message)
+            self.receive_first(staged, slot).map(drop)
         } else {
-            self.receive_head(staged, 0)
+            self.receive_head(staged, 0, slot)
         }
     }
 
-    /// Receives the next message for a section that has received none selectively. The flag is `true` if another
-    /// sender may have a message behind it.
-    fn receive_first(&self, staged: &mut QueueStaging<M>) -> StepResult<(M, bool)> {
+    /// Receives the next message for a section that has received none selectively. Returns `true` if another sender may
+    /// have a message behind it.
+    fn receive_first(&self, staged: &mut QueueStaging, slot: &mut dyn Any) -> StepResult<bool> {
         let state = self.state.lock();
         staged.seen_taken.get_or_insert(state.taken);
         if let Some(message) = state.messages.get(staged.taken) {
+            state.contents.copy(staged.taken, slot);
             staged.taken += 1;
             staged.last_received = Some((message.sender, message.number));
             let has_others = staged.taken < state.messages.len() && state.counts.max_senders() > 1;
-            return Ok((message.content.clone(), has_others || staged.has_sent()));
+            return Ok(has_others || staged.has_sent());
         }
         staged.observe_end(Awaits::Message);
+
         // The section's own uncommitted messages come after all queued messages.
         let position = staged.taken - state.messages.len().min(staged.taken);
-        match staged.delivered.get(position) {
-            Some(message) => {
-                let message = message.clone();
-                staged.taken += 1;
-                Ok((message, false))
-            }
-            None => Err(Abort::Retry),
+        if position >= staged.delivered.len() {
+            return Err(Abort::Retry);
         }
+        staged.delivered.copy(position, slot);
+        staged.taken += 1;
+        Ok(false)
     }
 
-    /// Adds `message` to `staged`, a critical section's uncommitted changes to this queue. If the queue is full,
-    /// returns `Abort::Retry`, which blocks the section.
+    /// Sends the message in `slot` on behalf of `section`. Blocks the section if the queue is full.
     pub(in crate::resource) fn deliver(
+        self: &Arc<Self>,
+        section: &mut Section,
+        slot: &mut dyn Any,
+    ) -> StepResult<()> {
+        self.deliver_staged(section.stage(self), slot, None)
+    }
+
+    /// Adds a message to `staged`, like [`deliver`](Self::deliver). A durable queue needs the `encoded` message too, which
+    /// the commit writes to the write-ahead log.
+    pub(in crate::resource) fn deliver_staged(
         &self,
-        staged: &mut QueueStaging<M>,
-        message: M,
+        staged: &mut QueueStaging,
+        slot: &mut dyn Any,
+        encoded: Option<Vec<u8>>,
     ) -> StepResult<()> {
         let length = self.state.lock().messages.len() + staged.delivered.len();
         if length >= self.capacity + staged.taken {
             staged.observe_end(Awaits::Space);
             return Err(Abort::Retry);
         }
-        staged.delivered.push(message);
+
+        staged.delivered.push(self.new_buffer, slot);
+        staged.encoded.extend(encoded.map(Into::into));
         Ok(())
     }
 
-    /// Sends a message on behalf of a critical section, like [`deliver`](Self::deliver), but to a durable queue.
-    /// `encoded` is the serialized message, which the commit writes to the write-ahead log.
-    pub(in crate::resource) fn deliver_durable(
-        &self,
-        staged: &mut QueueStaging<M>,
-        message: M,
-        encoded: Vec<u8>,
-    ) -> StepResult<()> {
-        self.deliver(staged, message)?;
-        staged.encoded.push(encoded.into());
-        Ok(())
-    }
-
-    pub(in crate::resource) fn length(&self, staged: &mut QueueStaging<M>) -> i64 {
+    pub(in crate::resource) fn length(&self, staged: &mut QueueStaging) -> i64 {
         staged.observe_end(Awaits::Change);
         // The result can be wrong if another section has consumed the same messages, but this section is then retried.
         (self.state.lock().messages.len() + staged.delivered.len()) as i64 - staged.taken as i64
     }
 
-    /// Sends a message, waiting while the queue is full. This method is for code that runs outside critical sections.
-    ///
-    /// # Cancel safety
-    /// This method is cancel safe. If the future is dropped, the message was not sent.
-    pub(in crate::resource) async fn send(&self, message: M) {
-        let mut waiting = Some(message);
-        let put = || match self.try_push(waiting.take()?) {
-            Ok(()) => Some(()),
-            Err(message) => {
-                waiting = Some(message);
-                None
-            }
-        };
-        self.waiters.until(put).await;
+    /// Sends a message from outside a critical section, waiting while the queue is full. The future is cancel safe.
+    async fn push_waiting(&self, slot: &mut (dyn Any + Send + Sync)) {
+        self.waiters
+            .until(|| self.try_push(slot).then_some(()))
+            .await;
     }
 
     /// Appends a message that has arrived from another node. `number` is the message's sequence number, and `origin` is
@@ -344,120 +355,120 @@ impl<M: Clone + Send + Sync + 'static> Queue<M> {
     /// The queue's capacity is not checked, because flow control already limits the messages from each remote sender.
     pub(in crate::resource) fn push(
         &self,
-        message: M,
+        slot: &mut dyn Any,
         sender: u64,
         origin: Arc<dyn MessageOrigin>,
         number: u64,
     ) {
         let _guard = self.core.outside_change();
-        let message = QueueEntry {
+        let entry = QueueEntry {
             origin: Some((origin, number)),
             number,
-            ..QueueEntry::new(message, sender)
+            ..QueueEntry::new(sender)
         };
-        let mut state = self.state.lock();
-        state.counts.add(sender);
-        state.messages.push_back(message);
-        let length = state.messages.len();
-        drop(state);
+        let length = self.state.lock().push(entry, slot);
         self.changed(length);
     }
 
-    /// Sends a message without waiting, or returns the message as `Err` if the queue is full. This method is for code
-    /// that runs outside critical sections.
-    pub(in crate::resource) fn try_push(&self, message: M) -> Result<(), M> {
-        self.try_push_from(message, LOCAL_SENDER, 0, None, self.capacity)
+    /// Sends a message from outside a critical section. If the queue is full, leaves the message in `slot` and returns
+    /// `false`.
+    fn try_push(&self, slot: &mut dyn Any) -> bool {
+        self.try_push_from(slot, LOCAL_SENDER, 0, None, self.capacity)
     }
 
     /// Like [`try_push`](Self::try_push), for the unacknowledged message `number` from the node `sender`. The queue
     /// keeps `origin` until the message is consumed. If each sender has its own capacity, `max_total` limits their sum.
     pub(in crate::resource) fn try_push_from(
         &self,
-        message: M,
+        slot: &mut dyn Any,
         sender: u64,
         number: u64,
         origin: Option<Arc<dyn MessageOrigin>>,
         max_total: usize,
-    ) -> Result<(), M> {
+    ) -> bool {
         let _guard = self.core.outside_change();
         let mut state = self.state.lock();
         let total = state.messages.len();
         if state.counts.get(sender).unwrap_or(total) >= self.capacity
             || total >= max_total.max(self.capacity)
         {
-            return Err(message);
+            return false;
         }
 
-        state.counts.add(sender);
-        let origin = origin.map(|origin| (origin, 0));
-        state.messages.push_back(QueueEntry {
-            origin,
+        let entry = QueueEntry {
+            origin: origin.map(|origin| (origin, 0)),
             number,
-            ..QueueEntry::new(message, sender)
-        });
-        let length = state.messages.len();
+            ..QueueEntry::new(sender)
+        };
+        let length = state.push(entry, slot);
         drop(state);
         self.changed(length);
-        Ok(())
+        true
     }
 
-    /// Receives the first message, waiting until there is one. This method is for code that runs outside critical
-    /// sections.
-    ///
-    /// The method also waits until the write-ahead log records that the message depends on are on disk. The caller
-    /// therefore never sees a message that a crash could undo.
-    ///
-    /// # Cancel safety
-    /// This method is cancel safe. If the future is dropped, no message was received.
-    pub(in crate::resource) async fn take(&self) -> M {
+    /// Waits until [`try_take`](Self::try_take) succeeds. The future is cancel safe.
+    async fn take_waiting(&self, slot: &mut (dyn Any + Send + Sync)) {
         loop {
-            let first = self.waiters.until(|| match self.try_take() {
-                Some(message) => Some(Ok(message)),
-                None => self
-                    .state
-                    .lock()
-                    .messages
-                    .front()
-                    .map(|first| Err(first.marks.clone())),
+            let first = self.waiters.until(|| {
+                if self.try_take(slot) {
+                    return Some(Ok(()));
+                }
+                let state = self.state.lock();
+                state.messages.front().map(|first| Err(first.marks.clone()))
             });
             match first.await {
-                Ok(message) => return message,
+                Ok(()) => return,
                 Err(marks) => marks.flushed().await,
             }
         }
     }
 
-    /// Receives the first message without waiting. Returns `None` if the queue is empty, or if the message depends on
-    /// log records that are not on disk yet. This method is for code that runs outside critical sections.
-    pub(in crate::resource) fn try_take(&self) -> Option<M> {
+    /// Consumes the first message outside a critical section, and moves it to `slot`. Returns `false` if the queue
+    /// is empty, or if the message depends on log records that are not on disk yet.
+    pub(in crate::resource) fn try_take(&self, slot: &mut dyn Any) -> bool {
         let _guard = self.core.outside_change();
         let mut state = self.state.lock();
-        let first = state.messages.front_mut()?;
+        let Some(first) = state.messages.front_mut() else {
+            return false;
+        };
         first.marks.prune();
         if !first.marks.is_empty() {
-            return None;
+            return false;
         }
-        let message = state.messages.pop_front()?;
+
+        let message = state.messages.pop_front().expect("the queue has a message");
+        state.contents.pop(slot);
         state.counts.remove(message.sender);
         state.taken += 1;
         let length = state.messages.len();
         drop(state);
+
         self.changed(length);
         if let Some((origin, number)) = &message.origin {
             origin.on_consumed(*number, &FlushBarrier::default());
         }
-        Some(message.content)
+        true
     }
 }
 
-impl<M: Clone + Send + Sync + 'static> Cell for Queue<M> {
-    type Staged = QueueStaging<M>;
+impl QueueState {
+    /// Appends the message in `slot`, and returns the new length.
+    fn push(&mut self, entry: QueueEntry, slot: &mut dyn Any) -> usize {
+        self.counts.add(entry.sender);
+        self.contents.push(slot);
+        self.messages.push_back(entry);
+        self.messages.len()
+    }
+}
+
+impl Cell for AnyQueue {
+    type Staged = QueueStaging;
 
     fn core(&self) -> &Arc<CellHeader> {
         &self.core
     }
 
-    fn validate(&self, staged: &QueueStaging<M>, seen: u64) -> bool {
+    fn validate(&self, staged: &QueueStaging, seen: u64) -> bool {
         if staged.seen_end {
             return self.core.version() == seen;
         }
@@ -472,18 +483,18 @@ impl<M: Clone + Send + Sync + 'static> Cell for Queue<M> {
             && (staged.delivered.is_empty() || fits())
     }
 
-    fn awaits(&self, staged: &QueueStaging<M>) -> Awaits {
+    fn awaits(&self, staged: &QueueStaging) -> Awaits {
         staged.awaits.unwrap_or(Awaits::Change)
     }
 
-    fn log(&self, staged: &QueueStaging<M>) -> Option<&Wal> {
+    fn log(&self, staged: &QueueStaging) -> Option<&Wal> {
         self.store
             .as_ref()
             .filter(|_| staged.has_changes())
             .map(MailboxStore::wal)
     }
 
-    fn journal(&self, staged: &mut QueueStaging<M>) -> Option<(Wal, Entry)> {
+    fn journal(&self, staged: &mut QueueStaging) -> Option<(Wal, Entry)> {
         let store = self.store.as_ref().filter(|_| staged.has_changes())?;
         let mut delta = store.delta();
         let state = self.state.lock();
@@ -501,11 +512,11 @@ impl<M: Clone + Send + Sync + 'static> Cell for Queue<M> {
         Some((store.wal().clone(), delta.into_entry()))
     }
 
-    fn depends(&self, staged: &mut QueueStaging<M>, marks: &FlushBarrier) {
+    fn depends(&self, staged: &mut QueueStaging, marks: &FlushBarrier) {
         staged.marks.clone_from(marks);
     }
 
-    fn commit(&self, staged: &mut QueueStaging<M>) {
+    fn commit(&self, staged: &mut QueueStaging) {
         let changed = staged.has_changes();
         let length = {
             let mut state = self.state.lock();
@@ -518,17 +529,16 @@ impl<M: Clone + Send + Sync + 'static> Cell for Queue<M> {
             }
             if !staged.delivered.is_empty() {
                 let mut encoded = staged.encoded.drain(..);
-                for (number, content) in (staged.first_number..).zip(staged.delivered.drain(..)) {
-                    let encoded = encoded.next().unwrap_or_default();
-                    let entry = QueueEntry::new(content, staged.sender);
+                for number in (staged.first_number..).take(staged.delivered.len()) {
                     state.counts.add(staged.sender);
                     state.messages.push_back(QueueEntry {
                         number,
-                        encoded,
+                        encoded: encoded.next().unwrap_or_default(),
                         marks: marks.clone(),
-                        ..entry
+                        ..QueueEntry::new(staged.sender)
                     });
                 }
+                staged.delivered.move_to(&mut *state.contents);
             }
             for (origin, number) in staged
                 .positions()
@@ -544,7 +554,7 @@ impl<M: Clone + Send + Sync + 'static> Cell for Queue<M> {
         }
     }
 
-    fn clear(&self, staged: &mut QueueStaging<M>) {
+    fn clear(&self, staged: &mut QueueStaging) {
         staged.delivered.clear();
         *staged = QueueStaging {
             delivered: std::mem::take(&mut staged.delivered),

@@ -155,7 +155,7 @@ fn serve(
             match listener.accept().await {
                 Ok((stream, _)) => {
                     let state = state.clone();
-                    connections.spawn(host::task(async move {
+                    connections.spawn(host::boxed_task(async move {
                         let _slot = slot;
                         serve_detector(stream, config, &state).await;
                     }));
@@ -333,7 +333,7 @@ impl<K: Data> FailureDetector<K> {
             watcher: Arc::default(),
         });
         let mut task = JoinSet::new();
-        task.spawn(host::task(run(suspected.clone())));
+        task.spawn(host::boxed_task(run(suspected.clone())));
         Self {
             suspected,
             _task: Arc::new(Mutex::new(task)),
@@ -388,7 +388,7 @@ async fn watch_all<K: Data>(
                 let mut task = JoinSet::new();
                 let flag = suspected.flag(index);
                 let watcher = suspected.watcher.clone();
-                task.spawn(host::task(watch_monitor(
+                task.spawn(host::boxed_task(watch_monitor(
                     address.clone(),
                     index.to_value(),
                     flag,

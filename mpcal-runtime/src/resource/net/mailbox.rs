@@ -77,12 +77,15 @@ mod connection;
 mod control;
 mod dead_letters;
 mod endpoint;
+mod erased;
 mod handshake;
 mod inbox;
 mod incarnations;
+mod index;
 mod inflow;
 mod link;
 mod notify;
+mod opening;
 mod outbox;
 mod payload;
 mod peer;
@@ -96,6 +99,7 @@ mod shutdown;
 #[cfg(feature = "tls")]
 mod tls;
 mod transport;
+mod types;
 mod unread;
 mod versions;
 mod wire;
@@ -104,35 +108,31 @@ pub use self::builder::MailboxesBuilder;
 #[cfg(feature = "tls")]
 pub use self::tls::{Tls, TlsMarking, TlsProfile, TlsVerifiers};
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::io;
 use std::net::SocketAddr;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::join_all;
-use mpcal_values::steps::Cause;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::control::Control;
-use self::dead_letters::DeadLetters;
-use self::endpoint::Endpoint;
+pub(crate) use self::erased::AnyMailboxes;
+use self::erased::Write;
+pub(crate) use self::index::AnyIndex;
+pub(crate) use self::opening::MailboxSettings;
 pub(crate) use self::outbox::DrainGoal;
-use self::outbox::Outbox;
-use self::routes::{RouteOptions, Routes, Tasks};
-use self::senders::Senders;
-use super::peers::Peers;
+pub(crate) use self::types::{MailboxTypes, ToValue};
 use super::secret::Secret;
-use crate::base::error::{Abort, Error, StepResult};
+use crate::base::error::{Error, StepResult};
 use crate::base::identity::Identity;
 use crate::host::Listener;
-use crate::resource::local::queue::Queue;
-use crate::step_log::message_id;
+use crate::resource::local::queue::{AnyQueue, Queue};
 use crate::txn::mapping::{Durability, MappingMacro};
 use crate::txn::section::Section;
-use crate::value::{check_nesting, Data};
+use crate::value::Data;
 use crate::wal::{FlushBarrier, Wal};
 
 /// The delivery guarantee of a set of [`Mailboxes`].
@@ -276,22 +276,12 @@ impl<K: Data, M: Message> Clone for Mailboxes<K, M> {
     }
 }
 
-struct MailboxesInner<K: Data, M: Message> {
-    /// The local inboxes, sorted by index.
-    inboxes: Vec<(K, Arc<Queue<M>>)>,
-    routes: Arc<Routes<K>>,
-    address: Option<SocketAddr>,
-    /// The id under which the inboxes of other nodes keep this node's messages.
-    sender: u64,
-    delivery: Delivery,
+struct MailboxesInner<K, M> {
+    /// The indices of the inboxes of `erased`, in the same order.
+    local: Vec<K>,
     /// The test for messages that later ones may overtake.
     is_bulk: Option<fn(&M) -> bool>,
-    senders: Senders<K, M>,
-    dead_letters: OnceLock<Arc<DeadLetters>>,
-    /// The network endpoint, or `None` if all mailboxes are local.
-    endpoint: Option<Arc<Endpoint>>,
-    /// The listener and connection tasks, which are aborted when this field is dropped.
-    tasks: Arc<Tasks>,
+    erased: Arc<AnyMailboxes>,
 }
 
 impl<K: Data, M: Message> Mailboxes<K, M> {
@@ -368,53 +358,45 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
     /// Creates volatile mailboxes that are all on this node, without opening a socket.
     #[must_use]
     pub fn local(indices: impl IntoIterator<Item = K>, config: &MailboxConfig) -> Self {
-        let mut sorted = BTreeSet::new();
-        sorted.extend(indices);
-        let inboxes = sorted
-            .into_iter()
-            .map(|k| (k, Arc::new(Queue::new(config.inbox_capacity))))
-            .collect();
-        let delivery = if config.delivery.is_reliable() {
-            Delivery::Reliable
-        } else {
-            Delivery::Relaxed
-        };
-        let routes = Arc::new(Routes::new::<M>(
-            Peers::new(),
-            BTreeSet::new(),
+        let mut local = Vec::new();
+        for index in indices {
+            local.push(AnyIndex::new(index));
+        }
+        Self::of(
+            AnyMailboxes::local(MailboxTypes::of::<K, M>(), local, config),
             None,
-            RouteOptions::default(),
-        ));
-        Self::new(MailboxesInner {
-            inboxes,
-            routes,
-            address: None,
-            sender: 0,
-            delivery,
-            is_bulk: None,
-            senders: Senders::default(),
-            dead_letters: OnceLock::new(),
-            endpoint: None,
-            tasks: Arc::default(),
-        })
+        )
     }
 
-    fn new(inner: MailboxesInner<K, M>) -> Self {
-        Self {
-            inner: Arc::new(inner),
+    /// Wraps mailboxes that were opened for the types `K` and `M`.
+    pub(crate) fn of(erased: Arc<AnyMailboxes>, is_bulk: Option<fn(&M) -> bool>) -> Self {
+        let mut local = Vec::new();
+        for (index, _) in &erased.inboxes {
+            local.push(index::typed::<K>(&**index).clone());
         }
+
+        let inner = Arc::new(MailboxesInner {
+            local,
+            is_bulk,
+            erased,
+        });
+        Self { inner }
+    }
+
+    pub(crate) fn erased(&self) -> &Arc<AnyMailboxes> {
+        &self.inner.erased
     }
 
     /// Returns the address that this node listens on, or `None` if there is no listener.
     #[must_use]
     pub fn address(&self) -> Option<SocketAddr> {
-        self.inner.address
+        self.erased().address
     }
 
     /// Returns the delivery guarantee of these mailboxes.
     #[must_use]
     pub fn delivery(&self) -> Delivery {
-        self.inner.delivery
+        self.erased().delivery
     }
 
     /// Returns a read-only resource that reports the number of messages in each local inbox.
@@ -431,16 +413,7 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
     /// # Cancel safety
     /// This method is cancel safe. Wrap it in a timeout, because a dead receiver never acknowledges.
     pub async fn flushed(&self) {
-        self.reach(DrainGoal::Empty).await;
-    }
-
-    /// Waits until every outbox has reached `goal`.
-    pub(crate) async fn reach(&self, goal: DrainGoal) {
-        let mut waits = Vec::new();
-        for endpoint in self.endpoints() {
-            waits.push(async move { endpoint.inner.routes.reach(goal).await });
-        }
-        join_all(waits).await;
+        self.erased().reach(DrainGoal::Empty).await;
     }
 
     /// Queues a message for a mailbox on another node, from outside a critical section. The message does not wait for
@@ -454,19 +427,14 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
     /// Returns `true` while a bulk message to the mailbox `index` is being serialized or written to its connection.
     #[doc(hidden)]
     pub fn is_sending_bulk(&self, index: &K) -> bool {
-        self.inner
-            .routes
-            .outboxes()
-            .iter()
-            .any(|(other, outbox)| other == index && outbox.is_sending_bulk())
+        self.erased().is_sending_bulk(index)
     }
 
     /// Returns the last time at which an incomplete message grew on an open connection with the host of the mailbox
     /// `index`. A recent time means that the peer's later messages are waiting for the link.
     #[doc(hidden)]
     pub fn last_partial_read(&self, index: &K) -> Option<tokio::time::Instant> {
-        let endpoint = self.inner.endpoint.as_ref()?;
-        endpoint.inflows.last_partial_read(&wire::encode(index))
+        self.erased().last_partial_read(index)
     }
 
     /// Queues a message for a remote mailbox. The message is sent once the log positions in `marks` are on disk. This
@@ -474,7 +442,7 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
     ///
     /// Returns `false` if the message was dropped because it is too large or the outbox is full.
     pub(crate) fn post(&self, index: &K, message: &M, marks: &FlushBarrier) -> bool {
-        self.inner.routes.post(index, message, marks)
+        self.erased().post(index, &|| wire::encode(message), marks)
     }
 
     /// Waits for the next message in a local inbox, and never completes if `index` is not local. This method is for
@@ -489,107 +457,59 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
         }
     }
 
-    fn local_inbox(&self, index: &K) -> Option<&Arc<Queue<M>>> {
-        let inboxes = &self.inner.inboxes;
-        inboxes
-            .binary_search_by(|(key, _)| key.cmp(index))
-            .ok()
-            .map(|position| &inboxes[position].1)
+    pub(in crate::resource) fn local_inbox(&self, index: &K) -> Option<Queue<M>> {
+        self.find_inbox(index).cloned().map(Queue::of)
+    }
+
+    fn find_inbox(&self, index: &K) -> Option<&Arc<AnyQueue>> {
+        let position = self.inner.local.binary_search(index).ok()?;
+        Some(&self.erased().inboxes[position].1)
+    }
+
+    fn inbox(&self, index: &K) -> StepResult<&Arc<AnyQueue>> {
+        self.find_inbox(index)
+            .ok_or_else(|| erased::not_local(index))
+    }
+
+    /// Gives each sender its own capacity in the local inboxes.
+    pub(crate) fn separate_senders(&self) {
+        self.erased().separate_senders();
     }
 
     /// Reads the oldest message of any one sender.
     pub(crate) fn read_any(&self, section: &mut Section, index: &K) -> StepResult<M> {
-        let inbox = self.inbox(index)?;
-        let message = inbox.receive_from_any(section)?;
-        self.admit(section, inbox, index).map(|()| message)
+        let mut slot = None;
+        self.erased()
+            .read_any(section, self.inbox(index)?, index, &mut slot)?;
+        Ok(slot.expect("a receive fills its slot"))
     }
 
-    /// Completes a read from the inbox at `index`. Blocks the section if its message is being set aside.
-    fn admit(&self, section: &mut Section, inbox: &Arc<Queue<M>>, index: &K) -> StepResult<()> {
-        if self
-            .inner
-            .dead_letters
-            .get()
-            .is_some_and(|letters| letters.find(section, inbox, index).is_some())
-        {
-            return Err(Abort::Retry);
-        }
-        record_receive(section, inbox, index);
-        Ok(())
+    /// Appends `message` to the queue from the running process to the inbox `index`. Blocks the section while that
+    /// queue has `bound` messages.
+    pub(crate) fn write_own(
+        &self,
+        section: &mut Section,
+        index: &K,
+        message: M,
+        bound: usize,
+    ) -> StepResult<()> {
+        self.erased()
+            .write_own(section, self.write_to(index, &mut Some(message)), bound)
     }
 
-    /// Stages a message for a remote mailbox, whose outbox counts as full at `bound` messages.
-    fn send(&self, section: &mut Section, index: &K, message: &M, bound: usize) -> StepResult<()> {
-        let Some(outbox) = self
-            .inner
-            .routes
-            .outbox(section, index, self.inner.delivery)?
-        else {
-            return Ok(());
+    /// Describes the write of the message in `slot` to the mailbox `index`.
+    fn write_to<'a>(&'a self, index: &'a K, slot: &'a mut Option<M>) -> Write<'a> {
+        let inbox = self.find_inbox(index);
+        let is_bulk = match (inbox, self.inner.is_bulk, &*slot) {
+            (None, Some(is_bulk), Some(message)) => is_bulk(message),
+            _ => false,
         };
-        let staged = section.stage(&outbox);
-        let position = Outbox::staged_count(staged);
-        outbox.send(
-            staged,
-            message,
-            self.inner.is_bulk.is_some_and(|is_bulk| is_bulk(message)),
-            bound,
-        )?;
-
-        if let (true, Some(recorder)) =
-            (Outbox::staged_count(staged) > position, section.recorder())
-        {
-            // The number is off if another section sends first. Trace validation then identifies the message by value.
-            let id = message_id(
-                self.inner.sender,
-                index,
-                outbox.next_sequence() + position as u64,
-            );
-            recorder.cause(true, |access| Cause::Sent(access, id));
+        Write {
+            index,
+            inbox,
+            message: slot,
+            is_bulk,
         }
-        Ok(())
-    }
-
-    pub(in crate::resource) fn inbox(&self, index: &K) -> StepResult<&Arc<Queue<M>>> {
-        let missing = || {
-            let name = index.to_value();
-            Error::Resource(format!(
-                "cannot read mailbox {name}: it is not on this node; list it as a local mailbox"
-            ))
-        };
-        Ok(self.local_inbox(index).ok_or_else(missing)?)
-    }
-}
-
-/// Records in the step log, if there is one, which message the section has just taken from the inbox at `index`.
-fn record_receive<M: Message>(section: &mut Section, inbox: &Arc<Queue<M>>, index: &impl Data) {
-    if section.recorder().is_none() {
-        return;
-    }
-    if let (Some((sender, number)), Some(recorder)) = (
-        section.stage(inbox).last_received.take(),
-        section.recorder(),
-    ) {
-        recorder.cause(false, |access| {
-            Cause::Received(access, message_id(sender, index, number))
-        });
-    }
-}
-
-/// Records in the step log, if there is one, which message the section has just put into the inbox at `index`.
-fn record_local_send<M: Message>(section: &mut Section, inbox: &Arc<Queue<M>>, index: &impl Data) {
-    let Some(unused) = section
-        .recorder()
-        .map(|recorder| recorder.next_local_message())
-    else {
-        return;
-    };
-    // A durable inbox may have one sender id for all local processes, so each of them starts at another number.
-    let unused = unused + ((section.process_hash() & 0xffff) << 24);
-    let staged = section.stage(inbox);
-    let id = message_id(staged.sender, index, staged.number_last_sent(unused));
-    if let Some(recorder) = section.recorder() {
-        recorder.cause(true, |access| Cause::Sent(access, id));
     }
 }
 
@@ -599,27 +519,15 @@ impl<K: Data, M: Data> MappingMacro for Mailboxes<K, M> {
     type Write = M;
 
     fn read(&mut self, section: &mut Section, index: &K) -> StepResult<M> {
-        let inbox = self.inbox(index)?;
-        let message = inbox.receive(section.stage(inbox))?;
-        self.admit(section, inbox, index).map(|()| message)
+        let mut slot = None;
+        self.erased()
+            .read(section, self.inbox(index)?, index, &mut slot)?;
+        Ok(slot.expect("a receive fills its slot"))
     }
 
     fn write(&mut self, section: &mut Section, index: &K, value: M) -> StepResult<()> {
-        if let Some(inbox) = self.local_inbox(index) {
-            if self.inner.delivery == Delivery::Durable {
-                let encoded = check_nesting(|| wire::encode(&value))?;
-                let delivered = inbox.deliver_durable(section.stage(inbox), value, encoded);
-                return delivered.inspect(|()| record_local_send(section, inbox, index));
-            }
-            let sender = section.process_hash();
-            let staged = section.stage(inbox);
-            staged.sender = sender;
-            return match inbox.deliver(staged, value) {
-                Err(Abort::Retry) if !self.inner.delivery.is_reliable() => Ok(()),
-                other => other.inspect(|()| record_local_send(section, inbox, index)),
-            };
-        }
-        self.send(section, index, &value, usize::MAX)
+        self.erased()
+            .write(section, self.write_to(index, &mut Some(value)))
     }
 
     fn class(&self) -> Durability {

@@ -1,5 +1,6 @@
 //! The address book that network resources share, and that can change while they run.
 
+use std::borrow::Borrow;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::net::SocketAddr;
@@ -37,9 +38,34 @@ pub struct Peers<K>(Arc<Book<K>>);
 
 struct Book<K> {
     addresses: Mutex<BTreeMap<K, Address>>,
+    changes: Changes,
+}
+
+/// The notifications of an address book's changes.
+#[derive(Default)]
+pub(crate) struct Changes {
     /// The number of calls of `insert` and `remove`.
     version: AtomicU64,
-    changed: Waiters,
+    waiters: Waiters,
+}
+
+impl Changes {
+    fn announce(&self) {
+        self.version.fetch_add(1, Ordering::SeqCst);
+        self.waiters.wake();
+    }
+
+    /// Waits until the book has been changed since the version `seen`, which starts at 0, and updates `seen`. This method
+    /// is cancel safe.
+    pub(in crate::resource) async fn next(&self, seen: &mut u64) {
+        let newer = || Some(self.version.load(Ordering::SeqCst)).filter(|version| version != seen);
+        *seen = self.waiters.until(newer).await;
+    }
+
+    /// Waits until `condition` holds for the book. This method is cancel safe.
+    pub(in crate::resource) async fn until(&self, condition: impl Fn() -> bool) {
+        self.waiters.until(|| condition().then_some(())).await;
+    }
 }
 
 impl<K: Ord + Clone> Peers<K> {
@@ -52,14 +78,14 @@ impl<K: Ord + Clone> Peers<K> {
     /// Adds a peer or changes its address. Returns the previous address.
     pub fn insert(&self, peer: K, address: Address) -> Option<Address> {
         let previous = self.0.addresses.lock().insert(peer, address);
-        self.announce();
+        self.0.changes.announce();
         previous
     }
 
     /// Removes a peer. Returns its address, or `None` if it was not listed.
     pub fn remove(&self, peer: &K) -> Option<Address> {
         let previous = self.0.addresses.lock().remove(peer);
-        self.announce();
+        self.0.changes.announce();
         previous
     }
 
@@ -75,26 +101,30 @@ impl<K: Ord + Clone> Peers<K> {
         self.0.addresses.lock().clone()
     }
 
-    fn announce(&self) {
-        self.0.version.fetch_add(1, Ordering::SeqCst);
-        self.0.changed.wake();
+    /// Returns the entries in ascending order, with `convert` applied to each peer.
+    pub(in crate::resource) fn map_entries<T>(&self, convert: fn(&K) -> T) -> Vec<(T, Address)> {
+        let mut entries = Vec::new();
+        for (peer, address) in self.0.addresses.lock().iter() {
+            entries.push((convert(peer), address.clone()));
+        }
+        entries
     }
 
-    /// Waits until the book has been changed since the version `seen`, which starts at 0. Updates `seen`, and returns
-    /// the entries. This method is cancel safe.
+    pub(in crate::resource) fn contains<Q: Ord + ?Sized>(&self, peer: &Q) -> bool
+    where
+        K: Borrow<Q>,
+    {
+        self.0.addresses.lock().contains_key(peer)
+    }
+
+    pub(in crate::resource) fn changes(&self) -> &Changes {
+        &self.0.changes
+    }
+
+    /// Waits for the [next change](Changes::next), and returns the entries. This method is cancel safe.
     pub(in crate::resource) async fn changed(&self, seen: &mut u64) -> BTreeMap<K, Address> {
-        let newer =
-            || Some(self.0.version.load(Ordering::SeqCst)).filter(|version| version != seen);
-        *seen = self.0.changed.until(newer).await;
+        self.0.changes.next(seen).await;
         self.to_map()
-    }
-
-    /// Waits until `peer` is not listed. This method is cancel safe.
-    pub(in crate::resource) async fn removed(&self, peer: &K) {
-        self.0
-            .changed
-            .until(|| self.get(peer).is_none().then_some(()))
-            .await;
     }
 }
 
@@ -123,8 +153,7 @@ impl<K: Ord> FromIterator<(K, Address)> for Peers<K> {
         addresses.extend(entries);
         Self(Arc::new(Book {
             addresses: Mutex::new(addresses),
-            version: AtomicU64::new(0),
-            changed: Waiters::default(),
+            changes: Changes::default(),
         }))
     }
 }

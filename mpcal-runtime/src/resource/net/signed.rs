@@ -309,7 +309,7 @@ impl<K: Data, T: Data, V: Data> Signed<K, T, V> {
 /// The receiving side of [`Signed`], which verifies and records the statements of other processes.
 #[derive(Clone)]
 struct StatementReceiver<K: Data, T: Data, V: Data> {
-    inbox: Arc<Queue<Statements<K, T, V>>>,
+    inbox: Queue<Statements<K, T, V>>,
     keys: Arc<BTreeMap<K, VerifyingKey>>,
     table: Arc<StatementTable<K, T, V>>,
     network: Network<K, T, V>,
@@ -345,10 +345,7 @@ impl<K: Data, T: Data, V: Data> StatementReceiver<K, T, V> {
             .local([own.clone()])
             .peers(peers)
             .open()?;
-        let inbox = network
-            .inbox(own)
-            .map_err(|_| io::ErrorKind::NotFound)?
-            .clone();
+        let inbox = network.local_inbox(own).ok_or(io::ErrorKind::NotFound)?;
         Ok(Self {
             inbox,
             keys: Arc::new(keys.clone()),

@@ -62,7 +62,7 @@ impl Tunnels {
         );
 
         let mut tasks = JoinSet::new();
-        tasks.spawn(host::task(accept));
+        tasks.spawn(host::boxed_task(accept));
         Arc::new(Self {
             config: config.clone(),
             outbound: Mutex::default(),
@@ -82,7 +82,7 @@ impl Tunnels {
 
         let mut tasks = self.tasks.lock();
         while tasks.try_join_next().is_some() {}
-        tasks.spawn(host::task(task));
+        tasks.spawn(host::boxed_task(task));
         sender
     }
 }

@@ -1,6 +1,9 @@
 //! The choice of the call that a reply without a `requestId` answers.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 use crate::base::error::StepResult;
 use crate::host::log_warning;
@@ -15,6 +18,28 @@ pub(super) const NO_KEY: Value = Value::Bool(false);
 
 /// The correlation key of a reply that could answer several calls.
 const AMBIGUOUS: Value = Value::Bool(true);
+
+/// The pairing state of each process that uses a handle.
+#[derive(Default)]
+pub(crate) struct PairingTable(Mutex<BTreeMap<Value, Pairing>>);
+
+impl PairingTable {
+    pub(super) fn of(&self, process: &Value) -> Pairing {
+        let mut table = self.0.lock();
+        table
+            .entry(process.clone())
+            .or_insert_with(Pairing::sequential)
+            .clone()
+    }
+
+    /// Declares that `process` may read a request before it has answered the previous one. `open_count` stores the
+    /// number of its unanswered calls, if it still answers them after a crash.
+    pub(crate) fn expect_overlap(&self, process: Value, open_count: Option<Durable<i64>>) {
+        self.0
+            .lock()
+            .insert(process, Pairing::overlapping(open_count));
+    }
+}
 
 /// The pairing state of one process. Clones share it.
 #[derive(Clone)]
@@ -85,7 +110,7 @@ impl Cell for StepCell {
 
 impl Pairing {
     /// Returns a pairing in which a reply answers the request that was read last.
-    pub(super) fn sequential() -> Self {
+    fn sequential() -> Self {
         Self {
             key: Shared::new(NO_KEY),
             overlap: None,
@@ -93,7 +118,7 @@ impl Pairing {
     }
 
     /// Returns a pairing in which a reply answers the request of its own step, or else the only open call.
-    pub(super) fn overlapping(open_count: Option<Durable<i64>>) -> Self {
+    fn overlapping(open_count: Option<Durable<i64>>) -> Self {
         let open_count =
             open_count.map_or_else(|| Counter::Volatile(Shared::new(0)), Counter::Durable);
         let step = Arc::new(StepCell(CellHeader::new()));

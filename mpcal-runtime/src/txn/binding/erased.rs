@@ -19,6 +19,11 @@ impl<I: Data, R: Data, W: Data> Erased<I, R, W> {
     pub(crate) fn new(resource: impl MappingMacro<Index = I, Read = R, Write = W>) -> Self {
         Self(boxed(resource))
     }
+
+    /// Boxes a resource that is known not to be in a box, with less code than [`new`](Self::new).
+    pub(crate) fn wrap(resource: impl MappingMacro<Index = I, Read = R, Write = W>) -> Self {
+        Self(Box::new(resource))
+    }
 }
 
 /// Boxes `resource`, unless it is already in a box.

@@ -152,19 +152,10 @@ impl<T: Serialize + DeserializeOwned> Codec<T> for MessagePack {
     }
 
     fn stand_in(name: &str) -> Option<T> {
-        let number: u64 = name[name.trim_end_matches(|c: char| c.is_ascii_digit()).len()..]
-            .parse()
-            .unwrap_or(0);
-        // A `u128` is encoded as 16 bytes, like a UUID.
-        let candidates = [
-            rmp_serde::to_vec(name),
-            rmp_serde::to_vec(&number),
-            rmp_serde::to_vec(&u128::from(number)),
-        ];
+        let candidates = stand_ins(name);
         let named = candidates
-            .into_iter()
-            .flatten()
-            .find_map(|bytes| rmp_serde::from_slice(&bytes).ok());
+            .iter()
+            .find_map(|bytes| rmp_serde::from_slice(bytes).ok());
         named.or_else(|| postcard::from_bytes(&[0; 256]).ok())
     }
 
@@ -175,6 +166,20 @@ impl<T: Serialize + DeserializeOwned> Codec<T> for MessagePack {
     fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<T, D::Error> {
         T::deserialize(deserializer)
     }
+}
+
+/// Returns the encodings to try for the stand-in of the model value `name`.
+fn stand_ins(name: &str) -> Vec<Vec<u8>> {
+    let number: u64 = name[name.trim_end_matches(|c: char| c.is_ascii_digit()).len()..]
+        .parse()
+        .unwrap_or(0);
+    // A `u128` is encoded as 16 bytes, like a UUID.
+    let candidates = [
+        rmp_serde::to_vec(name),
+        rmp_serde::to_vec(&number),
+        rmp_serde::to_vec(&u128::from(number)),
+    ];
+    candidates.into_iter().flatten().collect()
 }
 
 /// The number of writes after which a comparison of encodings ends. A number or a string takes up to three.

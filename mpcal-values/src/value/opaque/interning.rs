@@ -24,6 +24,12 @@ thread_local! {
 /// A guard that restores the table of the enclosing scope, even after a panic.
 struct Scope(Option<Table>);
 
+impl Scope {
+    fn enter() -> Self {
+        Self(TABLE.replace(Some(Table::new())))
+    }
+}
+
 impl Drop for Scope {
     fn drop(&mut self) {
         TABLE.set(self.0.take());
@@ -32,38 +38,51 @@ impl Drop for Scope {
 
 /// Runs `deserialize`. Equal opaque values that it deserializes on this thread share their memory.
 pub fn with_interning<R>(deserialize: impl FnOnce() -> R) -> R {
-    let _scope = Scope(TABLE.replace(Some(Table::new())));
+    let _scope = Scope::enter();
     deserialize()
 }
 
 /// Returns an equal value from the current scope of [`with_interning`], or else `value`.
 pub(super) fn intern<T: Send + Sync + 'static, S: 'static>(value: Opaque<T, S>) -> Opaque<T, S> {
-    TABLE.with_borrow_mut(|table| {
-        let Some(table) = table else { return value };
-        let (is_value, bytes) = value.key();
-        let hash = table
-            .hasher()
-            .hash_one((TypeId::of::<S>(), is_value, xxh3_64(bytes)));
+    let Some((hash, content)) = look_up(TypeId::of::<S>(), value.key()) else {
+        return value;
+    };
 
-        let content = table
-            .get(&hash)
-            .and_then(|content| content.upgrade()?.downcast().ok());
-        let earlier = content.map(|content| Opaque {
-            head: value.head,
-            content,
-            set: value.set,
-        });
-        if let Some(earlier) = earlier.filter(|earlier| *earlier == value) {
-            return earlier;
-        }
+    let earlier = content.and_then(|content| content.downcast().ok());
+    let earlier = earlier.map(|content| Opaque {
+        head: value.head,
+        content,
+        set: value.set,
+    });
+    if let Some(earlier) = earlier.filter(|earlier| *earlier == value) {
+        return earlier;
+    }
+
+    let content = Arc::downgrade(&value.content);
+    remember(hash, content);
+    value
+}
+
+/// Returns the hash of the value of `set` that has `key`, with the contents that the table has under that hash. Returns
+/// `None` outside [`with_interning`].
+fn look_up(set: TypeId, key: (bool, &[u8])) -> Option<(u64, Option<Arc<dyn Any + Send + Sync>>)> {
+    TABLE.with_borrow(|table| {
+        let table = table.as_ref()?;
+        let (is_value, bytes) = key;
+        let hash = table.hasher().hash_one((set, is_value, xxh3_64(bytes)));
+        Some((hash, table.get(&hash).and_then(Weak::upgrade)))
+    })
+}
+
+fn remember(hash: u64, content: Weak<dyn Any + Send + Sync>) {
+    TABLE.with_borrow_mut(|table| {
+        let Some(table) = table else { return };
 
         // Leaving spare capacity after a sweep amortizes its cost.
         if table.len() == table.capacity() {
             table.retain(|_, content| content.strong_count() > 0);
             table.reserve(table.len() / 2);
         }
-        let content = Arc::downgrade(&value.content);
         table.insert(hash, content);
-        value
-    })
+    });
 }

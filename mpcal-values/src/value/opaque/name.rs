@@ -138,21 +138,32 @@ impl<P: AsRef<[u8]>> Parts<'_, P> {
         cache: &OnceLock<Abbreviation>,
         serializer: S,
     ) -> Result<S::Ok, S::Error> {
-        let mut payload = self.payload.as_ref();
-        if payload.len() >= ABBREVIATED_LENGTH && IS_ABBREVIATING.get() {
-            payload = cache.get_or_init(|| abbreviation(payload));
-        }
-        let mut bytes = BUFFER.try_with(Cell::take).unwrap_or_default();
-        bytes.clear();
-        bytes.push(self.format.markers().1);
-        bytes.extend_from_slice(self.set.as_bytes());
-        bytes.push(b':');
-        bytes.extend_from_slice(payload);
+        let bytes = assemble(self.set, self.format, self.payload.as_ref(), cache);
         let result = serializer.serialize_bytes(&bytes);
-        if bytes.capacity() <= MAX_RETAINED_CAPACITY {
-            let _ = BUFFER.try_with(|buffer| buffer.set(bytes));
-        }
+        recycle(bytes);
         result
+    }
+}
+
+/// Returns the binary encoding of a value in the thread's buffer, which the caller should [`recycle`].
+fn assemble(set: &str, format: Format, payload: &[u8], cache: &OnceLock<Abbreviation>) -> Vec<u8> {
+    let mut payload = payload;
+    if payload.len() >= ABBREVIATED_LENGTH && IS_ABBREVIATING.get() {
+        payload = cache.get_or_init(|| abbreviation(payload));
+    }
+
+    let mut bytes = BUFFER.try_with(Cell::take).unwrap_or_default();
+    bytes.clear();
+    bytes.push(format.markers().1);
+    bytes.extend_from_slice(set.as_bytes());
+    bytes.push(b':');
+    bytes.extend_from_slice(payload);
+    bytes
+}
+
+fn recycle(bytes: Vec<u8>) {
+    if bytes.capacity() <= MAX_RETAINED_CAPACITY {
+        let _ = BUFFER.try_with(|buffer| buffer.set(bytes));
     }
 }
 

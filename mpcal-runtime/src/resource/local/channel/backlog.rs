@@ -14,7 +14,7 @@ use tokio::task::AbortHandle;
 use super::{output, Output, OutputReceiver};
 use crate::base::error::{Abort, StepResult};
 use crate::host;
-use crate::resource::local::queue::{Queue, QueueStaging};
+use crate::resource::local::queue::{AnyQueue, QueueStaging};
 use crate::resource::Shared;
 use crate::txn::cell::Cell;
 use crate::txn::mapping::{Durability, MappingMacro};
@@ -31,12 +31,12 @@ const OVERFLOW: usize = 1 << 16;
 #[derive(Clone)]
 pub(crate) struct Backlog<T: Data> {
     output: Output<T>,
-    state: Arc<BacklogState<T>>,
+    state: Arc<BacklogState>,
     _watchdog: Arc<Watchdog>,
 }
 
-struct BacklogState<T> {
-    queue: Arc<Queue<T>>,
+struct BacklogState {
+    queue: Arc<AnyQueue>,
     capacity: usize,
     is_stalled: Shared<bool>,
     dropped_count: AtomicU64,
@@ -56,27 +56,46 @@ impl<T: Data> Backlog<T> {
     /// Creates a channel, which warnings call `name`.
     pub(crate) fn open(name: String, capacity: usize) -> (Self, OutputReceiver<T>) {
         let (output, receiver) = output(isize::MAX.unsigned_abs());
-        let state = Arc::new(BacklogState {
-            queue: output.0.clone(),
+        let (state, watchdog) = BacklogState::start(output.0.erased.clone(), name, capacity);
+        let backlog = Self {
+            output,
+            state,
+            _watchdog: watchdog,
+        };
+        (backlog, receiver)
+    }
+}
+
+impl BacklogState {
+    fn start(queue: Arc<AnyQueue>, name: String, capacity: usize) -> (Arc<Self>, Arc<Watchdog>) {
+        let state = Arc::new(Self {
+            queue,
             capacity: capacity.max(1),
             is_stalled: Shared::new(false),
             dropped_count: AtomicU64::new(0),
             full: Notify::new(),
         });
-
         let watchdog = Watchdog(host::spawn(state.clone().watch(name)));
-        (
-            Self {
-                output,
-                state,
-                _watchdog: Arc::new(watchdog),
-            },
-            receiver,
-        )
+        (state, Arc::new(watchdog))
     }
-}
 
-impl<T: Data> BacklogState<T> {
+    /// Blocks `section` unless it may write a value.
+    fn admit(&self, section: &mut Section) -> StepResult<()> {
+        // Stage the queue before looking at it, so that a receive in between wakes the section.
+        section.stage(&self.queue);
+
+        let length = self.length();
+        if length >= self.capacity {
+            self.full.notify_one();
+            if !*self.is_stalled.get(section) || (length >= self.limit() && self.has_reader()) {
+                return Err(Abort::Retry);
+            }
+        } else if self.is_stalled.load() {
+            *self.is_stalled.get_mut(section) = false;
+        }
+        Ok(())
+    }
+
     /// Returns the number of committed values, without making a critical section depend on it.
     fn length(&self) -> usize {
         usize::try_from(self.queue.length(&mut QueueStaging::default())).unwrap_or(0)
@@ -97,7 +116,7 @@ impl<T: Data> BacklogState<T> {
         while self.length() > self.limit() && !self.has_reader() {
             // Count first, so that a writer never mistakes this receive for a reader.
             self.dropped_count.fetch_add(1, Ordering::SeqCst);
-            if self.queue.try_take().is_none() {
+            if !self.queue.try_take(&mut *self.queue.empty_slot()) {
                 self.dropped_count.fetch_sub(1, Ordering::SeqCst);
                 return;
             }
@@ -141,19 +160,7 @@ impl<T: Data> MappingMacro for Backlog<T> {
     }
 
     fn write(&mut self, section: &mut Section, (): &(), value: T) -> StepResult<()> {
-        let state = &self.state;
-        // Stage the queue before looking at it, so that a receive in between wakes the section.
-        section.stage(&state.queue);
-
-        let length = state.length();
-        if length >= state.capacity {
-            state.full.notify_one();
-            if !*state.is_stalled.get(section) || (length >= state.limit() && state.has_reader()) {
-                return Err(Abort::Retry);
-            }
-        } else if state.is_stalled.load() {
-            *state.is_stalled.get_mut(section) = false;
-        }
+        self.state.admit(section)?;
         self.output.write(section, &(), value)
     }
 
@@ -171,6 +178,7 @@ mod tests {
     async fn a_slow_reader_loses_nothing() {
         let (mut backlog, receiver) = Backlog::<i64>::open("replies".to_owned(), 1);
         let state = backlog.state.clone();
+        let queue = backlog.output.0.clone();
         let mut can_write = || {
             backlog
                 .write(&mut Section::new(Value::Int(1)), &(), 0)
@@ -179,7 +187,7 @@ mod tests {
         let push = |count: usize| {
             (0..)
                 .take(count)
-                .try_for_each(|value| state.queue.try_push(value))
+                .try_for_each(|value| queue.try_push(value))
                 .unwrap()
         };
         state.is_stalled.store(true);

@@ -1,16 +1,18 @@
 //! The sequence numbers of a durable queue's messages, and the queue's state in the write-ahead log.
 
+use std::any::Any;
+
 use parking_lot::Mutex;
 
-use super::{Queue, QueueStaging, QueueState};
+use super::{AnyQueue, QueueStaging, QueueState};
 use crate::resource::net::mailbox::persistence::{StoredMessages, Watermarks};
 use crate::wal::{ChangeEmitter, LoggedResource};
 
-impl<M> QueueState<M> {
+impl QueueState {
     /// Returns the progress that a durable queue must log when a section consumes messages.
     ///
     /// The result maps the sender of each of those messages to the highest sequence number consumed from that sender.
-    pub(super) fn watermarks_after(&self, staged: &QueueStaging<M>) -> Watermarks {
+    pub(super) fn watermarks_after(&self, staged: &QueueStaging) -> Watermarks {
         let mut watermarks = Watermarks::new();
         for position in staged.positions() {
             self.advance(&mut watermarks, staged, position);
@@ -22,7 +24,7 @@ impl<M> QueueState<M> {
     fn advance(
         &self,
         watermarks: &mut Watermarks,
-        staged: &QueueStaging<M>,
+        staged: &QueueStaging,
         position: usize,
     ) -> (u64, u64) {
         let entry = self.messages.get(position);
@@ -41,18 +43,18 @@ impl<M> QueueState<M> {
     }
 }
 
-impl<M> Queue<M> {
-    /// Returns the queued messages that a section has received. Each comes with its sender and its sequence number,
-    /// which stay the same after a restart.
-    pub(in crate::resource) fn received(&self, staged: &QueueStaging<M>) -> Vec<((u64, u64), M)>
-    where
-        M: Clone,
-    {
+impl AnyQueue {
+    /// Returns the slots of the queued messages that a section has received. Each comes with its sender and its sequence
+    /// number, which stay the same after a restart.
+    pub(in crate::resource) fn received(
+        &self,
+        staged: &QueueStaging,
+    ) -> Vec<((u64, u64), Box<dyn Any + Send>)> {
         let state = self.state.lock();
         let mut watermarks = Watermarks::new();
         let numbered = |position| {
             let origin = state.advance(&mut watermarks, staged, position);
-            Some((origin, state.messages.get(position)?.content.clone()))
+            (position < state.messages.len()).then(|| (origin, state.contents.boxed(position)))
         };
         staged.positions().filter_map(numbered).collect()
     }
@@ -71,7 +73,7 @@ impl<M> Queue<M> {
     }
 }
 
-impl<M: Clone + Send + Sync + 'static> LoggedResource for Queue<M> {
+impl LoggedResource for AnyQueue {
     fn commit_lock(&self) -> &Mutex<()> {
         &self.core.commit_lock
     }
@@ -82,7 +84,7 @@ impl<M: Clone + Send + Sync + 'static> LoggedResource for Queue<M> {
     }
 }
 
-impl<M> Drop for Queue<M> {
+impl Drop for AnyQueue {
     fn drop(&mut self) {
         if let Some(store) = &self.store {
             let (taken, messages) = self.content();

@@ -6,17 +6,18 @@
 //!
 //! Plain `Mailboxes` stay first in, first out, like the mapping macro that they stand for.
 
+use std::any::Any;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use smallvec::SmallVec;
 
-use super::{Queue, QueueStaging, QueueState};
+use super::{AnyQueue, QueueStaging, QueueState};
 use crate::base::error::{Abort, StepResult};
 use crate::txn::section::Section;
 use crate::txn::wait_list::Awaits;
 
-impl<M> QueueStaging<M> {
+impl QueueStaging {
     /// Returns the positions of the messages that the section consumes, in the order in which it received them.
     /// Positions beyond the queued messages are those of the section's own uncommitted messages.
     pub(super) fn positions(&self) -> impl Iterator<Item = usize> + '_ {
@@ -28,9 +29,9 @@ impl<M> QueueStaging<M> {
     }
 }
 
-impl<M> QueueState<M> {
+impl QueueState {
     /// Returns the position of each sender's oldest message that the section has not received yet, oldest first.
-    fn heads(&self, staged: &QueueStaging<M>) -> SmallVec<[usize; 8]> {
+    fn heads(&self, staged: &QueueStaging) -> SmallVec<[usize; 8]> {
         let most = self
             .counts
             .max_senders()
@@ -54,7 +55,7 @@ impl<M> QueueState<M> {
     }
 
     /// Removes the messages that a committing section has consumed.
-    pub(super) fn remove_taken(&mut self, staged: &mut QueueStaging<M>) {
+    pub(super) fn remove_taken(&mut self, staged: &mut QueueStaging) {
         for position in staged.positions() {
             self.counts.remove(self.messages[position].sender);
         }
@@ -63,20 +64,23 @@ impl<M> QueueState<M> {
         staged.selected.sort_unstable();
         for position in staged.selected.iter().rev() {
             self.messages.remove(*position);
+            self.contents.discard(*position);
         }
         for _ in staged.selected.len()..staged.taken {
             self.messages.pop_front();
+            self.contents.discard(0);
         }
         self.taken += staged.taken as u64;
     }
 }
 
-impl<M: Clone + Send + Sync + 'static> Queue<M> {
-    /// Receives the oldest message of any one sender. Blocks the section if there is no message.
+impl AnyQueue {
+    /// Receives the oldest message of any one sender into `slot`. Blocks the section if there is no message.
     pub(in crate::resource) fn receive_from_any(
         self: &Arc<Self>,
         section: &mut Section,
-    ) -> StepResult<M> {
+        slot: &mut dyn Any,
+    ) -> StepResult<()> {
         if section.is_selective() {
             let staged = section.stage(self);
             let count = self.state.lock().heads(staged).len();
@@ -84,40 +88,40 @@ impl<M: Clone + Send + Sync + 'static> Queue<M> {
             let staged = section.stage(self);
             // The choice ranges over the senders seen here, so a new sender must wake a section that blocks.
             staged.awaits = Some(Awaits::Change);
-            return self.receive_head(staged, choice);
+            return self.receive_head(staged, choice, slot);
         }
         let staged = section.stage(self);
-        let (message, has_more) = self.receive_first(staged)?;
-        if has_more {
+        if self.receive_first(staged, slot)? {
             section.allow_selection();
         }
-        Ok(message)
+        Ok(())
     }
 
     /// Receives the message at index `choice` among the senders' oldest messages.
     pub(super) fn receive_head(
         &self,
-        staged: &mut QueueStaging<M>,
+        staged: &mut QueueStaging,
         choice: usize,
-    ) -> StepResult<M> {
+        slot: &mut dyn Any,
+    ) -> StepResult<()> {
         let state = self.state.lock();
         staged.seen_taken.get_or_insert(state.taken);
         let Some(&position) = state.heads(staged).get(choice) else {
             staged.observe_end(Awaits::Message);
             return Err(Abort::Retry);
         };
-        let message = match state.messages.get(position) {
+        match state.messages.get(position) {
             Some(message) => {
                 staged.last_received = Some((message.sender, message.number));
-                message.content.clone()
+                state.contents.copy(position, slot);
             }
             None => {
                 staged.observe_end(Awaits::Change);
-                staged.delivered[position - state.messages.len()].clone()
+                staged.delivered.copy(position - state.messages.len(), slot);
             }
-        };
+        }
         staged.taken += 1;
         staged.selected.push(position);
-        Ok(message)
+        Ok(())
     }
 }

@@ -1,8 +1,9 @@
 //! Per-sender accounting, which makes the inbox of a standard link behave like one queue for each sender.
 
+use std::any::Any;
 use std::collections::btree_map::{BTreeMap, Entry};
 
-use super::{Queue, QueueStaging, QueueState, LOCAL_SENDER};
+use super::{AnyQueue, QueueStaging, QueueState, LOCAL_SENDER};
 use crate::base::error::{Abort, StepResult};
 use crate::txn::wait_list::Awaits;
 
@@ -11,14 +12,12 @@ use crate::txn::wait_list::Awaits;
 pub(super) struct SenderCounts(Option<BTreeMap<u64, usize>>);
 
 impl SenderCounts {
-    #[inline]
     pub(super) fn add(&mut self, sender: u64) {
         if let Some(counts) = &mut self.0 {
             *counts.entry(sender).or_default() += 1;
         }
     }
 
-    #[inline]
     pub(super) fn remove(&mut self, sender: u64) {
         let Some(Entry::Occupied(mut count)) = self.0.as_mut().map(|counts| counts.entry(sender))
         else {
@@ -43,9 +42,9 @@ impl SenderCounts {
     }
 }
 
-impl<M> QueueState<M> {
+impl QueueState {
     /// Returns the number of messages that the section's process has in the queue once the section commits.
-    pub(super) fn own_count(&self, staged: &QueueStaging<M>) -> usize {
+    pub(super) fn own_count(&self, staged: &QueueStaging) -> usize {
         let is_own = |position: &usize| {
             self.messages
                 .get(*position)
@@ -61,7 +60,7 @@ impl<M> QueueState<M> {
     }
 }
 
-impl<M> Queue<M> {
+impl AnyQueue {
     /// Makes the capacity apply to each sender, instead of to all of them together.
     pub(in crate::resource) fn separate_senders(&self) {
         let state = &mut *self.state.lock();
@@ -93,12 +92,12 @@ impl<M> Queue<M> {
         }
     }
 
-    /// Stages `message`, or blocks the section if its sender has reached `bound` or the capacity. A durable queue needs
-    /// the `encoded` message too.
+    /// Stages the message in `slot`, or blocks the section if its sender has reached `bound` or the capacity. A durable
+    /// queue needs the `encoded` message too.
     pub(in crate::resource) fn deliver_own(
         &self,
-        staged: &mut QueueStaging<M>,
-        message: M,
+        staged: &mut QueueStaging,
+        slot: &mut dyn Any,
         encoded: Option<Vec<u8>>,
         bound: usize,
     ) -> StepResult<()> {
@@ -110,7 +109,7 @@ impl<M> Queue<M> {
         }
 
         staged.is_per_sender = true;
-        staged.delivered.push(message);
+        staged.delivered.push(self.new_buffer, slot);
         staged.encoded.extend(encoded.map(Into::into));
         Ok(())
     }

@@ -194,7 +194,7 @@ impl<'n> Arrivals<'n> {
 }
 
 impl Destination<'_> {
-    fn inbox(&self, to: u32) -> io::Result<&Arc<dyn Inbox>> {
+    fn inbox(&self, to: u32) -> io::Result<&Arc<Inbox>> {
         let inbox = self
             .endpoint
             .inboxes

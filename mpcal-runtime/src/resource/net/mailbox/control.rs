@@ -21,6 +21,7 @@ use tracing::Instrument;
 use super::connection::MISSED_HEARTBEATS;
 use super::handshake::{ConnectionRole, Handshake};
 use super::transport::{self, Reader, Writer};
+use super::types::MailboxTypes;
 use super::versions::{UpgradeOptions, Versions};
 use super::wire::{self, violation, PeerInfo};
 use super::{Delivery, MailboxConfig};
@@ -135,7 +136,7 @@ impl Control {
                 };
 
             while connections.try_join_next().is_some() {}
-            let task = connections.spawn(host::task(served.in_current_span()));
+            let task = connections.spawn(host::boxed_task(served.in_current_span()));
             pending.add(from.ip(), is_known, stage, task);
         }
     }
@@ -168,7 +169,11 @@ impl Control {
             delivery: Delivery::Relaxed,
             ..config.clone()
         };
-        let mut versions = Versions::new::<i64, i64>(&config, UpgradeOptions::default());
+        let mut versions = Versions::new(
+            MailboxTypes::of::<i64, i64>(),
+            &config,
+            UpgradeOptions::default(),
+        );
         versions.allows_wire_5 = false;
         let own_info = peer_info(&config);
 

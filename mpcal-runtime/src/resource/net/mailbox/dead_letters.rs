@@ -3,102 +3,105 @@
 //! The operator names a message by an id that stays the same across restarts. Steps do not receive such a message. A
 //! task saves it to a file and then consumes it, so a crash in between only saves it again.
 
+use std::any::Any;
 use std::future::poll_fn;
 use std::io::{self, Write};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use futures_util::future::BoxFuture;
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::{wire, Mailboxes, Message};
+use super::erased::AnyMailboxes;
+use super::index::{AnyIndex, Index};
+use super::types::{MailboxTypes, ToValue};
+use super::wire;
 use crate::base::error::{Abort, Error, StepResult};
 use crate::host::{self, Access};
-use crate::resource::local::queue::Queue;
+use crate::resource::local::queue::AnyQueue;
 use crate::txn::section::Section;
-use crate::value::{Data, Value};
+use crate::value::Value;
 
 /// The label of the section that consumes a dead letter.
 const LABEL: &str = "set aside";
-
-/// A function that receives a dead letter from one inbox, and returns it with its id.
-type Receiver =
-    Box<dyn Fn(&DeadLetters, &mut Section) -> StepResult<(String, Value)> + Send + Sync>;
 
 /// The messages to set aside from the inboxes of one link.
 pub(super) struct DeadLetters {
     link: String,
     ids: Vec<String>,
     directory: PathBuf,
+    types: MailboxTypes,
+    to_value: ToValue,
 }
 
-/// Returns the messages that `section` has received from the inbox `link[index]`, each with its id.
-fn received<M: Message>(
+/// Returns the slots of the messages that `section` has received from the inbox `link[index]`, each with its id.
+fn received(
     section: &mut Section,
-    inbox: &Arc<Queue<M>>,
+    inbox: &Arc<AnyQueue>,
     link: &str,
-    index: &impl Data,
-) -> Vec<(String, M)> {
+    index: &dyn Index,
+    types: &MailboxTypes,
+) -> Vec<(String, Box<dyn Any + Send>)> {
     let messages = section
         .staged(inbox)
         .map(|staged| inbox.received(staged))
         .unwrap_or_default();
-    let identify = |(origin, message)| {
-        let key = wire::encode(&(link, index.to_value(), origin, &message));
-        (format!("{:016x}", xxh3_64(&key)), message)
+    let identify = |(origin, slot): (_, Box<dyn Any + Send>)| {
+        let mut key = wire::encode(&(link, index.as_value(), origin));
+        key.extend((types.encode)(&*slot));
+        (format!("{:016x}", xxh3_64(&key)), slot)
     };
     messages.into_iter().map(identify).collect()
 }
 
 impl DeadLetters {
     /// Returns a dead letter that `section` has received from the inbox at `index`, with its id.
-    pub(super) fn find<M: Message>(
+    pub(super) fn find(
         &self,
         section: &mut Section,
-        inbox: &Arc<Queue<M>>,
-        index: &impl Data,
-    ) -> Option<(String, M)> {
-        received(section, inbox, &self.link, index)
-            .into_iter()
-            .find(|(id, _)| self.ids.contains(id))
+        inbox: &Arc<AnyQueue>,
+        index: &dyn Index,
+    ) -> Option<(String, Value)> {
+        let messages = received(section, inbox, &self.link, index, &self.types);
+        let (id, slot) = messages.into_iter().find(|(id, _)| self.ids.contains(id))?;
+        Some((id, (self.to_value.0)(&*slot)))
     }
 
     /// Sets each dead letter aside once it is the oldest message of its sender.
-    fn watch(self: Arc<Self>, index: Value, receive: Receiver) -> BoxFuture<'static, ()> {
-        Box::pin(async move {
-            let mut section = Section::new(index.clone());
-            let alarm = Arc::default();
+    async fn watch(self: Arc<Self>, index: AnyIndex, inbox: Arc<AnyQueue>) {
+        let mut section = Section::new(index.as_value());
+        let alarm = Arc::default();
 
-            section.begin(LABEL);
-            loop {
-                match self.remove_one(&mut section, &receive, &index).await {
-                    Ok(()) => section.begin(LABEL),
-                    Err(Abort::Conflict) => section.retry_path(),
-                    Err(Abort::Retry) => {
-                        if !section.next_path() {
-                            section.watch_set().sleep(&alarm).await;
-                            section.begin(LABEL);
-                        }
-                    }
-                    Err(Abort::Fatal(error)) => {
-                        tracing::error!(
-                            "cannot set a message aside, so it stays in its inbox: {error}"
-                        );
-                        return;
+        section.begin(LABEL);
+        loop {
+            match self.remove_one(&mut section, &inbox, &*index).await {
+                Ok(()) => section.begin(LABEL),
+                Err(Abort::Conflict) => section.retry_path(),
+                Err(Abort::Retry) => {
+                    if !section.next_path() {
+                        section.watch_set().sleep(&alarm).await;
+                        section.begin(LABEL);
                     }
                 }
+                Err(Abort::Fatal(error)) => {
+                    tracing::error!(
+                        "cannot set a message aside, so it stays in its inbox: {error}"
+                    );
+                    return;
+                }
             }
-        })
+        }
     }
 
     async fn remove_one(
         &self,
         section: &mut Section,
-        receive: &Receiver,
-        index: &Value,
+        inbox: &Arc<AnyQueue>,
+        index: &dyn Index,
     ) -> StepResult<()> {
-        let (id, message) = receive(self, section)?;
+        inbox.receive_from_any(section, &mut *inbox.empty_slot())?;
+        let (id, message) = self.find(section, inbox, index).ok_or(Abort::Retry)?;
 
+        let index = index.as_value();
         let text = format!("{}[{index}] := {message}\n", self.link);
         let directory = self.directory.display().to_string();
         let saved = self.save(&id, &text, &wire::encode(&message));
@@ -129,29 +132,27 @@ impl DeadLetters {
     }
 }
 
-impl<K: Data, M: Data> Mailboxes<K, M> {
+impl AnyMailboxes {
     /// Moves the messages with the given `ids` from the inboxes of the durable link `link` to files in `directory`.
-    pub(crate) fn set_aside(&self, link: String, ids: Vec<String>, directory: PathBuf) {
-        let letters = self.inner.dead_letters.get_or_init(|| {
+    pub(crate) fn set_aside(
+        &self,
+        link: String,
+        ids: Vec<String>,
+        directory: PathBuf,
+        to_value: ToValue,
+    ) {
+        let letters = self.dead_letters.get_or_init(|| {
             Arc::new(DeadLetters {
                 link,
                 ids,
                 directory,
+                types: self.types,
+                to_value,
             })
         });
-        for (index, inbox) in &self.inner.inboxes {
-            let inbox = inbox.clone();
-            let own_index = index.clone();
-            let receive: Receiver = Box::new(move |letters, section| {
-                inbox.receive_from_any(section)?;
-                let (id, message) = letters
-                    .find(section, &inbox, &own_index)
-                    .ok_or(Abort::Retry)?;
-                Ok((id, message.to_value()))
-            });
-
-            let watch = letters.clone().watch(index.to_value(), receive);
-            self.inner.tasks.lock().spawn(host::task(watch));
+        for (index, inbox) in &self.inboxes {
+            let watch = letters.clone().watch(index.clone(), inbox.clone());
+            self.tasks.lock().spawn(host::boxed_task(watch));
         }
     }
 
@@ -160,14 +161,13 @@ impl<K: Data, M: Data> Mailboxes<K, M> {
         &self,
         section: &mut Section,
         link: &str,
+        to_value: ToValue,
     ) -> Vec<(String, String)> {
         let mut described = Vec::new();
-        for (index, inbox) in &self.inner.inboxes {
-            for (id, message) in received(section, inbox, link, index) {
-                described.push((
-                    id,
-                    format!("{} from `{link}[{}]`", message.to_value(), index.to_value()),
-                ));
+        for (index, inbox) in &self.inboxes {
+            for (id, slot) in received(section, inbox, link, &**index, &self.types) {
+                let message = (to_value.0)(&*slot);
+                described.push((id, format!("{message} from `{link}[{}]`", index.as_value())));
             }
         }
         described

@@ -48,7 +48,7 @@ pub(super) struct Endpoint {
     pub(super) send_limit: usize,
     /// The inboxes of the mailboxes that this node hosts. Each is paired with its serialized mailbox index, such as the
     /// `i` in a model's `network[i]`.
-    pub(super) inboxes: Vec<(Vec<u8>, Arc<dyn Inbox>)>,
+    pub(super) inboxes: Vec<(Vec<u8>, Arc<Inbox>)>,
     /// The remote nodes in the address book.
     pub(super) links: Mutex<Vec<Arc<Link>>>,
     /// The IP addresses of those nodes.
@@ -337,7 +337,7 @@ impl Endpoint {
                 let channel = listener.channel_name();
                 let reached = stage.clone();
                 let is_member = self.members.recognizes(from.ip());
-                let task = connections.spawn(host::task(async move {
+                let task = connections.spawn(host::boxed_task(async move {
                     if let Err(error) = this
                         .serve_accepted(stream, from, channel.as_deref(), &reached)
                         .await

@@ -419,7 +419,11 @@ mod tests {
                 ..MailboxConfig::default()
             };
             let (reader, writer) = Stream::new(end).into_split();
-            let versions = Versions::new::<i64, i64>(&config, Default::default());
+            let versions = Versions::new(
+                super::super::MailboxTypes::of::<i64, i64>(),
+                &config,
+                Default::default(),
+            );
             Handshake::begin(reader, writer, role, None, &config, &versions)
                 .await
                 .map(|_| ())

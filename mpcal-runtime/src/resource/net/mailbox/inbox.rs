@@ -1,34 +1,27 @@
 //! The delivery of a message from a connection to a local inbox.
-//!
-//! This is the only part of receiving that depends on the message type. The rest sees an inbox as a trait object, and is
-//! therefore compiled once instead of once for each model.
 
 use std::any::Any;
 use std::io;
+use std::sync::Arc;
 
 use super::session::{Arrival, ReceiverSession};
+use super::types::MailboxTypes;
 use super::unread::Charge;
-use super::wire::{self, violation};
-use super::{MailboxConfig, Message};
-use crate::resource::local::queue::Queue;
+use super::wire::violation;
+use super::MailboxConfig;
+use crate::resource::local::queue::AnyQueue;
 use crate::value::opaque::interning::with_interning;
 
 /// The error message with which a connection is closed after the same remote process has opened a newer connection.
 pub(super) const SUPERSEDED: &str = "connection superseded by a newer one from the same peer";
 
-/// A local inbox whose message type is erased.
-pub(super) trait Inbox: Send + Sync {
-    /// Returns the sequence number of the last message from `sender` that a durable inbox has consumed.
-    fn watermark(&self, sender: u64) -> u64;
-
-    /// Decodes a message for a later call of [`accept`](Self::accept).
-    fn decode(&self, payload: &[u8]) -> io::Result<Decoded>;
-
-    /// Appends a message, unless it is a duplicate.
-    fn accept(&self, content: Content<'_>, envelope: &Envelope<'_>) -> io::Result<()>;
+/// The connections' end of a local inbox.
+pub(super) struct Inbox {
+    pub(super) queue: Arc<AnyQueue>,
+    pub(super) types: MailboxTypes,
 }
 
-/// A message of an inbox's type.
+/// The slot of a message of an inbox's type.
 pub(super) type Decoded = Box<dyn Any + Send>;
 
 /// An arriving message.
@@ -52,16 +45,31 @@ pub(super) struct Envelope<'c> {
     pub(super) charge: &'c Charge,
 }
 
-impl<M: Message> Inbox for Queue<M> {
-    fn watermark(&self, sender: u64) -> u64 {
-        self.last_of(sender)
+impl Inbox {
+    /// Returns the sequence number of the last message from `sender` that a durable inbox has consumed.
+    pub(super) fn watermark(&self, sender: u64) -> u64 {
+        self.queue.last_of(sender)
     }
 
-    fn decode(&self, payload: &[u8]) -> io::Result<Decoded> {
-        Ok(Box::new(with_interning(|| decode::<M>(payload))?))
+    /// Decodes a message for a later call of [`accept`](Self::accept).
+    pub(super) fn decode(&self, payload: &[u8]) -> io::Result<Decoded> {
+        with_interning(|| (self.types.decode_boxed)(payload)).ok_or_else(|| self.undecodable())
     }
 
-    fn accept(&self, content: Content<'_>, envelope: &Envelope<'_>) -> io::Result<()> {
+    /// Appends a message, unless it is a duplicate.
+    pub(super) fn accept(&self, content: Content<'_>, envelope: &Envelope<'_>) -> io::Result<()> {
+        let payload = match content {
+            Content::Encoded(payload) => payload,
+            Content::Decoded(mut slot) => return self.append(&mut *slot, envelope),
+        };
+
+        let mut outcome = Ok(());
+        let decoded =
+            (self.types.decode)(payload, &mut |slot| outcome = self.append(slot, envelope));
+        decoded.ok_or_else(|| self.undecodable()).and(outcome)
+    }
+
+    fn append(&self, slot: &mut dyn Any, envelope: &Envelope<'_>) -> io::Result<()> {
         let Envelope {
             config,
             session,
@@ -71,48 +79,37 @@ impl<M: Message> Inbox for Queue<M> {
             sequence,
             charge,
         } = *envelope;
-        let message: M = match content {
-            Content::Encoded(payload) => decode(payload)?,
-            Content::Decoded(message) => {
-                *message.downcast().expect("an inbox decodes its own type")
-            }
-        };
         let source = &session.sources[position];
         let Some(sequence) = sequence.filter(|_| config.delivery.is_reliable()) else {
             // With relaxed delivery, a full inbox drops the message.
             session.if_current(connection, |_| {
                 sequence.is_none_or(|sequence| source.arrive_relaxed(sequence))
-                    && self
-                        .try_push_from(
-                            message,
-                            sender,
-                            sequence.unwrap_or(0),
-                            charge.origin(),
-                            config.max_messages,
-                        )
-                        .is_ok()
+                    && self.queue.try_push_from(
+                        slot,
+                        sender,
+                        sequence.unwrap_or(0),
+                        charge.origin(),
+                        config.max_messages,
+                    )
             });
             return Ok(());
         };
         let arrival = session.if_current(connection, |_| {
             let arrival = source.arrive(sequence, config.inbox_capacity.max(1) as u64);
             if arrival == Arrival::Next {
-                self.push(message, sender, source.clone(), sequence);
+                self.queue.push(slot, sender, source.clone(), sequence);
             }
             arrival
         });
         check(arrival, sequence)
     }
-}
 
-fn decode<M: Message>(payload: &[u8]) -> io::Result<M> {
-    wire::decode(payload).ok_or_else(|| undecodable(std::any::type_name::<M>()))
-}
-
-fn undecodable(expected: &str) -> io::Error {
-    violation(format!(
-        "cannot decode a message as `{expected}`: build both nodes with the same message type"
-    ))
+    fn undecodable(&self) -> io::Error {
+        let expected = self.types.message_name;
+        violation(format!(
+            "cannot decode a message as `{expected}`: build both nodes with the same message type"
+        ))
+    }
 }
 
 /// Fails if the arrival of the message `sequence` violates the protocol. `None` stands for a superseded connection.

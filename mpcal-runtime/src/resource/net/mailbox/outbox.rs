@@ -20,14 +20,14 @@ use self::messages::Messages;
 pub(super) use self::sending::{SendStatus, Target};
 use super::notify::MailboxNotify;
 use super::payload::{
-    encoder, is_configured, BulkStage, ByteLimits, OversizePolicy, Payload, Transfer, LARGE,
+    is_configured, BulkStage, ByteLimits, OversizePolicy, Payload, Transfer, LARGE,
 };
 use super::persistence::{
     MailboxStore, RecoveredMailbox, StoredMessages, Watermarks, LOCAL_SENDER,
 };
+use super::types::Outgoing;
 use super::wire;
-use super::{Delivery, MailboxConfig, Message};
-use crate::base::encoding::encoded_size;
+use super::{Delivery, MailboxConfig};
 use crate::base::error::{Abort, Error, StepResult};
 use crate::host::log_warning;
 use crate::measure::Gauge;
@@ -183,10 +183,10 @@ impl Outbox {
     ///
     /// If the outbox is full or has `bound` messages, the section blocks. With relaxed (at-most-once) delivery, the
     /// message is dropped instead.
-    pub(super) fn send<M: Message>(
+    pub(super) fn send(
         &self,
         staged: &mut OutboxStaging,
-        message: &M,
+        message: &mut dyn Outgoing,
         is_bulk: bool,
         bound: usize,
     ) -> StepResult<()> {
@@ -206,7 +206,7 @@ impl Outbox {
         }
 
         let payload = if is_bulk {
-            Payload::Bulk(encoder(message))
+            Payload::Bulk(message.take_encoder())
         } else if self.delivery.is_reliable() {
             check_nesting(|| self.reliable_payload(message))??
         } else {
@@ -216,8 +216,8 @@ impl Outbox {
         Ok(())
     }
 
-    fn reliable_payload(&self, message: &impl Message) -> StepResult<Payload> {
-        let Some(encoded) = wire::encode_bounded(message, usize::MAX) else {
+    fn reliable_payload(&self, message: &dyn Outgoing) -> StepResult<Payload> {
+        let Some(encoded) = message.encode_bounded(usize::MAX) else {
             let name = &self.name;
             let text =
                 format!("cannot encode a message to mailbox {name}: check its `Serialize` impl");
@@ -231,14 +231,14 @@ impl Outbox {
         Ok(Payload::Ready(encoded.into()))
     }
 
-    fn relaxed_payload(&self, message: &impl Message) -> Payload {
-        if let Some(encoded) = wire::encode_bounded(message, LARGE) {
+    fn relaxed_payload(&self, message: &mut dyn Outgoing) -> Payload {
+        if let Some(encoded) = message.encode_bounded(LARGE) {
             return Payload::Ready(encoded.into());
         }
 
         // Measuring takes a pass over the message, which only a limit in bytes justifies.
-        let size = self.max_queued.and_then(|_| encoded_size(message));
-        Payload::Large(encoder(message), size.unwrap_or(LARGE))
+        let size = self.max_queued.and_then(|_| message.encoded_size());
+        Payload::Large(message.take_encoder(), size.unwrap_or(LARGE))
     }
 
     /// Returns the number of messages in `staged`.
@@ -277,10 +277,9 @@ impl Outbox {
         self.max_queued.is_some_and(|most| queued > most)
     }
 
-    /// Queues a message, or returns `false` if the message is too large or the outbox is full. This method is for code
+    /// Queues a serialized message, or returns `false` if it is too large or the outbox is full. This method is for code
     /// that runs outside critical sections.
-    pub(super) fn post(&self, message: &impl Message, marks: &FlushBarrier) -> bool {
-        let encoded = wire::encode(message);
+    pub(super) fn post(&self, encoded: Vec<u8>, marks: &FlushBarrier) -> bool {
         let size = encoded.len();
         let most = self.max_message.load(Ordering::Relaxed);
         if size > most {

@@ -3,8 +3,7 @@
 use bytes::{Bytes, BytesMut};
 
 use super::wire::{self, Frame};
-use super::{MailboxConfig, Message};
-use crate::base::encoding::encode_exact;
+use super::MailboxConfig;
 
 /// The size in bytes above which a message is encoded in the background if delivery is relaxed. A message of this size
 /// takes about 1 ms to encode.
@@ -81,11 +80,6 @@ pub(super) fn is_configured(max_frame: usize, max_message: usize) -> bool {
 /// A closure that serializes a message. It runs when the message is due to be sent, so that the critical section does
 /// not wait for it.
 pub(super) type Encoder = Box<dyn FnOnce() -> Option<Vec<u8>> + Send>;
-
-pub(super) fn encoder(message: &impl Message) -> Encoder {
-    let message = message.clone();
-    Box::new(move || encode_exact(&message))
-}
 
 /// The content of a message in an outbox: its serialized bytes, or a placeholder if it has not been serialized.
 pub(super) enum Payload {

@@ -14,6 +14,7 @@
 //! After a crash, the stored watermark may therefore be too low. This is safe because sequence numbers only grow, and
 //! each connection starts with the receiver reporting the last message that it has.
 
+use std::any::Any;
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -21,9 +22,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::Message;
-use crate::base::encoding::{decode, encode};
-use crate::value::generated::probe_schema;
+use super::types::MailboxTypes;
 use crate::value::opaque::renaming;
 use crate::wal::{
     name_in_use, ChangeEmitter, Converter, Entry, LoggedResource, ResourceContent, ResourceTypes,
@@ -73,17 +72,18 @@ impl MailboxWal {
     /// log and from the state that was recovered there.
     ///
     /// The mailbox's name in the log is the [prefix](Self::prefix) followed by `suffix`. Fails if that name is in use.
-    pub(super) fn claim<M: Message, R: LoggedResource>(
+    pub(super) fn claim<R: LoggedResource>(
         &self,
+        mailbox_types: &MailboxTypes,
         suffix: &str,
         make: impl FnOnce(MailboxStore, RecoveredMailbox) -> io::Result<R>,
     ) -> io::Result<Arc<R>> {
         let name: Arc<str> = format!("{} {suffix}", self.prefix()).into();
-        let types = self.wal.types(&self.name, vec![probe_schema::<M>()]);
+        let types = self.wal.types(&self.name, vec![(mailbox_types.schema)()]);
         let (resource, is_new) = self.wal.claim_typed(&name, &types, |content, converter| {
             let recovered = match content.as_deref() {
                 Some(content) => {
-                    RecoveredMailbox::load(&name, content, &types, converter, validate::<M>)?
+                    RecoveredMailbox::load(&name, content, &types, converter, mailbox_types)?
                 }
                 None => RecoveredMailbox::default(),
             };
@@ -104,15 +104,16 @@ impl MailboxWal {
     }
 }
 
-/// Returns `true` if `message` encodes an `M`. Also applies the renaming of opaque values, if any.
-fn validate<M: Message>(message: &mut Bytes) -> bool {
-    let Some(decoded) = decode::<M>(message) else {
-        return false;
-    };
-    if renaming::is_active() {
-        *message = encode(&decoded).into();
+/// Returns `true` if `message` can be decoded. Also applies the renaming of opaque values, if any.
+fn validate(message: &mut Bytes, types: &MailboxTypes) -> bool {
+    let apply_renaming = |slot: &dyn Any| renaming::is_active().then(|| (types.encode)(slot));
+
+    let mut renamed = None;
+    let decoded = (types.decode)(message, &mut |slot| renamed = apply_renaming(slot));
+    if let Some(renamed) = renamed {
+        *message = renamed.into();
     }
-    true
+    decoded.is_some()
 }
 
 /// The state of an inbox or outbox that was recovered from the write-ahead log.
@@ -131,7 +132,7 @@ impl RecoveredMailbox {
         content: &ResourceContent,
         types: &ResourceTypes,
         converter: Option<&Converter<'_>>,
-        validate: fn(&mut Bytes) -> bool,
+        mailbox_types: &MailboxTypes,
     ) -> io::Result<Self> {
         let Some(mut recovered) = Self::read(content) else {
             let message =
@@ -143,7 +144,7 @@ impl RecoveredMailbox {
             if let Some(converter) = converter {
                 *message = converter.payload(message, None)?.into();
             }
-            if !validate(message) {
+            if !validate(message, mailbox_types) {
                 return Err(types.undecodable());
             }
         }

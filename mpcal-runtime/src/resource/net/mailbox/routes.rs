@@ -14,39 +14,36 @@ use parking_lot::{Mutex, RwLock};
 use tokio::task::JoinSet;
 
 use super::endpoint::Endpoint;
+use super::index::{AddressBook, AnyIndex, Index};
 use super::link::Link;
 use super::notify::MailboxNotify;
 use super::outbox::{DrainGoal, Outbox};
 use super::payload::ByteLimits;
 use super::peer::Peer;
-use super::persistence::{MailboxStore, MailboxWal, RecoveredMailbox, LOCAL_SENDER};
-use super::{wire, Delivery, MailboxConfig, Message};
+use super::persistence::{MailboxWal, RecoveredMailbox, LOCAL_SENDER};
+use super::types::MailboxTypes;
+use super::{Delivery, MailboxConfig};
 use crate::base::error::{Abort, Error, StepResult};
 use crate::host::{self, Address};
 use crate::measure::{self, Gauge};
 use crate::resource::local::shared::Shared;
-use crate::resource::net::peers::Peers;
 use crate::txn::section::Section;
-use crate::value::{Data, EvalError, Value};
+use crate::value::{EvalError, Value};
 use crate::wal::FlushBarrier;
 
 pub(super) type Tasks = Mutex<JoinSet<()>>;
 
-/// [`MailboxWal::claim`] for the outboxes of one message type.
-type Recover = fn(
-    &MailboxWal,
-    &str,
-    &dyn Fn(MailboxStore, RecoveredMailbox) -> Outbox,
-) -> io::Result<Arc<Outbox>>;
+/// A snapshot of the address book.
+pub(super) type Entries = BTreeMap<AnyIndex, Address>;
 
 /// The table of outboxes, by the index of the remote mailbox.
-pub(super) struct Routes<K: Data> {
-    peers: Peers<K>,
-    local: BTreeSet<K>,
+pub(super) struct Routes {
+    peers: Arc<dyn AddressBook>,
+    local: BTreeSet<AnyIndex>,
     log: Option<MailboxWal>,
-    recover: Recover,
+    types: MailboxTypes,
     options: RouteOptions,
-    table: RwLock<BTreeMap<K, Route>>,
+    table: RwLock<BTreeMap<AnyIndex, Route>>,
     /// A counter of the changes to `table`. A section that writes to a peer which was just added waits on it.
     version: Shared<i64>,
     /// An upper bound on the sequence numbers that freed outboxes have sent.
@@ -66,9 +63,9 @@ pub(super) struct RouteOptions {
 }
 
 impl RouteOptions {
-    fn is_transient(&self, index: &impl Data) -> bool {
+    fn is_transient(&self, index: &dyn Index) -> bool {
         let fixed = self.fixed.as_ref();
-        fixed.is_some_and(|fixed| !fixed.contains(&index.to_value()))
+        fixed.is_some_and(|fixed| !fixed.contains(&index.as_value()))
     }
 }
 
@@ -89,26 +86,30 @@ impl Route {
     }
 }
 
-impl<K: Data> Routes<K> {
-    pub(super) fn new<M: Message>(
-        peers: Peers<K>,
-        local: BTreeSet<K>,
+impl Routes {
+    pub(super) fn new(
+        types: MailboxTypes,
+        peers: Arc<dyn AddressBook>,
+        local: BTreeSet<AnyIndex>,
         log: Option<MailboxWal>,
         options: RouteOptions,
     ) -> Self {
-        let recover: Recover = |log, suffix, make| {
-            log.claim::<M, _>(suffix, |store, recovered| Ok(make(store, recovered)))
-        };
         Self {
             peers,
             local,
             log,
-            recover,
+            types,
             options,
             table: RwLock::default(),
             version: Shared::new(0),
             freed_sequence: AtomicU64::new(0),
         }
+    }
+
+    pub(super) fn book(&self) -> Entries {
+        let mut book = Entries::new();
+        book.extend(self.peers.entries());
+        book
     }
 
     pub(super) fn log(&self) -> Option<&MailboxWal> {
@@ -119,7 +120,7 @@ impl<K: Data> Routes<K> {
     pub(super) fn outbox(
         &self,
         section: &mut Section,
-        index: &K,
+        index: &dyn Index,
         delivery: Delivery,
     ) -> StepResult<Option<Arc<Outbox>>> {
         if let Some(Route::Listed(outbox)) = self.table.read().get(index) {
@@ -127,7 +128,7 @@ impl<K: Data> Routes<K> {
         }
         // Read the version before the table, so that the section cannot miss its wake-up.
         self.version.get(section);
-        let is_listed = self.peers.get(index).is_some();
+        let is_listed = self.peers.lists(index);
         match self.table.read().get(index) {
             Some(Route::Removed(_)) if !is_listed && !delivery.is_reliable() => Ok(None),
             Some(Route::Listed(outbox) | Route::Removed(outbox)) => Ok(Some(outbox.clone())),
@@ -137,26 +138,32 @@ impl<K: Data> Routes<K> {
             None => {
                 let message = format!(
                     "mailbox {} has no address: add it to the address book",
-                    index.to_value()
+                    index.as_value()
                 );
                 Err(EvalError(message).into())
             }
         }
     }
 
-    /// Queues a message from outside a critical section. Returns `false` if the outbox refuses the message.
+    /// Queues the result of `encode` from outside a critical section. Returns `false` if the outbox refuses the message.
     ///
     /// A message to a mailbox without a route is lost, like one to an unreachable peer.
-    pub(super) fn post(&self, index: &K, message: &impl Message, marks: &FlushBarrier) -> bool {
+    pub(super) fn post(
+        &self,
+        index: &dyn Index,
+        encode: &dyn Fn() -> Vec<u8>,
+        marks: &FlushBarrier,
+    ) -> bool {
         let outbox = match self.table.read().get(index) {
             Some(Route::Listed(outbox)) => outbox.clone(),
             Some(Route::Removed(_) | Route::Failed(_)) | None => return true,
         };
-        outbox.post(message, marks)
+        outbox.post(encode(), marks)
     }
 
-    pub(super) fn outboxes(&self) -> Vec<(K, Arc<Outbox>)> {
-        let entry = |(index, route): (&K, &Route)| Some((index.clone(), route.outbox()?.clone()));
+    pub(super) fn outboxes(&self) -> Vec<(AnyIndex, Arc<Outbox>)> {
+        let entry =
+            |(index, route): (&AnyIndex, &Route)| Some((index.clone(), route.outbox()?.clone()));
         self.table.read().iter().filter_map(entry).collect()
     }
 
@@ -170,7 +177,7 @@ impl<K: Data> Routes<K> {
                 // A removed peer comes first: `reach` discards a refusal, which no link would renew.
                 tokio::select! {
                     biased;
-                    () = self.peers.removed(&index) => {}
+                    () = self.peers.changes().until(|| !self.peers.lists(&*index)) => {}
                     () = outbox.reach(goal) => {}
                 }
             });
@@ -178,21 +185,17 @@ impl<K: Data> Routes<K> {
     }
 
     /// Opens an outbox for each new remote mailbox in `book`. Returns the first error, after trying all of them.
-    pub(super) fn open_outboxes(
-        &self,
-        book: &BTreeMap<K, Address>,
-        config: &MailboxConfig,
-    ) -> io::Result<()> {
+    pub(super) fn open_outboxes(&self, book: &Entries, config: &MailboxConfig) -> io::Result<()> {
         let mut result = Ok(());
-        for index in book.keys().filter(|index| !self.local.contains(index)) {
+        for index in book.keys().filter(|index| !self.local.contains(*index)) {
             if self.table.read().contains_key(index) {
                 continue;
             }
-            let route = self.open_outbox(index, config).map_or_else(
+            let route = self.open_outbox(&**index, config).map_or_else(
                 |error| {
                     let reason = format!(
                         "cannot open the outbox for mailbox {}: {error}",
-                        index.to_value()
+                        index.as_value()
                     );
                     if result.is_ok() {
                         result = Err(error);
@@ -207,23 +210,23 @@ impl<K: Data> Routes<K> {
     }
 
     /// Opens an outbox for a mailbox that has no address yet.
-    pub(super) fn open_absent(&self, index: K, config: &MailboxConfig) -> io::Result<()> {
-        let outbox = self.open_outbox(&index, config)?;
+    pub(super) fn open_absent(&self, index: AnyIndex, config: &MailboxConfig) -> io::Result<()> {
+        let outbox = self.open_outbox(&*index, config)?;
         self.table.write().insert(index, Route::Removed(outbox));
         Ok(())
     }
 
-    fn open_outbox(&self, index: &K, config: &MailboxConfig) -> io::Result<Arc<Outbox>> {
-        let index = index.to_value();
+    fn open_outbox(&self, index: &dyn Index, config: &MailboxConfig) -> io::Result<Arc<Outbox>> {
+        let value = index.as_value();
         let limits = self.options.limits;
         let name = self
             .options
             .process
             .as_ref()
-            .map_or_else(|| index.to_string(), |id| format!("{index} from {id}"));
+            .map_or_else(|| value.to_string(), |id| format!("{value} from {id}"));
 
         let mut empty = RecoveredMailbox::default();
-        let length = if self.options.is_transient(&index) {
+        let length = if self.options.is_transient(index) {
             let freed = self.freed_sequence.load(Ordering::Relaxed);
             empty.taken.insert(LOCAL_SENDER, freed);
 
@@ -237,21 +240,21 @@ impl<K: Data> Routes<K> {
             None => Ok(Arc::new(Outbox::new(
                 config, limits, name, length, None, empty,
             ))),
-            Some(log) => (self.recover)(log, &format!("to {index}"), &|store, recovered| {
-                Outbox::new(
+            Some(log) => log.claim(&self.types, &format!("to {value}"), |store, recovered| {
+                Ok(Outbox::new(
                     config,
                     limits,
-                    name.clone(),
-                    length.clone(),
+                    name,
+                    length,
                     Some(store),
                     recovered,
-                )
+                ))
             }),
         }
     }
 
     /// Groups the outboxes of the mailboxes in `book` by address.
-    fn nodes(&self, book: &BTreeMap<K, Address>) -> BTreeMap<Address, Vec<Destination>> {
+    fn nodes(&self, book: &Entries) -> BTreeMap<Address, Vec<Destination>> {
         let (table, mut nodes) = (self.table.read(), BTreeMap::<_, Vec<_>>::new());
         for (index, address) in book {
             if let Some(outbox) = table.get(index).and_then(Route::outbox) {
@@ -263,19 +266,14 @@ impl<K: Data> Routes<K> {
                 nodes
                     .entry(address)
                     .or_default()
-                    .push((wire::encode(index), outbox.clone()));
+                    .push((index.encode(), outbox.clone()));
             }
         }
         nodes
     }
 
     /// Starts a link to each address in `book` that has none.
-    pub(super) fn link(
-        &self,
-        book: &BTreeMap<K, Address>,
-        endpoint: &Arc<Endpoint>,
-        tasks: &Tasks,
-    ) {
+    pub(super) fn link(&self, book: &Entries, endpoint: &Arc<Endpoint>, tasks: &Tasks) {
         let mut nodes = self.nodes(book);
         endpoint.members.set(nodes.keys().cloned());
         endpoint
@@ -297,12 +295,12 @@ impl<K: Data> Routes<K> {
             endpoint.links.lock().push(link.clone());
             tasks
                 .lock()
-                .spawn(host::task(endpoint.clone().connect(link)));
+                .spawn(host::boxed_task(endpoint.clone().connect(link)));
         }
     }
 
     /// Closes the links that `book` no longer describes, and waits until none of their connections is sending.
-    async fn unlink(&self, book: &BTreeMap<K, Address>, endpoint: &Endpoint) {
+    async fn unlink(&self, book: &Entries, endpoint: &Endpoint) {
         let nodes = self.nodes(book);
         let is_current = |link: &Arc<Link>| {
             let linked = link.peer.outboxes.iter().map(|(index, _)| index);
@@ -322,13 +320,13 @@ impl<K: Data> Routes<K> {
     }
 
     /// Records which outboxes are in `book`, and wakes the sections that wait for a new one.
-    fn publish(&self, book: &BTreeMap<K, Address>) {
+    fn publish(&self, book: &Entries) {
         self.table.write().retain(|index, route| {
             match (route.outbox().cloned(), book.contains_key(index)) {
                 (Some(outbox), true) => *route = Route::Listed(outbox),
                 (Some(outbox), false) => {
                     outbox.connection_lost();
-                    if self.options.is_transient(index) {
+                    if self.options.is_transient(&**index) {
                         self.freed_sequence
                             .fetch_max(outbox.next_sequence(), Ordering::Relaxed);
                         return false;
@@ -347,7 +345,8 @@ impl<K: Data> Routes<K> {
         let changes = async {
             let mut version = 0;
             loop {
-                let book = self.peers.changed(&mut version).await;
+                self.peers.changes().next(&mut version).await;
+                let book = self.book();
                 if let Err(error) = self.open_outboxes(&book, &endpoint.config) {
                     tracing::error!("cannot open the outbox for a new peer: {error}");
                 }
@@ -372,6 +371,7 @@ type Destination = (Vec<u8>, Arc<Outbox>);
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::resource::Peers;
 
     #[test]
     fn a_transient_outbox_is_freed_and_its_sequence_numbers_are_not_reused() {
@@ -383,11 +383,18 @@ mod tests {
             fixed: Some(BTreeSet::new()),
             ..RouteOptions::default()
         };
-        let routes = Routes::<i64>::new::<i64>(Peers::new(), BTreeSet::new(), None, options);
-        let book = BTreeMap::from([(7, "127.0.0.1:1".parse().unwrap())]);
+        let types = MailboxTypes::of::<i64, i64>();
+        let routes = Routes::new(
+            types,
+            Arc::new(Peers::<i64>::new()),
+            BTreeSet::new(),
+            None,
+            options,
+        );
+        let book = BTreeMap::from([(AnyIndex::new(7_i64), "127.0.0.1:1".parse().unwrap())]);
 
         routes.open_outboxes(&book, &config).unwrap();
-        assert!(routes.post(&7, &0, &FlushBarrier::default()));
+        assert!(routes.post(&7_i64, &|| vec![0], &FlushBarrier::default()));
         let first = Arc::downgrade(&routes.outboxes()[0].1);
 
         routes.publish(&BTreeMap::new());

@@ -6,108 +6,95 @@
 
 use std::sync::{Arc, OnceLock};
 
+use super::erased::{record_local_send, AnyMailboxes, Write};
+use super::index::{AnyIndex, Index};
 use super::outbox::Outbox;
-use super::{record_local_send, wire, Delivery, Mailboxes, Message};
+use super::Delivery;
 use crate::base::error::{Abort, StepResult};
-use crate::resource::local::queue::Queue;
+use crate::resource::local::queue::AnyQueue;
 use crate::txn::section::Section;
-use crate::value::{check_nesting, Data};
+use crate::value::check_nesting;
 
 /// The processes of this node that use a link. Mailboxes that are wired by hand know none.
 ///
-/// The tables never change, and are sorted vectors: a B-tree for each message type is slow to compile.
-pub(super) struct Senders<K: Data, M: Message> {
+/// The tables are sorted, and never change.
+#[derive(Default)]
+pub(super) struct Senders {
     /// The endpoint of each process that has its own, by the hash of the process's id.
-    pub(super) endpoints: Vec<(u64, Mailboxes<K, M>)>,
+    pub(super) endpoints: Vec<(u64, Arc<AnyMailboxes>)>,
     /// `true` if exactly one process of the node uses the link.
     pub(super) is_alone: bool,
     /// The inboxes that no process of the cluster reads. Their messages stay on the sender's node.
-    pub(super) unread: Vec<(K, OnceLock<Arc<Queue<M>>>)>,
+    pub(super) unread: Vec<(AnyIndex, OnceLock<Arc<AnyQueue>>)>,
     pub(super) capacity: usize,
 }
 
-impl<K: Data, M: Message> Default for Senders<K, M> {
-    fn default() -> Self {
-        Self {
-            endpoints: Vec::new(),
-            is_alone: false,
-            unread: Vec::new(),
-            capacity: 0,
-        }
-    }
-}
-
-fn look_up<'t, K: Ord, V>(table: &'t [(K, V)], key: &K) -> Option<&'t V> {
-    let position = table
-        .binary_search_by(|(candidate, _)| candidate.cmp(key))
-        .ok()?;
-    Some(&table[position].1)
-}
-
-impl<K: Data, M: Message> Senders<K, M> {
-    pub(super) fn add_endpoint(&mut self, process: u64, endpoint: Mailboxes<K, M>) {
+impl Senders {
+    pub(super) fn add_endpoint(&mut self, process: u64, endpoint: Arc<AnyMailboxes>) {
         let position = self
             .endpoints
             .partition_point(|(sender, _)| *sender < process);
         self.endpoints.insert(position, (process, endpoint));
     }
 
-    fn unread_inbox(&self, index: &K) -> Option<&Arc<Queue<M>>> {
-        let create = || {
-            tracing::warn!(
-                "no archetype reads the inbox {}, so its messages are never delivered",
-                index.to_value()
-            );
-            let inbox = Queue::new(self.capacity);
-            inbox.separate_senders();
-            Arc::new(inbox)
-        };
-        Some(look_up(&self.unread, index)?.get_or_init(create))
+    fn endpoint(&self, process: u64) -> Option<&AnyMailboxes> {
+        let position = self
+            .endpoints
+            .binary_search_by_key(&process, |(sender, _)| *sender);
+        Some(&self.endpoints[position.ok()?].1)
     }
 }
 
-impl<K: Data, M: Message> Mailboxes<K, M> {
+impl AnyMailboxes {
+    fn unread_inbox(&self, index: &dyn Index) -> Option<&Arc<AnyQueue>> {
+        let create = || {
+            tracing::warn!(
+                "no archetype reads the inbox {}, so its messages are never delivered",
+                index.as_value()
+            );
+            let inbox = AnyQueue::volatile(self.types.new_buffer, self.senders.capacity);
+            inbox.separate_senders();
+            inbox
+        };
+
+        let unread = &self.senders.unread;
+        let position = unread.binary_search_by(|(candidate, _)| candidate.compare(index));
+        Some(unread[position.ok()?].1.get_or_init(create))
+    }
+
     /// Gives each sender its own capacity in the local inboxes.
     pub(crate) fn separate_senders(&self) {
-        self.inner
-            .inboxes
+        self.inboxes
             .iter()
             .for_each(|(_, inbox)| inbox.separate_senders());
     }
 
     /// Returns the node's own endpoint, followed by those of its processes.
     pub(super) fn endpoints(&self) -> impl Iterator<Item = &Self> {
-        let endpoints = self.inner.senders.endpoints.iter();
-        std::iter::once(self).chain(endpoints.map(|(_, endpoint)| endpoint))
+        let endpoints = self.senders.endpoints.iter();
+        std::iter::once(self).chain(endpoints.map(|(_, endpoint)| &**endpoint))
     }
 
-    /// Appends `message` to the queue from the running process to the inbox `index`. Blocks the section while that
-    /// queue has `bound` messages.
-    pub(crate) fn write_own(
+    /// Appends a message to the queue from the running process to its inbox. Blocks the section while that queue has
+    /// `bound` messages.
+    pub(super) fn write_own(
         &self,
         section: &mut Section,
-        index: &K,
-        message: M,
+        write: Write<'_>,
         bound: usize,
     ) -> StepResult<()> {
-        let senders = &self.inner.senders;
+        let index = write.index;
+        let senders = &self.senders;
         let process = section.process_hash();
 
-        let Some(inbox) = self
-            .local_inbox(index)
-            .or_else(|| senders.unread_inbox(index))
-        else {
-            return match look_up(&senders.endpoints, &process) {
+        let Some(inbox) = write.inbox.or_else(|| self.unread_inbox(index)) else {
+            return match senders.endpoint(process) {
                 Some(endpoint) if !self.would_overtake(endpoint, section, index)? => {
-                    endpoint.send(section, index, &message, bound)
+                    endpoint.send(section, write, bound)
                 }
                 // The bound must not count the messages of other processes.
-                _ => self.send(
-                    section,
-                    index,
-                    &message,
-                    if senders.is_alone { bound } else { usize::MAX },
-                ),
+                _ if senders.is_alone => self.send(section, write, bound),
+                _ => self.send(section, write, usize::MAX),
             };
         };
 
@@ -115,10 +102,10 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
         if !staged.has_sent() {
             staged.sender = inbox.sender_id(process, senders.is_alone);
         }
-        let is_durable = self.inner.delivery == Delivery::Durable;
-        let encoded = check_nesting(|| is_durable.then(|| wire::encode(&message)))?;
-        match inbox.deliver_own(staged, message, encoded, bound) {
-            Err(Abort::Retry) if !self.inner.delivery.is_reliable() => Ok(()),
+        let is_durable = self.delivery == Delivery::Durable;
+        let encoded = check_nesting(|| is_durable.then(|| (self.types.encode)(write.message)))?;
+        match inbox.deliver_own(staged, write.message, encoded, bound) {
+            Err(Abort::Retry) if !self.delivery.is_reliable() => Ok(()),
             other => other.inspect(|()| record_local_send(section, inbox, index)),
         }
     }
@@ -129,9 +116,9 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
         &self,
         endpoint: &Self,
         section: &mut Section,
-        index: &K,
+        index: &dyn Index,
     ) -> StepResult<bool> {
-        if self.inner.delivery != Delivery::Durable {
+        if self.delivery != Delivery::Durable {
             return Ok(false);
         }
         let has_staged = |section: &mut Section, outbox: &Arc<Outbox>| {
@@ -141,20 +128,14 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
         };
 
         // A process never goes back to the node's outbox, in which acknowledged messages can reappear after a crash.
-        let process_outbox = endpoint
-            .inner
-            .routes
-            .outbox(section, index, Delivery::Durable)?;
+        let process_outbox = endpoint.routes.outbox(section, index, Delivery::Durable)?;
         if process_outbox
             .is_some_and(|outbox| outbox.next_sequence() > 1 || has_staged(section, &outbox))
         {
             return Ok(false);
         }
 
-        let shared = self
-            .inner
-            .routes
-            .outbox(section, index, Delivery::Durable)?;
+        let shared = self.routes.outbox(section, index, Delivery::Durable)?;
         Ok(shared.is_some_and(|shared| !shared.is_empty() || has_staged(section, &shared)))
     }
 }

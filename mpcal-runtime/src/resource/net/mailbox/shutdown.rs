@@ -1,14 +1,15 @@
 //! The end of a node's mailboxes: their last acknowledgements, and the messages that remain.
 
 use super::connection::ACK_DELAY;
-use super::{Delivery, Mailboxes, Message};
+use super::erased::AnyMailboxes;
+use super::Delivery;
 use crate::host;
-use crate::value::Data;
+use crate::value::Value;
 
-impl<K: Data, M: Message> Mailboxes<K, M> {
+impl AnyMailboxes {
     /// Waits until this node has acknowledged every message that it has consumed from a connected sender.
     pub(crate) async fn acknowledged(&self) {
-        let Some(endpoint) = &self.inner.endpoint else {
+        let Some(endpoint) = &self.endpoint else {
             return;
         };
         while endpoint.sessions.lock().owe_acknowledgements() {
@@ -17,11 +18,11 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
     }
 
     /// Returns the indices of the mailboxes whose reliable messages wait for a receiver that is not known to have exited.
-    pub(crate) fn unconfirmed(&self) -> Vec<K> {
+    pub(crate) fn unconfirmed(&self) -> Vec<Value> {
         let mut indices = Vec::new();
         for endpoint in self.endpoints() {
-            for (index, outbox) in endpoint.inner.routes.outboxes() {
-                indices.extend(outbox.has_unconfirmed().then_some(index));
+            for (index, outbox) in endpoint.routes.outboxes() {
+                indices.extend(outbox.has_unconfirmed().then(|| index.as_value()));
             }
         }
         indices
@@ -30,17 +31,17 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
     /// Returns the index and the length of each durable outbox that is not empty.
     ///
     /// Also logs the acknowledgements so far, so that a restarted node does not take those messages for undelivered.
-    pub(crate) fn settle(&self) -> Vec<(K, usize)> {
-        if self.inner.delivery != Delivery::Durable {
+    pub(crate) fn settle(&self) -> Vec<(Value, usize)> {
+        if self.delivery != Delivery::Durable {
             return Vec::new();
         }
 
         let mut unsettled = Vec::new();
         for endpoint in self.endpoints() {
-            for (index, outbox) in endpoint.inner.routes.outboxes() {
+            for (index, outbox) in endpoint.routes.outboxes() {
                 let count = outbox.log_watermark();
                 if count > 0 {
-                    unsettled.push((index, count));
+                    unsettled.push((index.as_value(), count));
                 }
             }
         }
@@ -55,7 +56,7 @@ mod tests {
 
     use tokio::net::TcpListener;
 
-    use super::super::{DrainGoal, MailboxConfig};
+    use super::super::{DrainGoal, MailboxConfig, Mailboxes};
     use super::*;
 
     #[tokio::test]
@@ -78,15 +79,15 @@ mod tests {
         let sender = Mailboxes::<i64, i64>::open(None::<TcpListener>, [0], &book, &config).unwrap();
         assert!(sender.try_send(&1, &7));
         let limit = Duration::from_secs(60);
-        let handed_over = sender.reach(DrainGoal::HandedOver);
+        let handed_over = sender.erased().reach(DrainGoal::HandedOver);
         assert!(host::timeout(limit, handed_over).await.is_ok());
 
         drop(receiver);
         let misconfigured = start_receiver(Delivery::Relaxed);
-        let handed_over = sender.reach(DrainGoal::HandedOver);
+        let handed_over = sender.erased().reach(DrainGoal::HandedOver);
         let wait = host::timeout(Duration::from_secs(2), handed_over).await;
         assert!(wait.is_err(), "the sender stopped waiting");
-        assert_eq!(sender.unconfirmed(), [1]);
+        assert_eq!(sender.erased().unconfirmed(), [Value::Int(1)]);
 
         drop(misconfigured);
         let corrected = start_receiver(Delivery::Reliable);

@@ -8,13 +8,12 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::schema::{Fingerprint, MessageSchema};
+use super::types::MailboxTypes;
 use super::wire::{self, decode, encode, PeerInfo};
-use super::{MailboxConfig, Message};
+use super::MailboxConfig;
 use crate::base::encoding::{decode_prefix, encode_into};
 use crate::host::Gate;
 use crate::resource::net::wire5::is_wire_5_allowed;
-use crate::value::generated::probe_schema;
-use crate::value::Data;
 
 /// The entry of [`MailboxConfig::compatible`] that stands for nodes of wire version 5. `MailboxConfig` cannot gain a
 /// field, because programs construct it with struct literals.
@@ -74,19 +73,17 @@ pub(super) struct Versions {
     pub(super) gate: Option<Arc<dyn Gate>>,
     /// The size in bytes of the largest description that fits in a frame of the handshake.
     max_info: usize,
-    /// Conversions of a mailbox's index from its typed encoding to that of a `Value`, and back. Version 6 sends the
-    /// latter, which stays the same when the type of the indices gains a variant.
-    index_to_wire: fn(&[u8]) -> Option<Vec<u8>>,
-    index_from_wire: fn(&[u8]) -> Option<Vec<u8>>,
+    types: MailboxTypes,
 }
 
 impl Versions {
-    pub(super) fn new<K: Data, M: Message>(
+    pub(super) fn new(
+        types: MailboxTypes,
         config: &MailboxConfig,
         options: UpgradeOptions,
     ) -> Self {
         // The probe makes a `Deserialize` implementation fail, and a hand-written one may answer that with a panic.
-        let schema = std::panic::catch_unwind(probe_schema::<M>)
+        let schema = std::panic::catch_unwind(types.schema)
             .ok()
             .flatten()
             .map(MessageSchema::new);
@@ -116,9 +113,18 @@ impl Versions {
                 .saturating_sub(wire::OVERHEAD),
             schema,
             allows_wire_5: config.compatible.contains(&WIRE_5) || is_wire_5_allowed(),
-            index_to_wire: |bytes| Some(encode(&decode::<K>(bytes)?.to_value())),
-            index_from_wire: |bytes| Some(encode(&K::from_value(&decode(bytes)?).ok()?)),
+            types,
         }
+    }
+
+    /// Converts a mailbox's index from its typed encoding to that of a `Value`. Version 6 sends the latter, which stays
+    /// the same when the type of the indices gains a variant.
+    fn index_to_wire(&self, typed: &[u8]) -> Option<Vec<u8>> {
+        Some(encode(&(self.types.decode_index)(typed)?.as_value()))
+    }
+
+    fn index_from_wire(&self, bytes: &[u8]) -> Option<Vec<u8>> {
+        Some((self.types.index_from_value)(&decode(bytes)?)?.encode())
     }
 
     /// Encodes this node's description of itself for a connection of the given wire version.
@@ -132,7 +138,7 @@ impl Versions {
         }
         info.mailboxes
             .iter_mut()
-            .for_each(|index| *index = (self.index_to_wire)(index).unwrap_or_default());
+            .for_each(|index| *index = self.index_to_wire(index).unwrap_or_default());
         let mut bytes = encode(&info);
         encode_into(&mut bytes, &self.own);
 
@@ -176,7 +182,7 @@ impl Versions {
         let unknown = || vec![u8::MAX; 11];
         info.mailboxes
             .iter_mut()
-            .for_each(|index| *index = (self.index_from_wire)(index).unwrap_or_else(unknown));
+            .for_each(|index| *index = self.index_from_wire(index).unwrap_or_else(unknown));
         Ok((info, versions))
     }
 

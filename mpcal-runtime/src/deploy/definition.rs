@@ -1,0 +1,185 @@
+//! A [`Deployment`](super::Deployment) without the model's types: its survey, and its wiring on a node.
+//!
+//! The public types of `deploy` are thin shells, so that the user's crate compiles only the model's own wiring. An
+//! `async fn` is compiled in the crate that awaits it, so the methods that the shells call return boxed futures.
+
+use std::sync::Arc;
+
+use super::aliasing;
+use super::cluster::{AnyCluster, NodeSpec, Settings};
+use super::error::{self, BoxError, Error, Result};
+use super::model::{AnyConstants, AnyModel, Source};
+use super::node::NodeCore;
+use super::plan::Plan;
+use super::wiring::{Bindings, Console, Launches, Mode, NodeWiring, Start};
+use crate::base::identity::Identity;
+use crate::host::Boxed;
+
+/// A function that returns the definition of an embedded model, given the constants of the outer one.
+type Embedding = dyn Fn(&AnyConstants) -> Arc<Definition> + Send + Sync;
+
+type Hook = dyn Fn(&Arc<NodeCore>) -> Result<(), BoxError> + Send + Sync;
+
+/// A function that returns the tasks of one service on a node.
+type ServiceTasks = dyn Fn(&Arc<NodeCore>) -> Vec<Boxed<Result<(), BoxError>>> + Send + Sync;
+
+/// A service of the program.
+#[derive(Clone)]
+pub(super) struct Service {
+    /// The name of the process declaration that it serves, or `None` if it serves the node.
+    pub(super) process: Option<&'static str>,
+    pub(super) tasks: Arc<ServiceTasks>,
+}
+
+/// The generated wiring of a model, with the program's bindings and services.
+#[derive(Clone)]
+pub(super) struct Definition {
+    pub(super) model: AnyModel,
+    /// The constants that replace those of the model's configuration.
+    pub(super) constants: Option<AnyConstants>,
+    pub(super) bindings: Bindings,
+    pub(super) hooks: Vec<Arc<Hook>>,
+    pub(super) services: Vec<Service>,
+    pub(super) embeddings: Vec<Arc<Embedding>>,
+}
+
+impl Definition {
+    pub(super) fn new(model: AnyModel) -> Arc<Self> {
+        Arc::new(Self {
+            model,
+            constants: None,
+            bindings: Bindings::default(),
+            hooks: Vec::new(),
+            services: Vec::new(),
+            embeddings: Vec::new(),
+        })
+    }
+
+    pub(super) fn edit(this: &mut Arc<Self>) -> &mut Self {
+        Arc::make_mut(this)
+    }
+
+    pub(super) fn loopback(&self, base_port: u16) -> Result<AnyCluster> {
+        let constants = self.own_constants()?;
+        let (plan, _) = self.survey(&constants)?;
+        Ok(AnyCluster::of(constants, plan.loopback(base_port)?))
+    }
+
+    pub(super) fn read_constants(&self, source: Source<'_, '_>) -> Result<AnyConstants> {
+        let base = self.constants.clone().or_else(self.model.checked);
+        (self.model.constants)(source, base.as_ref())
+    }
+
+    /// Returns the constants that the program has set, or else those of the model's configuration.
+    pub(super) fn own_constants(&self) -> Result<AnyConstants> {
+        self.constants
+            .clone()
+            .map_or_else(|| self.read_constants(Source::Defaults), Ok)
+    }
+
+    /// Checks the model's assumptions, and finds out what each process needs.
+    pub(super) fn survey(&self, constants: &AnyConstants) -> Result<(Plan, Identity)> {
+        let identity = (self.model.identify)(constants)
+            .map_err(|error| Error::from(error).about("invalid constants"))?;
+        let mut plan = Plan {
+            is_strict: self.model.edition >= 2,
+            ..Plan::default()
+        };
+        (self.model.wire)(
+            constants,
+            &mut NodeWiring::new(Mode::Survey(&mut plan), &self.bindings),
+        )?;
+        if plan.processes.is_empty() {
+            return Err(Error::new(format!(
+                "`{}` has no instance of an archetype to run",
+                self.model.name
+            )));
+        }
+        plan.stored_names.clone_from(&self.bindings.stored_names);
+        plan.check_stored_names()?;
+        for embedding in &self.embeddings {
+            let inner = embedding(constants);
+            let subject = format!("the model `{}`", inner.model.name);
+            let surveyed = inner.survey_embedded(&plan);
+            plan.embed(surveyed.map_err(|error| error.about(subject))?)?;
+        }
+
+        let embedded_sets = plan
+            .embedded
+            .iter()
+            .flat_map(|model| &model.plan.opaque_sets);
+        plan.opaque_sets = self
+            .model
+            .opaque_sets
+            .iter()
+            .chain(embedded_sets)
+            .copied()
+            .collect();
+        Ok((plan, identity))
+    }
+
+    /// Checks everything that can be checked before a node starts.
+    pub(super) fn check(&self, cluster: &AnyCluster) -> Result<(Arc<Plan>, Identity)> {
+        let (plan, identity) = self.survey(&cluster.constants)?;
+        check_plan(&plan, &cluster.nodes, &cluster.settings)?;
+        Ok((Arc::new(plan), identity))
+    }
+
+    /// Runs the `prepare` hooks of the model, and then those of the models that it embeds.
+    pub(super) fn run_hooks(&self, core: &Arc<NodeCore>) -> Result<()> {
+        for hook in &self.hooks {
+            hook(core).map_err(|error| Error::of_user(&error))?;
+        }
+        core.prepare_embedded()
+    }
+
+    /// Opens the model's resources on a node, and adds its archetypes and services to `launches`.
+    pub(super) fn wire(
+        &self,
+        core: &Arc<NodeCore>,
+        launches: &mut Launches,
+        console: Option<&Console>,
+    ) -> Result<()> {
+        let is_first_shard = core.shard == 0;
+        core.open_embedded(launches)?;
+        // A service of the whole node may serve any process, so it leaves nothing to the console.
+        let served: Option<Vec<_>> = self
+            .services
+            .iter()
+            .map(|service| service.process)
+            .collect();
+        let start = Start {
+            core,
+            spawns: &mut launches.spawns,
+            console: console.filter(|_| is_first_shard).zip(served.as_deref()),
+        };
+        (self.model.wire)(
+            &core.cluster.constants,
+            &mut NodeWiring::new(Mode::Start(start), &self.bindings),
+        )?;
+        launches.services.append(&mut core.resources.lock().tasks);
+        launches.services.extend(
+            self.services
+                .iter()
+                .filter(|service| is_first_shard || service.process.is_some())
+                .flat_map(|service| (service.tasks)(core)),
+        );
+        Ok(())
+    }
+}
+
+/// Checks that `nodes` can run `plan`, and warns about the processes that they leave out.
+fn check_plan(plan: &Plan, nodes: &[NodeSpec], settings: &Settings) -> Result<()> {
+    plan.check_bindings()?;
+    aliasing::check(&plan.aliases)?;
+
+    let placement = plan.place(nodes, settings)?;
+    let absent: Vec<_> = (0..placement.len())
+        .filter(|process| placement[*process].is_none() && !plan.is_member(*process))
+        .collect();
+    if !absent.is_empty() {
+        let absent = error::list(absent.into_iter().map(|process| plan.describe(process)));
+        tracing::warn!("no node of the cluster runs {absent}");
+    }
+    Ok(())
+}

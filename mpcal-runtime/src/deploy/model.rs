@@ -1,0 +1,79 @@
+//! The generated wiring of a model, without the model's types.
+
+use std::any::Any;
+use std::sync::Arc;
+
+#[cfg(feature = "deploy")]
+use super::cluster::file::{GivenConstants, PrintedConstants};
+use super::error::{Error, Result};
+use super::membership::ConstantTable;
+use super::wiring::{ConstantSource, NodeWiring, SetDescription, Wiring};
+use crate::base::identity::Identity;
+use crate::value::{Data, Eval};
+
+/// The constants of a model, whose type is erased.
+pub(super) type AnyConstants = Arc<dyn Any + Send + Sync>;
+
+/// The items of a [`Wiring`].
+#[derive(Clone, Copy)]
+pub(super) struct AnyModel {
+    pub(super) name: &'static str,
+    pub(super) edition: u32,
+    pub(super) opaque_sets: &'static [SetDescription],
+    pub(super) checked: fn() -> Option<AnyConstants>,
+    pub(super) constants: fn(Source<'_, '_>, Option<&AnyConstants>) -> Result<AnyConstants>,
+    pub(super) identify: fn(&AnyConstants) -> Eval<Identity>,
+    pub(super) wire: fn(&AnyConstants, &mut NodeWiring<'_>) -> Result<()>,
+}
+
+impl AnyModel {
+    pub(super) fn of<M: Wiring>() -> Self {
+        Self {
+            name: M::NAME,
+            edition: M::EDITION,
+            opaque_sets: M::OPAQUE_SETS,
+            checked: || Some(Arc::new(M::checked()?)),
+            constants: |mut source, base| {
+                let base = base.map(typed::<M::Constants>);
+                Ok(Arc::new(M::constants(&mut source, base.as_deref())?))
+            },
+            identify: |constants| M::identify(&typed(constants)),
+            wire: |constants, node| M::wire(&typed(constants), node),
+        }
+    }
+}
+
+/// Restores the type of `constants`.
+pub(super) fn typed<C: Any + Send + Sync>(constants: &AnyConstants) -> Arc<C> {
+    let constants = constants.clone().downcast();
+    constants.expect("a deployment has the constants of its model")
+}
+
+/// Any [`ConstantSource`] of the runtime. That trait has generic methods, so it cannot be a trait object.
+pub(super) enum Source<'s, 'f> {
+    /// A source that gives no constant a value of its own.
+    Defaults,
+    Table(&'s mut ConstantTable<'f>),
+    #[cfg(feature = "deploy")]
+    Given(&'s mut GivenConstants<'f>),
+    #[cfg(feature = "deploy")]
+    Printed(&'s mut PrintedConstants),
+}
+
+impl ConstantSource for Source<'_, '_> {
+    fn value<T: Data>(&mut self, name: &'static str, base: Option<&T>) -> Result<T> {
+        match self {
+            Self::Defaults => base.cloned().ok_or_else(|| unassigned(name)),
+            Self::Table(table) => table.value(name, base),
+            #[cfg(feature = "deploy")]
+            Self::Given(given) => given.value(name, base),
+            #[cfg(feature = "deploy")]
+            Self::Printed(printed) => printed.value(name, base),
+        }
+    }
+}
+
+fn unassigned(name: &str) -> Error {
+    let help = "give every constant one in the model's `.cfg` file, in a cluster file or with `.constants(…)`";
+    Error::new(format!("the constant `{name}` has no value: {help}"))
+}

@@ -1,0 +1,295 @@
+//! The start of a node: its port, the recovery of its log, its resources, and then its archetypes and services.
+
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::{try_join_all, BoxFuture};
+use tokio::task::JoinSet;
+use tracing::Instrument;
+
+use super::cluster::{AnyCluster, NodeSpec, Settings};
+use super::definition::Definition;
+use super::error::{Error, Result};
+use super::membership::{self, Membership};
+use super::node::{NodeCore, NodeResources};
+use super::plan::Plan;
+use super::running::Tasks;
+use super::wiring::{Console, Launches};
+use super::{backup, identity};
+use crate::base::identity::Identity;
+use crate::exec::node::Node;
+use crate::host::{self, Boxed, Channels, Listener};
+
+/// The inputs that the nodes of one start have in common.
+struct Startup<'a> {
+    definition: &'a Definition,
+    plan: Arc<Plan>,
+    identity: Identity,
+    console: Option<&'a Console>,
+    /// The longest wait for the outcome of a step that is in doubt.
+    recovery_limit: Option<Duration>,
+}
+
+impl Definition {
+    /// Starts the node `name`.
+    pub(super) fn start<'a>(
+        &'a self,
+        mut cluster: AnyCluster,
+        name: &'a str,
+        console: Option<&'a Console>,
+        recovery_limit: Option<Duration>,
+    ) -> BoxFuture<'a, Result<Tasks>> {
+        Box::pin(async move {
+            let index = cluster.position(name)?;
+            let (plan, identity) = self.check(&cluster)?;
+
+            // A member node announces its address, so it can have any port.
+            let placement = plan.place(&cluster.nodes, &cluster.settings)?;
+            let fixed = plan.fixed_nodes(&cluster.nodes, &placement);
+            if let Some(node) = fixed.iter().find(|node| node.address.port() == 0) {
+                return Err(Error::new(format!(
+                    "the node `{}` has port 0, which only `start_all` can replace",
+                    node.name
+                )));
+            }
+
+            let listener = listen(&mut cluster.nodes[index], &cluster.settings).await?;
+            let startup = Startup {
+                definition: self,
+                plan,
+                identity,
+                console,
+                recovery_limit,
+            };
+            startup.start(&cluster, index, listener).await
+        })
+    }
+
+    /// Starts all nodes. Returns them with the cluster, in which each port 0 is replaced.
+    pub(super) fn start_all<'a>(
+        &'a self,
+        mut cluster: AnyCluster,
+        console: Option<&'a Console>,
+    ) -> BoxFuture<'a, Result<(AnyCluster, Vec<Tasks>)>> {
+        Box::pin(async move {
+            let (plan, identity) = self.check(&cluster)?;
+            let mut listeners = Vec::new();
+            for (index, node) in cluster.nodes.iter_mut().enumerate() {
+                listeners.push((index, listen(node, &cluster.settings).await?));
+            }
+
+            // Member nodes start last, because they wait for the fixed nodes to admit them.
+            let members = plan.member_nodes(&plan.place(&cluster.nodes, &cluster.settings)?);
+            let (last, first): (Vec<_>, Vec<_>) = listeners
+                .into_iter()
+                .partition(|(index, _)| members.contains(index));
+
+            let startup = Startup {
+                definition: self,
+                plan,
+                identity,
+                console,
+                recovery_limit: None,
+            };
+            let (startup, description) = (&startup, &cluster);
+            let start = |(index, listener): (usize, Listener)| async move {
+                let started = startup.start(description, index, listener).await;
+                started.map_err(|error| {
+                    error.about(format!("node `{}`", description.nodes[index].name))
+                })
+            };
+
+            // Fixed nodes start together, because one whose last step is in doubt waits for a majority.
+            let mut nodes = try_join_all(first.into_iter().map(start)).await?;
+            for member in last {
+                let node = start(member).await?;
+                let position = nodes.partition_point(|other| other.core.index < node.core.index);
+                nodes.insert(position, node);
+            }
+            Ok((cluster, nodes))
+        })
+    }
+
+    /// Starts the node `name`, and runs it until it fails or is stopped.
+    pub(super) fn run_node(
+        self: Arc<Self>,
+        cluster: AnyCluster,
+        name: String,
+    ) -> Boxed<Result<()>> {
+        Box::pin(async move {
+            let mut node = self.start(cluster, &name, None, None).await?;
+            node.join().await?;
+            node.wait_for_stop().await?;
+            node.shut_down().await.map(drop)
+        })
+    }
+}
+
+impl Startup<'_> {
+    /// Starts the node at `index` of `cluster`.
+    async fn start(&self, cluster: &AnyCluster, index: usize, listener: Listener) -> Result<Tasks> {
+        let span = tracing::info_span!("node", name = %cluster.nodes[index].name);
+        let (tasks, membership) = span.in_scope(|| self.open(cluster, index, listener))?;
+        self.launch(tasks, membership).instrument(span).await
+    }
+
+    /// Creates a node without resources. Only a model with an open set has a membership.
+    fn open(
+        &self,
+        cluster: &AnyCluster,
+        index: usize,
+        listener: Listener,
+    ) -> Result<(Tasks, Option<Membership>)> {
+        let Self {
+            definition,
+            plan,
+            identity,
+            ..
+        } = self;
+        let constants = (!plan.open_sets.is_empty())
+            .then(|| membership::constant_values(&definition.model, &cluster.constants))
+            .transpose()?;
+
+        let model = definition.model.name;
+        let name = &cluster.nodes[index].name;
+        let address = &cluster.nodes[index].address;
+        let hash = identity.model;
+        tracing::info!(%address, model, hash = %format_args!("{hash:#018x}"), "starting");
+
+        let mut node = Node::new();
+        let channels = Channels::new(listener);
+        if let Some(open) = &cluster.step_logs {
+            node.record(&open(name)?);
+        }
+
+        let core = Arc::new(NodeCore {
+            cluster: cluster.clone(),
+            index,
+            plan: plan.clone(),
+            placement: plan.place(&cluster.nodes, &cluster.settings)?,
+            model,
+            identity: *identity,
+            stop: node.stop_handle(),
+            outer: None,
+            shard: 0,
+            resources: NodeResources::new(channels.clone()).into(),
+        });
+        let tasks = Tasks {
+            core: core.clone(),
+            node,
+            services: JoinSet::new(),
+            monitor: core.monitor(&channels),
+            has_started: false,
+            is_interrupted: false,
+        };
+
+        let membership = constants
+            .map(|constants| Membership::attach(&core, constants))
+            .transpose()?;
+
+        identity::guard(&core, &channels)?;
+        core.create_embedded();
+        core.create_shards()?;
+        Ok((tasks, membership))
+    }
+
+    /// Opens the resources of a node, and then starts its archetypes and services.
+    async fn launch(&self, mut tasks: Tasks, membership: Option<Membership>) -> Result<Tasks> {
+        let core = tasks.core.clone();
+        let wire = |core: &_, launches: &mut _| self.definition.wire(core, launches, self.console);
+
+        // A hook may restore or remove the log, which recovery opens.
+        self.definition.run_hooks(&core)?;
+        backup::check_restore_finished(&core)?;
+        core.open_existing_log()?;
+        core.recover_replicated(self.recovery_limit).await?;
+
+        // Any resource may refuse its stored value, and the earlier program must then find the log as it left it.
+        core.set_log_paused(true);
+        let mut launches = Launches::default();
+        wire(&core, &mut launches)?;
+        core.open_shards(&mut |shard| wire(shard, &mut launches))?;
+        core.store_replicated()?;
+        let obsolete = core.check_orphans()?;
+        core.set_log_paused(false);
+        identity::establish(&core).await?;
+
+        if let Some(wal) = core.opened_wal() {
+            wal.discard(&obsolete).await?;
+        }
+
+        if let Some(membership) = membership {
+            let task = membership.enter(&core).await?;
+            tasks.spawn_service(Box::pin(task));
+        }
+
+        backup::serve(&core)?;
+        tasks.has_started = true;
+        launches
+            .spawns
+            .into_iter()
+            .for_each(|spawn| spawn(&mut tasks.node));
+
+        // `Node` closes its logs before the services end, and a service may use a late log until then.
+        if let Some(wal) = core.opened_wal().filter(|_| !identity::has_late_log(&core)) {
+            tasks.node.stop_with(&wal);
+        }
+
+        for task in launches.services {
+            let task = async move { task.await.map_err(|error| Error::of_user(&error)) };
+            tasks.spawn_service(Box::pin(task));
+        }
+        Ok(tasks)
+    }
+}
+
+/// Binds the port of `node`, and replaces a port of 0 in its address.
+async fn listen(node: &mut NodeSpec, settings: &Settings) -> Result<Listener> {
+    // The port is the first descriptor that a node opens.
+    if host::is_os() {
+        host::raise_open_file_limit();
+    }
+
+    let name = &node.name;
+    let address = node.listen_address();
+    let listener = bind(address).await.map_err(|error| {
+        let help = match error.kind() {
+            io::ErrorKind::AddrNotAvailable => "set `listen` to an address of this machine",
+            _ => "choose another port",
+        };
+        Error::of_port(format!(
+            "the node `{name}` cannot listen on {address}: {error}; {help}"
+        ))
+    })?;
+    if !settings.is_protected() && !address.ip().is_loopback() {
+        tracing::warn!(
+            "`{name}` listens on {address} without a secret or TLS, so anyone can send it messages"
+        );
+    }
+
+    if node.address.port() == 0 {
+        // Other machines cannot reach the node at a wildcard address.
+        let bound = listener.local_addr()?;
+        node.address = if bound.ip().is_unspecified() {
+            node.address.with_port(bound.port())
+        } else {
+            bound.into()
+        };
+    }
+    Ok(listener)
+}
+
+/// Binds `address`. Waits briefly if it is in use, because a node that was just dropped releases it in the background.
+async fn bind(address: SocketAddr) -> io::Result<Listener> {
+    for _ in 0..20 {
+        match Listener::bind(address).await {
+            Err(error) if error.kind() == io::ErrorKind::AddrInUse => {
+                host::sleep(Duration::from_millis(10)).await
+            }
+            bound => return bound,
+        }
+    }
+    Listener::bind(address).await
+}
