@@ -32,6 +32,99 @@ mod model {
     /// The hash that identifies this model. A node rejects peers whose hash differs.
     pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0xcbe5_03fe_d910_79a7);
 
+    /// Returns the definition of the model's nodes. Add the bindings that it leaves open, and call `main`.
+    pub fn deployment() -> Deployment {
+        Deployment(rt::deploy::Deployment::default())
+    }
+
+    /// The nodes of `LockService`, with the bindings and services that the program adds.
+    #[derive(Clone)]
+    pub struct Deployment(rt::deploy::Deployment<Variables>);
+    rt::wiring::deployment!(Deployment);
+
+    impl Deployment {
+        /// Replaces the standard resource of `network`, a `BoundedLink`.
+        #[must_use]
+        pub fn bind_network<
+            T: BoundedLink<Index = i64, Read = Message, Write = Message>,
+        >(
+            self,
+            make: impl Fn(
+                &rt::deploy::BindContext<Constants, i64>,
+            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.bind("network", make))
+        }
+
+        /// Replaces the storage of the plain variable `holding`. It needs no index, as only `self` is used.
+        #[must_use]
+        pub fn bind_holding<
+            T: rt::PlainVariable<
+                    Index: rt::wiring::OwnIndex<i64>,
+                    Read = bool,
+                    Write = bool,
+                >,
+        >(
+            self,
+            make: impl Fn(
+                &rt::deploy::BindContext<Constants, i64>,
+            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.bind_own("holding", make))
+        }
+
+        /// Replaces the storage of the plain variable `rounds`.
+        #[must_use]
+        pub fn bind_rounds<T: rt::PlainVariable<Index = (), Read = i64, Write = i64>>(
+            self,
+            make: impl Fn(
+                &rt::deploy::BindContext<Constants, i64>,
+            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.bind("rounds", make))
+        }
+
+        /// Runs `service` as a task beside each process `server`. An error stops the node.
+        #[must_use]
+        pub fn serve_server<T: rt::deploy::Task<()>>(
+            self,
+            service: impl Fn(ServerHandle) -> T + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.serve_process(service))
+        }
+
+        /// Runs `service` as a task beside each process `client`. An error stops the node.
+        #[must_use]
+        pub fn serve_client<T: rt::deploy::Task<()>>(
+            self,
+            service: impl Fn(ClientHandle) -> T + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.serve_process(service))
+        }
+    }
+
+    /// A handle to a running process `server`, locksvc.tla:78
+    #[derive(Clone)]
+    pub struct ServerHandle(rt::deploy::Process<Constants, i64>);
+    rt::wiring::handle!(ServerHandle, "server", i64);
+
+    /// A handle to a running process `client`, locksvc.tla:81
+    #[derive(Clone)]
+    pub struct ClientHandle(rt::deploy::Process<Constants, i64>);
+    rt::wiring::handle!(ClientHandle, "client", i64);
+
+    impl ClientHandle {
+        /// Returns the process's entry of the variable `holding`. Fails if the program has replaced the resource.
+        pub fn holding(&self) -> rt::deploy::Result<rt::deploy::Variable<bool>> {
+            self.0.handle("holding")
+        }
+
+        /// Returns the variable `rounds`. Fails if the program has replaced the resource.
+        pub fn rounds(&self) -> rt::deploy::Result<rt::deploy::Variable<i64>> {
+            self.0.handle("rounds")
+        }
+    }
+
     /// `Server == 0`, locksvc.tla:17
     pub const SERVER: i64 = 0;
 
@@ -509,99 +602,6 @@ mod model {
         rt::variables!(Variables, VariablesSnapshot { network, holding; rounds });
     }
     pub use in_memory::*;
-
-    /// Returns the definition of the model's nodes. Add the bindings that it leaves open, and call `main`.
-    pub fn deployment() -> Deployment {
-        Deployment(rt::deploy::Deployment::default())
-    }
-
-    /// The nodes of `LockService`, with the bindings and services that the program adds.
-    #[derive(Clone)]
-    pub struct Deployment(rt::deploy::Deployment<Variables>);
-    rt::wiring::deployment!(Deployment);
-
-    impl Deployment {
-        /// Replaces the standard resource of `network`, a `BoundedLink`.
-        #[must_use]
-        pub fn bind_network<
-            T: BoundedLink<Index = i64, Read = Message, Write = Message>,
-        >(
-            self,
-            make: impl Fn(
-                &rt::deploy::BindContext<Constants, i64>,
-            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
-        ) -> Self {
-            Self(self.0.bind("network", make))
-        }
-
-        /// Replaces the storage of the plain variable `holding`. It needs no index, as only `self` is used.
-        #[must_use]
-        pub fn bind_holding<
-            T: rt::PlainVariable<
-                    Index: rt::wiring::OwnIndex<i64>,
-                    Read = bool,
-                    Write = bool,
-                >,
-        >(
-            self,
-            make: impl Fn(
-                &rt::deploy::BindContext<Constants, i64>,
-            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
-        ) -> Self {
-            Self(self.0.bind_own("holding", make))
-        }
-
-        /// Replaces the storage of the plain variable `rounds`.
-        #[must_use]
-        pub fn bind_rounds<T: rt::PlainVariable<Index = (), Read = i64, Write = i64>>(
-            self,
-            make: impl Fn(
-                &rt::deploy::BindContext<Constants, i64>,
-            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
-        ) -> Self {
-            Self(self.0.bind("rounds", make))
-        }
-
-        /// Runs `service` as a task beside each process `server`. An error stops the node.
-        #[must_use]
-        pub fn serve_server<T: rt::deploy::Task<()>>(
-            self,
-            service: impl Fn(ServerHandle) -> T + Send + Sync + 'static,
-        ) -> Self {
-            Self(self.0.serve_process(service))
-        }
-
-        /// Runs `service` as a task beside each process `client`. An error stops the node.
-        #[must_use]
-        pub fn serve_client<T: rt::deploy::Task<()>>(
-            self,
-            service: impl Fn(ClientHandle) -> T + Send + Sync + 'static,
-        ) -> Self {
-            Self(self.0.serve_process(service))
-        }
-    }
-
-    /// A handle to a running process `server`, locksvc.tla:78
-    #[derive(Clone)]
-    pub struct ServerHandle(rt::deploy::Process<Constants, i64>);
-    rt::wiring::handle!(ServerHandle, "server", i64);
-
-    /// A handle to a running process `client`, locksvc.tla:81
-    #[derive(Clone)]
-    pub struct ClientHandle(rt::deploy::Process<Constants, i64>);
-    rt::wiring::handle!(ClientHandle, "client", i64);
-
-    impl ClientHandle {
-        /// Returns the process's entry of the variable `holding`. Fails if the program has replaced the resource.
-        pub fn holding(&self) -> rt::deploy::Result<rt::deploy::Variable<bool>> {
-            self.0.handle("holding")
-        }
-
-        /// Returns the variable `rounds`. Fails if the program has replaced the resource.
-        pub fn rounds(&self) -> rt::deploy::Result<rt::deploy::Variable<i64>> {
-            self.0.handle("rounds")
-        }
-    }
 
     /// Variables whose initial values a node needs.
     struct InitialValues {

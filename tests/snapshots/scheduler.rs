@@ -31,6 +31,233 @@ mod model {
 
     /// The hash that identifies this model. A node rejects peers whose hash differs.
     pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0x9e75_4512_e10b_7dc3);
+
+    /// Returns the definition of the model's nodes. Add the bindings that it leaves open, and call `main`.
+    pub fn deployment() -> Deployment {
+        Deployment(rt::deploy::Deployment::default())
+    }
+
+    /// The nodes of `Scheduler`, with the bindings and services that the program adds.
+    #[derive(Clone)]
+    pub struct Deployment(rt::deploy::Deployment<Variables>);
+    rt::wiring::deployment!(Deployment);
+
+    impl Deployment {
+        /// Replaces the resource of `log` that comes with `ReplicatedLog`.
+        #[must_use]
+        pub fn bind_log<T: ReplicatedLog<Index = (), Read = Entry, Write = Entry>>(
+            self,
+            make: impl Fn(
+                &rt::deploy::BindContext<Constants, i64>,
+            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.bind("log", make))
+        }
+
+        /// Replaces the storage of the plain variable `state`. It needs no index, as only `self` is used.
+        #[must_use]
+        pub fn bind_state<
+            T: rt::PlainVariable<
+                    Index: rt::wiring::OwnIndex<i64>,
+                    Read = StateRead,
+                    Write = StateRead,
+                >,
+        >(
+            self,
+            make: impl Fn(
+                &rt::deploy::BindContext<Constants, i64>,
+            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.bind_own("state", make))
+        }
+
+        /// Replaces the standard resource of `reports`, a `LossyLink`. It needs no index, as only `self` is used.
+        #[must_use]
+        pub fn bind_coordinator_reports<
+            T: LossyLink<
+                    Index: rt::wiring::OwnIndex<i64>,
+                    Read = Message,
+                    Write = Message,
+                >,
+        >(
+            self,
+            make: impl Fn(
+                &rt::deploy::BindContext<Constants, i64>,
+            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.bind_own("coordinator_reports", make))
+        }
+
+        /// Replaces the standard resource of `grants`, a `LossyLink`.
+        #[must_use]
+        pub fn bind_coordinator_grants<
+            T: LossyLink<Index = i64, Read = Grant, Write = Grant>,
+        >(
+            self,
+            make: impl Fn(
+                &rt::deploy::BindContext<Constants, i64>,
+            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.bind("coordinator_grants", make))
+        }
+
+        /// Replaces the standard resource of `overdue`, a `Timeout`.
+        #[must_use]
+        pub fn bind_overdue<T: Timeout<Index = i64, Read = bool, Write = bool>>(
+            self,
+            make: impl Fn(
+                &rt::deploy::BindContext<Constants, i64>,
+            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.bind("overdue", make))
+        }
+
+        /// Replaces the standard resource of `requests`, a `Requests`.
+        #[must_use]
+        pub fn bind_requests<T: Requests<Index = (), Read = Request, Write = Request>>(
+            self,
+            make: impl Fn(
+                &rt::deploy::BindContext<Constants, i64>,
+            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.bind("requests", make))
+        }
+
+        /// Replaces the standard resource of `replies`, a `Replies`.
+        #[must_use]
+        pub fn bind_replies<T: Replies<Index = (), Read = Reply, Write = Reply>>(
+            self,
+            make: impl Fn(
+                &rt::deploy::BindContext<Constants, i64>,
+            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.bind("replies", make))
+        }
+
+        /// Replaces the standard resource of `reports`, a `LossyLink`.
+        #[must_use]
+        pub fn bind_worker_reports<
+            T: LossyLink<Index = i64, Read = Message, Write = Message>,
+        >(
+            self,
+            make: impl Fn(
+                &rt::deploy::BindContext<Constants, i64>,
+            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.bind("worker_reports", make))
+        }
+
+        /// Replaces the standard resource of `grants`, a `LossyLink`. It needs no index, as only `self` is used.
+        #[must_use]
+        pub fn bind_worker_grants<
+            T: LossyLink<Index: rt::wiring::OwnIndex<i64>, Read = Grant, Write = Grant>,
+        >(
+            self,
+            make: impl Fn(
+                &rt::deploy::BindContext<Constants, i64>,
+            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.bind_own("worker_grants", make))
+        }
+
+        /// Replaces the standard resource of `poll`, a `Timeout`.
+        #[must_use]
+        pub fn bind_poll<T: Timeout<Index = (), Read = bool, Write = bool>>(
+            self,
+            make: impl Fn(
+                &rt::deploy::BindContext<Constants, i64>,
+            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.bind("poll", make))
+        }
+
+        /// Replaces the standard resource of `execute`, a `Call`.
+        #[must_use]
+        pub fn bind_execute<T: Call<Index = (), Read = ResultRecord, Write = Grant>>(
+            self,
+            make: impl Fn(
+                &rt::deploy::BindContext<Constants, i64>,
+            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.bind("execute", make))
+        }
+
+        /// Supplies the service that a write to `execute` calls.
+        #[must_use]
+        pub fn call_execute<T: rt::deploy::Task<bool>>(
+            self,
+            call: impl Fn(Grant) -> T + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.call("execute", call))
+        }
+
+        /// Binds `requests` and `replies` to separate queues, instead of pairing them in a client.
+        #[must_use]
+        pub fn unpair_requests(self) -> Self {
+            Self(self.0.unpair("requests"))
+        }
+
+        /// Runs `service` as a task beside each process `coordinator`. An error stops the node.
+        #[must_use]
+        pub fn serve_coordinator<T: rt::deploy::Task<()>>(
+            self,
+            service: impl Fn(CoordinatorHandle) -> T + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.serve_process(service))
+        }
+
+        /// Runs `service` as a task beside each process `worker`. An error stops the node.
+        #[must_use]
+        pub fn serve_worker<T: rt::deploy::Task<()>>(
+            self,
+            service: impl Fn(WorkerHandle) -> T + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.serve_process(service))
+        }
+    }
+
+    /// A handle to a running process `coordinator`, scheduler.tla:141
+    #[derive(Clone)]
+    pub struct CoordinatorHandle(rt::deploy::Process<Constants, i64>);
+    rt::wiring::handle!(CoordinatorHandle, "coordinator", i64);
+
+    impl CoordinatorHandle {
+        /// Returns the process's entry of the variable `state`. Fails if the program has replaced the resource.
+        pub fn state_resource(
+            &self,
+        ) -> rt::deploy::Result<rt::deploy::Variable<StateRead>> {
+            self.0.handle("state")
+        }
+
+        /// Returns the client that sends `requests` and waits for `replies`. Fails if the program has replaced the resource.
+        pub fn requests(
+            &self,
+        ) -> rt::deploy::Result<rt::wiring::ClientHandle<Request, Reply>> {
+            self.0.handle("requests")
+        }
+
+        /// Returns the receiver of `replies` after `unpair_requests`. Fails if the program has replaced the resource.
+        pub fn replies(&self) -> rt::deploy::Result<rt::wiring::OutputReceiver<Reply>> {
+            self.0.handle("replies")
+        }
+
+        /// Returns the durable local variable `busy`.
+        pub fn busy(&self) -> rt::deploy::Result<rt::deploy::Variable<bool>> {
+            self.0.handle("busy")
+        }
+
+        /// Returns the sender of `requests`. Fails unless `unpair_requests` was called.
+        pub fn requests_sender(
+            &self,
+        ) -> rt::deploy::Result<rt::wiring::InputSender<Request>> {
+            self.0.handle("requests")
+        }
+    }
+
+    /// A handle to a running process `worker`, scheduler.tla:151
+    #[derive(Clone)]
+    pub struct WorkerHandle(rt::deploy::Process<Constants, i64>);
+    rt::wiring::handle!(WorkerHandle, "worker", i64);
     pub use self::opaque_types::*;
     mod opaque_types {
         use ::mpcal_runtime::generated as rt;
@@ -1761,233 +1988,6 @@ mod model {
         );
     }
     pub use in_memory::*;
-
-    /// Returns the definition of the model's nodes. Add the bindings that it leaves open, and call `main`.
-    pub fn deployment() -> Deployment {
-        Deployment(rt::deploy::Deployment::default())
-    }
-
-    /// The nodes of `Scheduler`, with the bindings and services that the program adds.
-    #[derive(Clone)]
-    pub struct Deployment(rt::deploy::Deployment<Variables>);
-    rt::wiring::deployment!(Deployment);
-
-    impl Deployment {
-        /// Replaces the resource of `log` that comes with `ReplicatedLog`.
-        #[must_use]
-        pub fn bind_log<T: ReplicatedLog<Index = (), Read = Entry, Write = Entry>>(
-            self,
-            make: impl Fn(
-                &rt::deploy::BindContext<Constants, i64>,
-            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
-        ) -> Self {
-            Self(self.0.bind("log", make))
-        }
-
-        /// Replaces the storage of the plain variable `state`. It needs no index, as only `self` is used.
-        #[must_use]
-        pub fn bind_state<
-            T: rt::PlainVariable<
-                    Index: rt::wiring::OwnIndex<i64>,
-                    Read = StateRead,
-                    Write = StateRead,
-                >,
-        >(
-            self,
-            make: impl Fn(
-                &rt::deploy::BindContext<Constants, i64>,
-            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
-        ) -> Self {
-            Self(self.0.bind_own("state", make))
-        }
-
-        /// Replaces the standard resource of `reports`, a `LossyLink`. It needs no index, as only `self` is used.
-        #[must_use]
-        pub fn bind_coordinator_reports<
-            T: LossyLink<
-                    Index: rt::wiring::OwnIndex<i64>,
-                    Read = Message,
-                    Write = Message,
-                >,
-        >(
-            self,
-            make: impl Fn(
-                &rt::deploy::BindContext<Constants, i64>,
-            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
-        ) -> Self {
-            Self(self.0.bind_own("coordinator_reports", make))
-        }
-
-        /// Replaces the standard resource of `grants`, a `LossyLink`.
-        #[must_use]
-        pub fn bind_coordinator_grants<
-            T: LossyLink<Index = i64, Read = Grant, Write = Grant>,
-        >(
-            self,
-            make: impl Fn(
-                &rt::deploy::BindContext<Constants, i64>,
-            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
-        ) -> Self {
-            Self(self.0.bind("coordinator_grants", make))
-        }
-
-        /// Replaces the standard resource of `overdue`, a `Timeout`.
-        #[must_use]
-        pub fn bind_overdue<T: Timeout<Index = i64, Read = bool, Write = bool>>(
-            self,
-            make: impl Fn(
-                &rt::deploy::BindContext<Constants, i64>,
-            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
-        ) -> Self {
-            Self(self.0.bind("overdue", make))
-        }
-
-        /// Replaces the standard resource of `requests`, a `Requests`.
-        #[must_use]
-        pub fn bind_requests<T: Requests<Index = (), Read = Request, Write = Request>>(
-            self,
-            make: impl Fn(
-                &rt::deploy::BindContext<Constants, i64>,
-            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
-        ) -> Self {
-            Self(self.0.bind("requests", make))
-        }
-
-        /// Replaces the standard resource of `replies`, a `Replies`.
-        #[must_use]
-        pub fn bind_replies<T: Replies<Index = (), Read = Reply, Write = Reply>>(
-            self,
-            make: impl Fn(
-                &rt::deploy::BindContext<Constants, i64>,
-            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
-        ) -> Self {
-            Self(self.0.bind("replies", make))
-        }
-
-        /// Replaces the standard resource of `reports`, a `LossyLink`.
-        #[must_use]
-        pub fn bind_worker_reports<
-            T: LossyLink<Index = i64, Read = Message, Write = Message>,
-        >(
-            self,
-            make: impl Fn(
-                &rt::deploy::BindContext<Constants, i64>,
-            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
-        ) -> Self {
-            Self(self.0.bind("worker_reports", make))
-        }
-
-        /// Replaces the standard resource of `grants`, a `LossyLink`. It needs no index, as only `self` is used.
-        #[must_use]
-        pub fn bind_worker_grants<
-            T: LossyLink<Index: rt::wiring::OwnIndex<i64>, Read = Grant, Write = Grant>,
-        >(
-            self,
-            make: impl Fn(
-                &rt::deploy::BindContext<Constants, i64>,
-            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
-        ) -> Self {
-            Self(self.0.bind_own("worker_grants", make))
-        }
-
-        /// Replaces the standard resource of `poll`, a `Timeout`.
-        #[must_use]
-        pub fn bind_poll<T: Timeout<Index = (), Read = bool, Write = bool>>(
-            self,
-            make: impl Fn(
-                &rt::deploy::BindContext<Constants, i64>,
-            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
-        ) -> Self {
-            Self(self.0.bind("poll", make))
-        }
-
-        /// Replaces the standard resource of `execute`, a `Call`.
-        #[must_use]
-        pub fn bind_execute<T: Call<Index = (), Read = ResultRecord, Write = Grant>>(
-            self,
-            make: impl Fn(
-                &rt::deploy::BindContext<Constants, i64>,
-            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
-        ) -> Self {
-            Self(self.0.bind("execute", make))
-        }
-
-        /// Supplies the service that a write to `execute` calls.
-        #[must_use]
-        pub fn call_execute<T: rt::deploy::Task<bool>>(
-            self,
-            call: impl Fn(Grant) -> T + Send + Sync + 'static,
-        ) -> Self {
-            Self(self.0.call("execute", call))
-        }
-
-        /// Binds `requests` and `replies` to separate queues, instead of pairing them in a client.
-        #[must_use]
-        pub fn unpair_requests(self) -> Self {
-            Self(self.0.unpair("requests"))
-        }
-
-        /// Runs `service` as a task beside each process `coordinator`. An error stops the node.
-        #[must_use]
-        pub fn serve_coordinator<T: rt::deploy::Task<()>>(
-            self,
-            service: impl Fn(CoordinatorHandle) -> T + Send + Sync + 'static,
-        ) -> Self {
-            Self(self.0.serve_process(service))
-        }
-
-        /// Runs `service` as a task beside each process `worker`. An error stops the node.
-        #[must_use]
-        pub fn serve_worker<T: rt::deploy::Task<()>>(
-            self,
-            service: impl Fn(WorkerHandle) -> T + Send + Sync + 'static,
-        ) -> Self {
-            Self(self.0.serve_process(service))
-        }
-    }
-
-    /// A handle to a running process `coordinator`, scheduler.tla:141
-    #[derive(Clone)]
-    pub struct CoordinatorHandle(rt::deploy::Process<Constants, i64>);
-    rt::wiring::handle!(CoordinatorHandle, "coordinator", i64);
-
-    impl CoordinatorHandle {
-        /// Returns the process's entry of the variable `state`. Fails if the program has replaced the resource.
-        pub fn state_resource(
-            &self,
-        ) -> rt::deploy::Result<rt::deploy::Variable<StateRead>> {
-            self.0.handle("state")
-        }
-
-        /// Returns the client that sends `requests` and waits for `replies`. Fails if the program has replaced the resource.
-        pub fn requests(
-            &self,
-        ) -> rt::deploy::Result<rt::wiring::ClientHandle<Request, Reply>> {
-            self.0.handle("requests")
-        }
-
-        /// Returns the receiver of `replies` after `unpair_requests`. Fails if the program has replaced the resource.
-        pub fn replies(&self) -> rt::deploy::Result<rt::wiring::OutputReceiver<Reply>> {
-            self.0.handle("replies")
-        }
-
-        /// Returns the durable local variable `busy`.
-        pub fn busy(&self) -> rt::deploy::Result<rt::deploy::Variable<bool>> {
-            self.0.handle("busy")
-        }
-
-        /// Returns the sender of `requests`. Fails unless `unpair_requests` was called.
-        pub fn requests_sender(
-            &self,
-        ) -> rt::deploy::Result<rt::wiring::InputSender<Request>> {
-            self.0.handle("requests")
-        }
-    }
-
-    /// A handle to a running process `worker`, scheduler.tla:151
-    #[derive(Clone)]
-    pub struct WorkerHandle(rt::deploy::Process<Constants, i64>);
-    rt::wiring::handle!(WorkerHandle, "worker", i64);
 
     impl<I: rt::Data, R: rt::Data, W: rt::Data> self::ReplicatedLog
     for rt::wiring::Erased<I, R, W> {}

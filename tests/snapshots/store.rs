@@ -32,6 +32,89 @@ mod model {
     /// The hash that identifies this model. A node rejects peers whose hash differs.
     pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0x91ab_fe5d_d378_0091);
 
+    /// Returns the definition of the model's nodes. Add the bindings that it leaves open, and call `main`.
+    pub fn deployment() -> Deployment {
+        Deployment(rt::deploy::Deployment::default())
+    }
+
+    /// The nodes of `Store`, with the bindings and services that the program adds.
+    #[derive(Clone)]
+    pub struct Deployment(rt::deploy::Deployment<Variables>);
+    rt::wiring::deployment!(Deployment);
+
+    impl Deployment {
+        /// Supplies the resource of `wish`, which is mapped via `Wish`.
+        #[must_use]
+        pub fn bind_wish<T: Wish<Index = (), Read = Command, Write = Command>>(
+            self,
+            make: impl Fn(
+                &rt::deploy::BindContext<Constants, i64>,
+            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.bind("wish", make))
+        }
+
+        /// Supplies the resource of `answer`, which is mapped via `Answer`.
+        #[must_use]
+        pub fn bind_answer<
+            T: Answer<Index = (), Read = AnswerRecord, Write = AnswerRecord>,
+        >(
+            self,
+            make: impl Fn(
+                &rt::deploy::BindContext<Constants, i64>,
+            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.bind("answer", make))
+        }
+
+        /// Supplies the resource of `ask`, which is mapped via `Asked`.
+        #[must_use]
+        pub fn bind_ask<T: Asked<Index = (), Read = Command, Write = Command>>(
+            self,
+            make: impl Fn(
+                &rt::deploy::BindContext<Constants, i64>,
+            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.bind("ask", make))
+        }
+
+        /// Supplies the resource of `decided`, which is mapped via `Decided`.
+        #[must_use]
+        pub fn bind_decided<T: Decided<Index = (), Read = Decision, Write = Decision>>(
+            self,
+            make: impl Fn(
+                &rt::deploy::BindContext<Constants, i64>,
+            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.bind("decided", make))
+        }
+
+        /// Replaces the standard resource of `crash`, a `Crash`.
+        #[must_use]
+        pub fn bind_crash<T: Crash<Index = (), Read = bool, Write = bool>>(
+            self,
+            make: impl Fn(
+                &rt::deploy::BindContext<Constants, i64>,
+            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.bind("crash", make))
+        }
+
+        /// Runs `service` as a task beside each process `replica`. An error stops the node.
+        #[must_use]
+        pub fn serve_replica<T: rt::deploy::Task<()>>(
+            self,
+            service: impl Fn(ReplicaHandle) -> T + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.serve_process(service))
+        }
+    }
+
+    /// A handle to a running process `replica`, store.tla:123
+    #[derive(Clone)]
+    pub struct ReplicaHandle(rt::deploy::Process<Constants, i64>);
+    rt::wiring::handle!(ReplicaHandle, "replica", i64);
+
     /// `Put == "put"`, store.tla:16
     pub const PUT: rt::Str = rt::Str::literal("put");
 
@@ -1003,89 +1086,6 @@ mod model {
         rt::variables!(Variables, VariablesSnapshot { clients, crash, crashes, agreement });
     }
     pub use in_memory::*;
-
-    /// Returns the definition of the model's nodes. Add the bindings that it leaves open, and call `main`.
-    pub fn deployment() -> Deployment {
-        Deployment(rt::deploy::Deployment::default())
-    }
-
-    /// The nodes of `Store`, with the bindings and services that the program adds.
-    #[derive(Clone)]
-    pub struct Deployment(rt::deploy::Deployment<Variables>);
-    rt::wiring::deployment!(Deployment);
-
-    impl Deployment {
-        /// Supplies the resource of `wish`, which is mapped via `Wish`.
-        #[must_use]
-        pub fn bind_wish<T: Wish<Index = (), Read = Command, Write = Command>>(
-            self,
-            make: impl Fn(
-                &rt::deploy::BindContext<Constants, i64>,
-            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
-        ) -> Self {
-            Self(self.0.bind("wish", make))
-        }
-
-        /// Supplies the resource of `answer`, which is mapped via `Answer`.
-        #[must_use]
-        pub fn bind_answer<
-            T: Answer<Index = (), Read = AnswerRecord, Write = AnswerRecord>,
-        >(
-            self,
-            make: impl Fn(
-                &rt::deploy::BindContext<Constants, i64>,
-            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
-        ) -> Self {
-            Self(self.0.bind("answer", make))
-        }
-
-        /// Supplies the resource of `ask`, which is mapped via `Asked`.
-        #[must_use]
-        pub fn bind_ask<T: Asked<Index = (), Read = Command, Write = Command>>(
-            self,
-            make: impl Fn(
-                &rt::deploy::BindContext<Constants, i64>,
-            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
-        ) -> Self {
-            Self(self.0.bind("ask", make))
-        }
-
-        /// Supplies the resource of `decided`, which is mapped via `Decided`.
-        #[must_use]
-        pub fn bind_decided<T: Decided<Index = (), Read = Decision, Write = Decision>>(
-            self,
-            make: impl Fn(
-                &rt::deploy::BindContext<Constants, i64>,
-            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
-        ) -> Self {
-            Self(self.0.bind("decided", make))
-        }
-
-        /// Replaces the standard resource of `crash`, a `Crash`.
-        #[must_use]
-        pub fn bind_crash<T: Crash<Index = (), Read = bool, Write = bool>>(
-            self,
-            make: impl Fn(
-                &rt::deploy::BindContext<Constants, i64>,
-            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
-        ) -> Self {
-            Self(self.0.bind("crash", make))
-        }
-
-        /// Runs `service` as a task beside each process `replica`. An error stops the node.
-        #[must_use]
-        pub fn serve_replica<T: rt::deploy::Task<()>>(
-            self,
-            service: impl Fn(ReplicaHandle) -> T + Send + Sync + 'static,
-        ) -> Self {
-            Self(self.0.serve_process(service))
-        }
-    }
-
-    /// A handle to a running process `replica`, store.tla:123
-    #[derive(Clone)]
-    pub struct ReplicaHandle(rt::deploy::Process<Constants, i64>);
-    rt::wiring::handle!(ReplicaHandle, "replica", i64);
 
     impl<I: rt::Data, R: rt::Data, W: rt::Data> self::Answer
     for rt::wiring::Erased<I, R, W> {}

@@ -198,7 +198,7 @@ fn module_source(
         types,
         ..
     } = *cx;
-    let processes = cx.processes(is_deployed);
+    let (interface, processes) = cx.processes(is_deployed);
     cx.complete_interface();
     let constants = cx.constants();
     let opaque = cx.opaque_types();
@@ -249,6 +249,7 @@ fn module_source(
             /// The hash that identifies this model. A node rejects peers whose hash differs.
             pub const MODEL_HASH: rt::ModelHash = rt::model_hash(#hash);
 
+            #interface
             #opaque
             #constants
             #(#records)*
@@ -468,14 +469,17 @@ impl<'m> Emitter<'m> {
         }
     }
 
-    /// Generates the archetypes, their environment and their deployment.
-    fn processes(&self, is_deployed: bool) -> TokenStream {
+    /// Generates the archetypes, their environment and their deployment. Returns the deployment's interface apart,
+    /// because it opens the file.
+    fn processes(&self, is_deployed: bool) -> (TokenStream, TokenStream) {
         let mut items: TokenStream = (0..self.model.archetypes.len())
             .map(|index| self.archetype(index))
             .collect();
         items.extend(self.environment());
-        items.extend(is_deployed.then(|| self.deployment()));
-        items
+
+        let deployment = is_deployed.then(|| self.deployment()).unwrap_or_default();
+        items.extend(deployment.wiring);
+        (deployment.interface, items)
     }
 }
 

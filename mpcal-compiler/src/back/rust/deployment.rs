@@ -152,16 +152,25 @@ impl Slot<'_> {
     }
 }
 
+/// The generated items of a model's nodes.
+#[derive(Default)]
+pub(super) struct DeploymentItems {
+    /// The function `deployment` and the types that a program calls.
+    pub(super) interface: TokenStream,
+    /// The implementations that only the runtime calls.
+    pub(super) wiring: TokenStream,
+}
+
 impl Emitter<'_> {
     /// Generates the deployment, or nothing if the model has no processes.
-    pub(super) fn deployment(&self) -> TokenStream {
+    pub(super) fn deployment(&self) -> DeploymentItems {
         let Some(last) = self
             .names
             .archetypes
             .last()
             .filter(|_| !self.model.processes.is_empty())
         else {
-            return quote!();
+            return DeploymentItems::default();
         };
         let mut types = last.taken.clone();
         let mut methods = NameSet::of(&[&["serve_process"]]);
@@ -199,9 +208,8 @@ impl Emitter<'_> {
             Edition::First => None,
             Edition::Second => Some(quote! { const EDITION: u32 = 2; }),
         };
-        quote! {
-            #deployment
-            #(#handles)*
+        let interface = quote!(#deployment #(#handles)*);
+        let wiring = quote! {
             #(impl<I: rt::Data, R: rt::Data, W: rt::Data> self::#markers for rt::wiring::Erased<I, R, W> {})*
             #initial
             impl rt::wiring::Wiring for Variables {
@@ -222,7 +230,8 @@ impl Emitter<'_> {
                     #wire
                 }
             }
-        }
+        };
+        DeploymentItems { interface, wiring }
     }
 
     fn instance<'m>(

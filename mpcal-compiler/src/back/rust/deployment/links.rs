@@ -48,8 +48,12 @@ impl Emitter<'_> {
             return None;
         }
 
-        // The domain alone makes for shorter code.
+        // The domain alone makes for shorter code, and needs no collection of the link's messages.
         let (e, t) = match &initial.kind {
+            ExprKind::Record(fields) => {
+                let names = fields.iter().map(|(name, _)| &**name);
+                return Some(quote!(named_inboxes(&[#(#names),*]).));
+            }
             ExprKind::Function(bindings, _)
                 if bindings.len() == 1 && bindings[0].names.len() == 1 =>
             {
