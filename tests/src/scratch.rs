@@ -8,7 +8,7 @@ use std::process::{Command, Output};
 
 use crate::programs::library;
 
-/// A crate in the tests' temporary directory. It can use `mpcal_runtime`, `postcard` and `tokio`.
+/// A crate in the tests' temporary directory. It can use `mpcal_runtime`, `postcard`, `serde`, `serde_json` and `tokio`.
 #[derive(Clone, Debug)]
 pub struct Scratch {
     directory: PathBuf,
@@ -46,11 +46,22 @@ impl Scratch {
         self.rustc("--emit=link")
     }
 
+    /// Compiles `src/main.rs` without optimization, and returns its LLVM IR.
+    ///
+    /// # Panics
+    /// If the crate does not compile.
+    #[must_use]
+    pub fn llvm_ir(&self) -> String {
+        let output = self.rustc("--emit=llvm-ir");
+        assert!(output.status.success(), "{}", crate::text(&output));
+        fs::read_to_string(self.directory.join("main.ll")).expect("rustc has written the IR")
+    }
+
     /// Runs rustc directly. For a crate outside the workspace, cargo would select other features and rebuild every
     /// dependency.
     fn rustc(&self, emit: &str) -> Output {
         let mut rustc = Command::new(std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
-        for name in ["mpcal_runtime", "postcard", "tokio"] {
+        for name in ["mpcal_runtime", "postcard", "serde", "serde_json", "tokio"] {
             rustc.arg(format!("--extern={name}={}", library(name).display()));
             rustc.arg(format!(
                 "-Ldependency={}",

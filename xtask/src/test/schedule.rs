@@ -77,7 +77,7 @@ const SPLITS: [(&str, &str, u8); 4] = [
     ),
     (
         "tests/tests/repository/main.rs",
-        "book::documented_commands examples::",
+        "book::documented_commands build_cost::a_program examples::",
         6,
     ),
 ];
