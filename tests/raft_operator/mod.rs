@@ -1,6 +1,6 @@
 //! An operator who makes random mistakes with a cluster of three, for the tests of `mpcal-raft` and of raftkv.
 //!
-//! One member stays intact throughout, and runs when each mistake is made, so it can know of it. The operator's own
+//! One member stays intact throughout. It runs during all mistakes but one, so it can know of them. The operator's own
 //! record of acknowledged writes judges every answer. Each mistake is then undone, after which all members must
 //! serve again.
 
@@ -59,6 +59,8 @@ enum Mistake {
     WipeMajority,
     RollBack,
     RollBackMajority,
+    /// A majority runs on old copies while the intact member is down, and that member then returns.
+    LostCommits,
     Swap,
     Unlink,
     /// A copy of a running member starts at another address.
@@ -79,11 +81,12 @@ enum Mistake {
     Restore,
 }
 
-const MISTAKES: [Mistake; 14] = [
+const MISTAKES: [Mistake; 15] = [
     Mistake::Wipe,
     Mistake::WipeMajority,
     Mistake::RollBack,
     Mistake::RollBackMajority,
+    Mistake::LostCommits,
     Mistake::Swap,
     Mistake::Unlink,
     Mistake::Clone,
@@ -174,6 +177,7 @@ impl<S: Site> Operator<S> {
                 let copies = self.take_copies(&cast[..count]).await;
                 self.mount(&copies).await;
             }
+            Mistake::LostCommits => self.lose_commits(cast).await,
             Mistake::Swap => {
                 self.mount(&[
                     (victim, directory_of(second)),
@@ -245,12 +249,45 @@ impl<S: Site> Operator<S> {
             self.assert_refused(*id).await;
         }
 
+        self.restart_all().await;
+    }
+
+    /// Stops all members, and starts them from their own directories.
+    async fn restart_all(&mut self) {
         for slot in PRODUCTION {
             self.site.stop(slot).await;
         }
         for id in PRODUCTION {
             self.start_member(id).await;
         }
+    }
+
+    /// Lets a majority go on from old copies, which it cannot notice, and then returns the intact member. That member
+    /// must not give up the entries that the majority has lost.
+    async fn lose_commits(&mut self, [first, second, witness]: Cast) {
+        let copies = self.take_copies(&[first, second]).await;
+        for slot in PRODUCTION {
+            self.site.stop(slot).await;
+        }
+
+        // The evidence that the witness stores would outlast the mistake, so it runs on a current copy.
+        let current = self.new_name("copy");
+        self.site.copy(&directory_of(witness), &current).await;
+        for (id, directory) in &copies {
+            self.site.start(*id, directory, PRODUCTION).await;
+        }
+        host::sleep(4 * S::ELECTION_TIMEOUT).await;
+        for _ in 0..self.random.u32(..8) {
+            self.write_elsewhere(first).await;
+        }
+
+        self.site.start(witness, &current, PRODUCTION).await;
+        for _ in 0..3 {
+            self.dawdle().await;
+            self.write_elsewhere(first).await;
+            self.judge(witness).await;
+        }
+        self.restart_all().await;
     }
 
     /// Starts a second server with the id of a running member.
