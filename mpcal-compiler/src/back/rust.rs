@@ -476,8 +476,11 @@ impl<'m> Emitter<'m> {
             .map(|index| self.archetype(index))
             .collect();
         items.extend(self.environment());
+        if !is_deployed {
+            return (TokenStream::new(), items);
+        }
 
-        let deployment = is_deployed.then(|| self.deployment()).unwrap_or_default();
+        let deployment = self.deployment();
         items.extend(deployment.wiring);
         (deployment.interface, items)
     }

@@ -49,8 +49,8 @@
 //! the same process are reached without a socket.
 //!
 //! A peer's name is resolved for every connection, and again whenever the peer leaves data unanswered for a second. If
-//! the name has moved, the node reconnects without waiting for missed heartbeats. [`Peers`] describes what happens to
-//! queued messages when the address book changes.
+//! the name has moved, the node reconnects without waiting for missed heartbeats. [`Peers`](super::peers::Peers)
+//! describes what happens to queued messages when the address book changes.
 //!
 //! Bad input from the network never stops the process. If a frame is malformed or oversized, or a peer is silent or
 //! unauthorized, the node logs the problem and closes only that connection. Frames, queues, connections, sessions and
