@@ -12,7 +12,7 @@ use mpcal_tests::{root, text};
 const MAX_CRATES: usize = 95;
 
 /// The number of LLVM instructions in the tutorial's crate without optimization, plus a tenth.
-const MAX_INSTRUCTIONS: usize = 160_000;
+const MAX_INSTRUCTIONS: usize = 122_000;
 
 /// Returns the first version of the file `name` that the tutorial creates.
 fn tutorial_file(name: &str) -> String {
@@ -65,7 +65,7 @@ fn the_compiler_shares_no_build_with_the_program() {
     let of_program = tree(popular, "--edges=normal,no-proc-macro --format={p}:{f}");
     let of_compiler = tree(
         popular,
-        "--edges=normal --format={p}:{f} --package=mpcal-compiler",
+        "--edges=normal,build --format={p}:{f} --package=mpcal-compiler",
     );
     assert!(of_program.len() > 10 && of_compiler.len() > 10);
 

@@ -86,7 +86,13 @@ fn dependencies_are_confined_to_wrapper_modules() {
         ),
         ("getrandom::", &["mpcal-runtime/src/host/os.rs"]),
         ("rlimit::", &["mpcal-runtime/src/host/os/open_files.rs"]),
-        ("metrics::", &["mpcal-runtime/src/measure.rs"]),
+        (
+            "metrics::",
+            &[
+                "mpcal-runtime/src/measure.rs",
+                "mpcal-runtime/src/deploy/program/prometheus",
+            ],
+        ),
         (
             "hmac::",
             &[
@@ -528,9 +534,19 @@ fn raftkv_is_built_for_production_without_tokios_test_features() {
 #[test]
 fn generated_lock_service_is_short() {
     let text = fs::read_to_string(root().join("tests/snapshots/locksvc.rs")).unwrap();
-    let (model, wiring) = text.split_once("pub fn deployment()").unwrap();
-    let (model, environment) = model.split_once("pub mod in_memory").unwrap();
-    let counts = [model, environment, wiring].map(|part| part.lines().count());
+    let count_between = |start: &str, end: &str| {
+        let part = &text[text.find(start).unwrap()..text.find(end).unwrap()];
+        part.lines().count()
+    };
+
+    let environment = count_between("pub mod in_memory", "pub use in_memory");
+    let interface = count_between("pub fn deployment()", "/// `Server == 0`");
+    let wiring = interface + count_between("struct InitialValues", "pub use model::*");
+    let counts = [
+        text.lines().count() - environment - wiring,
+        environment,
+        wiring,
+    ];
     assert!(
         counts[0] <= 375 && counts[1] <= 160 && counts[2] <= 196,
         "the model, its environment and its deployment have {counts:?} lines"
