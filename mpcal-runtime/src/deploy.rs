@@ -356,7 +356,8 @@ impl<M: Wiring> Deployment<M> {
     /// Returns a future that starts the node `name` and runs it until it fails or is [stopped](NodeHandle::stop).
     ///
     /// The node stays up after its archetypes have ended, so that its last messages are delivered. It reaches its
-    /// environment only through [`host`](crate::host), and installs no signal handler, so the future can run in the simulator.
+    /// environment only through [`host`](crate::host), and installs no signal handler, so the future can run in the
+    /// simulator.
     pub fn run_node(
         &self,
         cluster: &Cluster<M::Constants>,

@@ -834,3 +834,19 @@ async fn a_random_timer_draws_a_new_duration_at_each_start() {
     }
     assert!(taken.len() > 5, "{taken:?}");
 }
+
+/// Released programs may rely on these auto traits, which the listing of the API does not show. A boxed future inside
+/// one of the methods would lose them.
+#[test]
+fn the_futures_of_channels_and_mailboxes_are_send_and_sync() {
+    fn assert_send_and_sync(_: impl std::future::Future + Send + Sync) {}
+
+    let (sender, _) = input::<i64>(1);
+    let (_, receiver) = output::<i64>(1);
+    let mailboxes = Mailboxes::<i64, i64>::local([1], &MailboxConfig::default());
+
+    assert_send_and_sync(sender.send(1));
+    assert_send_and_sync(receiver.receive());
+    assert_send_and_sync(mailboxes.receive(&1));
+    assert_send_and_sync(mailboxes.flushed());
+}
