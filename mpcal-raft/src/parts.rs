@@ -15,6 +15,7 @@ pub mod link;
 pub mod recovery;
 pub mod screen;
 pub mod signal;
+pub mod term_ids;
 pub mod timer;
 
 use mpcal_runtime::{Error, StepResult};

@@ -16,6 +16,7 @@ use crate::model::{self, Beginning, Envelope, Order, PromisedWrite, Replies, Req
 use crate::parts::forbidden;
 use crate::parts::heartbeat::Heartbeats;
 use crate::parts::link::Outbox;
+use crate::parts::term_ids::{CheckedInbox, TaggedOutbox};
 use crate::parts::timer::ElectionTimer;
 use crate::requests::ReadIndex;
 
@@ -25,9 +26,9 @@ const ENTRY_OVERHEAD: usize = 256;
 crate::impl_raft_envelope!(model);
 
 impl model::Beat for Heartbeats {}
-impl model::Inbox for Inbox {}
+impl model::Inbox for CheckedInbox<Inbox> {}
 impl model::Origin for Dummy<(), Beginning> {}
-impl model::Post for ScreenedOutbox {}
+impl model::Post for TaggedOutbox<ScreenedOutbox> {}
 impl model::Promise for NoLease<bool, i64> {}
 impl model::Promised for NoLease<Set<i64>, PromisedWrite> {}
 impl model::Reported for Output<Str> {}

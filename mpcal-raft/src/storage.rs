@@ -11,6 +11,7 @@ use mpcal_runtime::{atomically, host, MappingMacro};
 use crate::config::Settings;
 use crate::error::{Error, Result};
 use crate::model::{Configuration, Constants, Entry, Identity, Member, Snapshot, NOBODY};
+use crate::parts::term_ids::TermIds;
 
 /// Opens the log in the node's data directory, after creating both if necessary.
 pub(crate) fn open_log(settings: &Settings) -> Result<Wal> {
@@ -82,6 +83,21 @@ impl Storage {
             .await
             .map_err(|error| Error::Failed(format!("cannot erase the group: {error:?}")))?;
         wal.sync().await.map_err(Error::failed)
+    }
+
+    /// Returns the identity with which the server starts: the stored one, or else a new one.
+    pub(crate) fn next_identity(&self, settings: &Settings) -> Result<Identity> {
+        let stored = self.identity.load();
+        if stored.server == NOBODY {
+            new_identity(settings)
+        } else {
+            Ok(stored)
+        }
+    }
+
+    /// Opens the term ids of `group`, whose server runs with `disk`.
+    pub(crate) fn term_ids(&self, wal: &Wal, group: &str, disk: i64) -> Result<TermIds> {
+        TermIds::open(wal, &format!("{group}/term_ids"), disk, &self.term).map_err(Error::failed)
     }
 
     /// Returns `true` if the server has never stored an entry.

@@ -9,6 +9,7 @@ use anyhow::{anyhow, bail, ensure, Context, Result};
 use mpcal_raft::parts::applied_file::AppliedFile;
 use mpcal_raft::parts::heartbeat;
 use mpcal_raft::parts::link::Outbox;
+use mpcal_raft::parts::term_ids::TermIds;
 use mpcal_runtime::host::{self, Address, Channels, Listener};
 use mpcal_runtime::resource::{input, output, InputSender, Shared};
 use mpcal_runtime::{Node, StepLog};
@@ -336,9 +337,11 @@ impl Server {
         }
         data.finish_migration().await?;
         let admission = inbox.admission(id);
+        let term_ids = TermIds::open(&data.wal, "term_ids", disk, &data.term)?;
+        let (inbox, send) = term_ids.around(inbox, Outbox(Some(link)));
         let parameters = ServerParameters {
             inbox,
-            send: Outbox(Some(link)),
+            send,
             requests: Requests {
                 queue,
                 admission,

@@ -93,13 +93,18 @@ impl RunningNode {
             .as_ref()
             .map(|transport| transport.link(group));
 
+        let outbox = ScreenedOutbox {
+            group: group.clone(),
+            timer: timer.clone(),
+            outbox: Outbox(link),
+        };
+        let identity = storage.next_identity(&self.settings)?;
+        let term_ids = storage.term_ids(&self.wal, &group.name, identity.disk)?;
+        let (messages, send) = term_ids.around(messages, outbox);
+
         let parameters = ServerParameters {
             inbox: messages,
-            send: ScreenedOutbox {
-                group: group.clone(),
-                timer: timer.clone(),
-                outbox: Outbox(link),
-            },
+            send,
             requests: Submissions(submissions),
             answer: Answers(answer),
             election: timer.clone(),
@@ -112,7 +117,7 @@ impl RunningNode {
             crash: Dummy::new(false),
             loss: Dummy::new(false),
             origin: Dummy::new(Beginning {
-                identity: storage::new_identity(&self.settings)?,
+                identity,
                 configuration,
             }),
             mark: Marker {

@@ -6,6 +6,7 @@ use mpcal_runtime::{Durability, MappingMacro, Section, StepResult};
 
 use super::followers::Followers;
 use super::forbidden;
+use super::term_ids::Append;
 
 /// The fields of an envelope that identify its sender and its recipient.
 pub struct Claims {
@@ -31,6 +32,9 @@ pub trait RaftEnvelope: Data {
 
     /// Records the sender's term and progress.
     fn report_to(&self, followers: &Followers);
+
+    /// Returns the fields of an `AppendEntries`, or `None` for another message.
+    fn as_append(&mut self) -> Option<Append<'_>>;
 }
 
 /// Implements [`RaftEnvelope`] for the generated module `$model`.
@@ -71,6 +75,31 @@ macro_rules! impl_raft_envelope {
                 } else {
                     followers.observe_term(term);
                 }
+            }
+
+            fn as_append(&mut self) -> Option<$crate::parts::term_ids::Append<'_>> {
+                let $model::Message::AppendEntries {
+                    term,
+                    previous,
+                    previous_term,
+                    entries,
+                    held,
+                    ..
+                } = &mut self.message
+                else {
+                    return None;
+                };
+
+                let term = *term;
+                let entry_terms = entries.iter().map(|entry| entry.term);
+                Some($crate::parts::term_ids::Append {
+                    cluster: self.cluster,
+                    term,
+                    previous,
+                    previous_term,
+                    earlier_terms: entry_terms.take_while(|earlier| *earlier < term).collect(),
+                    held,
+                })
             }
         }
     };

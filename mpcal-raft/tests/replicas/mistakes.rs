@@ -287,6 +287,44 @@ fn a_member_keeps_an_entry_that_it_has_committed_just_before_it_stopped() {
 }
 
 #[test]
+fn a_member_tells_two_leaders_of_one_term_apart() {
+    // The second run hides the reused term behind later terms and a snapshot.
+    crate::machine::simulate_seeds(0..2, |seed| async move {
+        let [one, two, three] = found().await?;
+        stop([three, two, one]).await;
+        copy("2", "old");
+
+        // The first node stops before a heartbeat has recorded any progress in the new term.
+        let [one, two] = [restart(1).await?, restart(2).await?];
+        append(&one, 1).await;
+        let reused_term = one.status().term;
+        copy("1", "killed");
+        stop([two, one]).await;
+
+        let compacting =
+            |id, directory| Replica::start(config(id, directory, PRODUCTION).snapshot_after(256));
+        let two: Replica<Journal> = compacting(2, "old").await?;
+        let three = compacting(3, "3").await?;
+        append(&two, 3).await;
+        assert_eq!(two.status().term, reused_term);
+        if seed > 0 {
+            for leader in [2, 3, 2] {
+                two.transfer_leadership(leader).await?;
+                append(&two, 40).await;
+            }
+            for replica in [&two, &three] {
+                replica.snapshot().await?;
+            }
+            pause(10).await;
+        }
+
+        let one = start(1, "killed", PRODUCTION).await?;
+        assert_fails(refusal(&one).await, "entries that the leader lacks");
+        Ok::<_, Error>(())
+    });
+}
+
+#[test]
 fn a_snapshot_does_not_replace_the_committed_entries_that_a_leader_lacks() {
     simulate(|| async {
         let [one, two, three] = found().await?;

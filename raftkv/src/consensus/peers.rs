@@ -15,6 +15,7 @@ use anyhow::Result;
 use mpcal_raft::parts::followers::Followers;
 use mpcal_raft::parts::link::{Link, Outbox, RaftEnvelope};
 use mpcal_raft::parts::screen::Screen;
+use mpcal_raft::parts::term_ids::{CheckedInbox, TaggedOutbox};
 use mpcal_runtime::host::{self, Address, Channels};
 use mpcal_runtime::resource::{Delivery, MailboxConfig, Mailboxes, Peers, Shared};
 use mpcal_runtime::value::Str;
@@ -311,7 +312,7 @@ fn without_effect(envelope: Envelope) -> Envelope {
     }
 }
 
-impl raft::Inbox for Inbox {}
+impl raft::Inbox for CheckedInbox<Inbox> {}
 
 impl MappingMacro for Inbox {
     type Index = i64;
@@ -400,6 +401,6 @@ impl MappingMacro for Inbox {
     }
 }
 
-impl raft::Post for Outbox<Envelope> {}
+impl raft::Post for TaggedOutbox<Outbox<Envelope>> {}
 
 mpcal_raft::impl_raft_envelope!(raft);
