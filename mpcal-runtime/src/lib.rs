@@ -8,6 +8,7 @@
 //! * [`Node`]: a group of archetypes that run on tokio, for programs that wire every resource themselves.
 //! * [`resource`]: built-in resources, such as mailboxes, timers and durable variables.
 //! * [`standard`]: the marker traits and resources of the standard mapping macros.
+//! * [`health`]: the problems that a running node reports.
 //! * [`wal`]: the write-ahead log that makes resources durable.
 //!
 //! Each step of an archetype is a synchronous function of its state and its resources, and runs as a transaction under
@@ -33,6 +34,7 @@ pub mod compat;
 pub mod conformance;
 pub mod deploy;
 mod exec;
+pub mod health;
 pub mod host;
 #[cfg(feature = "logging")]
 pub mod logging;

@@ -11,6 +11,7 @@
 //! | `mpcal_inbox_messages` | gauge | `mailbox` |
 //! | `mpcal_outbox_messages` | gauge | `mailbox` |
 //! | `mpcal_flush_seconds` | histogram | |
+//! | `mpcal_problem` | gauge: 1 while a [problem](crate::health) lasts | `kind`, `subject` |
 //!
 //! To keep steps cheap, each archetype batches its counts. It publishes them every few steps and whenever it goes to
 //! sleep.
@@ -111,6 +112,11 @@ pub(crate) fn inbox(mailbox: String) -> Gauge {
 /// Returns the gauge for the number of outgoing messages that are in transit to `mailbox`.
 pub(crate) fn outbox(mailbox: String) -> Gauge {
     metrics::gauge!("mpcal_outbox_messages", "mailbox" => mailbox)
+}
+
+/// Returns the gauge that shows whether `subject` has a problem of the given `kind`.
+pub(crate) fn problem(kind: &'static str, subject: String) -> Gauge {
+    metrics::gauge!("mpcal_problem", "kind" => kind, "subject" => subject)
 }
 
 /// Calls `open`, and disables the metrics that it registers.

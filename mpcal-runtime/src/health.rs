@@ -1,0 +1,90 @@
+//! The problems that a running node reports to its operator.
+//!
+//! A node inspects its links, its log and its credentials once a second, so detection costs a step nothing. Each
+//! [`Problem`] is logged when it begins, once a minute while it lasts, and when it ends. Meanwhile the gauge
+//! `mpcal_problem` is 1 for its kind and subject.
+
+mod link;
+mod log;
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+#[doc(hidden)]
+pub use self::link::{DropCause, LinkStatus, OutboxStatus};
+#[doc(hidden)]
+pub use self::log::{ProblemLog, INSPECTION_INTERVAL};
+
+/// A fault that a node has found, and that lasts until its cause is removed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Problem {
+    /// The kind of fault.
+    pub kind: ProblemKind,
+    /// The peer, file or group that is affected. It stays the same while the problem lasts.
+    pub subject: String,
+    /// The description for the operator, with the next step to take.
+    pub message: String,
+}
+
+impl Problem {
+    #[doc(hidden)]
+    pub fn new(kind: ProblemKind, subject: impl Into<String>, message: impl Into<String>) -> Self {
+        Self {
+            kind,
+            subject: subject.into(),
+            message: message.into(),
+        }
+    }
+}
+
+impl fmt::Display for Problem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.kind, self.message)
+    }
+}
+
+/// The kind of a [`Problem`]. `Display` prints its name in logs, metrics and JSON, such as `unreachable-peer`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum ProblemKind {
+    /// The last attempt to write the log has failed.
+    FailedDisk,
+    /// A flush of the log has not returned for seconds.
+    HungFsync,
+    /// A peer refuses the connection, cannot be reached, or has stopped answering.
+    UnreachablePeer,
+    /// A replica cannot reach a majority of its group.
+    LostQuorum,
+    /// The messages that wait for a peer have filled their queue.
+    FullOutbox,
+    /// A link has recently dropped messages.
+    DroppedMessages,
+    /// The node's certificate has expired, or expires soon.
+    ExpiringCertificate,
+    /// The node accepts peers from other machines without a secret or TLS.
+    NoSecret,
+}
+
+impl ProblemKind {
+    fn name(self) -> &'static str {
+        match self {
+            Self::FailedDisk => "failed-disk",
+            Self::HungFsync => "hung-fsync",
+            Self::UnreachablePeer => "unreachable-peer",
+            Self::LostQuorum => "lost-quorum",
+            Self::FullOutbox => "full-outbox",
+            Self::DroppedMessages => "dropped-messages",
+            Self::ExpiringCertificate => "expiring-certificate",
+            Self::NoSecret => "no-secret",
+        }
+    }
+}
+
+impl fmt::Display for ProblemKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.name())
+    }
+}

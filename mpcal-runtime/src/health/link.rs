@@ -1,0 +1,135 @@
+//! The state of one set of mailboxes, and the problems that follow from it.
+
+use std::fmt;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Problem, ProblemKind};
+
+/// The time for which a peer must be unreachable, or an outbox full, before that is a problem. Restarts and bursts are
+/// shorter.
+const GRACE_TIME: Duration = Duration::from_secs(3);
+
+/// The time after its last drop for which a link counts as dropping messages.
+const DROP_MEMORY: Duration = Duration::from_secs(10);
+
+/// The state of one set of mailboxes on this node.
+#[derive(Clone, Debug, Default)]
+pub struct LinkStatus {
+    /// The label `link` of the metrics.
+    pub name: String,
+    /// The index of each local mailbox in TLA+ syntax, with the number of its unread messages.
+    pub inboxes: Vec<(String, usize)>,
+    /// The outbox of each remote mailbox that has one.
+    pub outboxes: Vec<OutboxStatus>,
+    /// Each cause for which messages were dropped, with their number and the time since the last one.
+    pub drops: Vec<(DropCause, u64, Duration)>,
+}
+
+/// The state of the queue and the connection to one remote mailbox.
+#[derive(Clone, Debug, Default)]
+pub struct OutboxStatus {
+    /// The mailbox's index in TLA+ syntax.
+    pub mailbox: String,
+    /// The peer's address, without a channel.
+    pub address: String,
+    pub is_connected: bool,
+    /// The number of messages that are unsent or unacknowledged.
+    pub queued: usize,
+    /// The time for which the peer has been needed and has not answered, and the last error.
+    pub failure: Option<(Duration, String)>,
+    /// The time for which the queue has been full.
+    pub full_for: Option<Duration>,
+}
+
+/// The reason why a message was dropped. `Display` prints the label `cause` of the metrics.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum DropCause {
+    /// The address book has no entry for the recipient.
+    UnknownRecipient,
+    /// The peer was unreachable, or the connection broke.
+    Disconnected,
+    FullOutbox,
+    FullInbox,
+    TooLarge,
+    /// The peer's version of the message type cannot hold the message.
+    Incompatible,
+}
+
+impl DropCause {
+    fn advice(self) -> &'static str {
+        match self {
+            Self::UnknownRecipient => "their recipient has no address: start or add that member",
+            Self::Disconnected => "their recipient was not connected",
+            Self::FullOutbox => {
+                "the outbox was full: the peer or the network is too slow for the load"
+            }
+            Self::FullInbox => {
+                "the inbox was full: the receiving process is blocked, or too slow for the load"
+            }
+            Self::TooLarge => "they were too large: raise `max_message`",
+            Self::Incompatible => "the peer's version cannot read them: upgrade the peer",
+        }
+    }
+}
+
+impl fmt::Display for DropCause {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::UnknownRecipient => "unknown-recipient",
+            Self::Disconnected => "disconnected",
+            Self::FullOutbox => "full-outbox",
+            Self::FullInbox => "full-inbox",
+            Self::TooLarge => "too-large",
+            Self::Incompatible => "incompatible",
+        })
+    }
+}
+
+impl LinkStatus {
+    /// Returns the link's problems. `describe` names the peer of an outbox, such as "node 2 at 10.0.0.2:7000".
+    pub fn problems(&self, describe: &dyn Fn(&OutboxStatus) -> String) -> Vec<Problem> {
+        let link = &self.name;
+        let mut problems = Vec::new();
+
+        for outbox in &self.outboxes {
+            let failure = outbox.failure.as_ref();
+            if let Some((time, error)) = failure.filter(|(time, _)| *time >= GRACE_TIME) {
+                let peer = describe(outbox);
+                let message = format!(
+                    "cannot reach {peer} for {} s: {error}; check that it runs, and its address and credentials",
+                    time.as_secs()
+                );
+                problems.push(Problem::new(ProblemKind::UnreachablePeer, peer, message));
+            }
+
+            if let Some(time) = outbox.full_for.filter(|time| *time >= GRACE_TIME) {
+                let peer = describe(outbox);
+                let message = format!(
+                    "{} messages on `{link}` have filled the outbox for {peer} for {} s; check why that peer does not \
+                     read them",
+                    outbox.queued,
+                    time.as_secs()
+                );
+                let subject = format!("{link}[{}]", outbox.mailbox);
+                problems.push(Problem::new(ProblemKind::FullOutbox, subject, message));
+            }
+        }
+
+        // A relaxed link drops messages whenever a peer restarts, and a longer absence is reported above.
+        let is_notable = |(cause, _, age): &&(DropCause, u64, Duration)| {
+            *age < DROP_MEMORY && *cause != DropCause::Disconnected
+        };
+        for (cause, count, _) in self.drops.iter().filter(is_notable) {
+            let message = format!(
+                "`{link}` has dropped {count} messages because {}",
+                cause.advice()
+            );
+            let subject = format!("{link} ({cause})");
+            problems.push(Problem::new(ProblemKind::DroppedMessages, subject, message));
+        }
+        problems
+    }
+}
