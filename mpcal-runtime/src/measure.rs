@@ -11,6 +11,7 @@
 //! | `mpcal_inbox_messages` | gauge | `mailbox` |
 //! | `mpcal_outbox_messages` | gauge | `mailbox` |
 //! | `mpcal_flush_seconds` | histogram | |
+//! | `mpcal_certificate_expiry_timestamp_seconds` | gauge: the end of a TLS certificate, in Unix time | `certificate` |
 //! | `mpcal_problem` | gauge: 1 while a [problem](crate::health) lasts | `kind`, `subject` |
 //!
 //! To keep steps cheap, each archetype batches its counts. It publishes them every few steps and whenever it goes to
@@ -117,6 +118,12 @@ pub(crate) fn outbox(mailbox: String) -> Gauge {
 /// Returns the gauge that shows whether `subject` has a problem of the given `kind`.
 pub(crate) fn problem(kind: &'static str, subject: String) -> Gauge {
     metrics::gauge!("mpcal_problem", "kind" => kind, "subject" => subject)
+}
+
+/// Returns the gauge for the time at which the TLS certificate in the file `certificate` ends.
+#[cfg(feature = "tls")]
+pub(crate) fn certificate_expiry(certificate: String) -> Gauge {
+    metrics::gauge!("mpcal_certificate_expiry_timestamp_seconds", "certificate" => certificate)
 }
 
 /// Calls `open`, and disables the metrics that it registers.

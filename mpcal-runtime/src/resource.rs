@@ -47,7 +47,7 @@ pub use net::mailbox::{
     Delivery, MailboxConfig, MailboxLengths, Mailboxes, MailboxesBuilder, Message,
 };
 #[cfg(feature = "tls")]
-pub use net::mailbox::{Tls, TlsMarking, TlsProfile, TlsVerifiers};
+pub use net::mailbox::{Tls, TlsMarking, TlsProfile, TlsValidity, TlsVerifiers};
 pub use net::peers::Peers;
 pub use net::rpc::{Responder, Rpc};
 pub use net::secret::{FrameKey, Secret};

@@ -164,11 +164,7 @@ impl Default for Settings {
 impl Settings {
     /// Returns `true` if peers must authenticate, with a secret or a certificate.
     pub(super) fn is_protected(&self) -> bool {
-        #[cfg(feature = "tls")]
-        if self.mailboxes.tls.is_some() {
-            return true;
-        }
-        self.mailboxes.secret.is_some()
+        self.mailboxes.is_protected()
     }
 }
 

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use mpcal_runtime::health::Problem;
 use mpcal_runtime::host::Address;
 
 use super::tls::ClientTls;
@@ -43,6 +44,22 @@ pub struct ApiSettings {
     pub bcrypt_cost: u32,
     /// A function that returns further metrics for `/metrics`, in Prometheus's text format.
     pub metrics: Option<Arc<dyn Fn() -> String + Send + Sync>>,
+}
+
+impl ApiSettings {
+    /// Returns the problems of the certificates that this server presents to clients, and publishes their ends as
+    /// metrics.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn certificate_problems(&self) -> Vec<Problem> {
+        let mut problems: Vec<_> = self
+            .listeners
+            .iter()
+            .filter_map(|listener| listener.tls.as_ref()?.problem())
+            .collect();
+        problems.dedup();
+        problems
+    }
 }
 
 impl Default for ApiSettings {

@@ -14,13 +14,14 @@ use std::time::Duration;
 use std::{fs, io};
 
 use anyhow::{ensure, Context, Result};
+use mpcal_runtime::health::Problem;
 use mpcal_runtime::host::{self, Stream};
-use mpcal_runtime::resource::{TlsMarking, TlsProfile};
-use parking_lot::Mutex;
+use mpcal_runtime::resource::{TlsMarking, TlsProfile, TlsValidity};
+use parking_lot::{Mutex, MutexGuard};
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use rustls::server::WebPkiClientVerifier;
+use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{CertificateError, ClientConfig, ServerConfig};
 use tokio::time::Instant;
@@ -56,6 +57,8 @@ struct Loaded {
     contents: [Vec<u8>; 3],
     read_at: Option<Instant>,
     acceptor: TlsAcceptor,
+    /// The validity of the certificate that `acceptor` presents.
+    validity: Option<TlsValidity>,
 }
 
 impl ClientTls {
@@ -85,8 +88,10 @@ impl ClientTls {
             profile,
         };
         let contents = files.read()?;
+        let (acceptor, validity) = files.parse(&contents)?;
         let loaded = Loaded {
-            acceptor: files.parse(&contents)?,
+            acceptor,
+            validity,
             contents,
             read_at: None,
         };
@@ -112,6 +117,12 @@ impl ClientTls {
         self.files.warnings(&self.loaded.lock().contents)
     }
 
+    /// Returns the problem of a server certificate that has expired or ends soon.
+    pub(super) fn problem(&self) -> Option<Problem> {
+        let validity = self.current().validity?;
+        validity.inspect(&self.files.certificate.display().to_string())
+    }
+
     pub(super) fn verifies_clients(&self) -> bool {
         self.files.authority.is_some()
     }
@@ -123,8 +134,8 @@ impl ClientTls {
         stream: Stream,
         from: IpAddr,
     ) -> io::Result<(Stream, Option<String>)> {
-        let stream = self
-            .acceptor()
+        let acceptor = self.current().acceptor.clone();
+        let stream = acceptor
             .accept(stream)
             .await
             .inspect_err(|error| self.log_refusal(error, from))?;
@@ -166,7 +177,8 @@ impl ClientTls {
         ));
     }
 
-    fn acceptor(&self) -> TlsAcceptor {
+    /// Returns the loaded files, after reading them again if that is due.
+    fn current(&self) -> MutexGuard<'_, Loaded> {
         let (now, mut loaded) = (host::now(), self.loaded.lock());
         if loaded
             .read_at
@@ -177,7 +189,7 @@ impl ClientTls {
                 tracing::warn!("keeping the previous TLS configuration for clients: {error:#}");
             }
         }
-        loaded.acceptor.clone()
+        loaded
     }
 
     fn reload(&self, loaded: &mut Loaded) -> Result<()> {
@@ -185,7 +197,7 @@ impl ClientTls {
         if contents != loaded.contents {
             // Stored before parsing, so that a bad certificate is reported once. The old acceptor then stays in use.
             loaded.contents = contents;
-            loaded.acceptor = self.files.parse(&loaded.contents)?;
+            (loaded.acceptor, loaded.validity) = self.files.parse(&loaded.contents)?;
             tracing::info!(
                 "reloaded the TLS certificate {}",
                 self.files.certificate.display()
@@ -229,7 +241,10 @@ impl Files {
         warnings
     }
 
-    fn parse(&self, [certificate, key, authority]: &[Vec<u8>; 3]) -> Result<TlsAcceptor> {
+    fn parse(
+        &self,
+        [certificate, key, authority]: &[Vec<u8>; 3],
+    ) -> Result<(TlsAcceptor, Option<TlsValidity>)> {
         let provider = self.profile.provider();
         let clients =
             match &self.authority {
@@ -242,13 +257,18 @@ impl Files {
                 None => WebPkiClientVerifier::no_client_auth(),
             };
         let identity = identity(certificate, &self.certificate, key, &self.key, &provider)?;
+        let validity = TlsValidity::of(&certificates(certificate, &self.certificate)?);
 
         let mut config = ServerConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()?
             .with_client_cert_verifier(clients)
             .with_cert_resolver(identity);
         config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
-        Ok(Arc::new(config).into())
+
+        // A resumed session skips the verification of certificates, so it would outlive them.
+        config.session_storage = Arc::new(NoServerSessionStorage {});
+        config.send_tls13_tickets = 0;
+        Ok((Arc::new(config).into(), validity))
     }
 }
 

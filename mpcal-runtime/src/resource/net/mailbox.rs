@@ -75,6 +75,7 @@ mod arrivals;
 mod builder;
 mod connection;
 mod control;
+mod credentials;
 mod dead_letters;
 mod endpoint;
 mod erased;
@@ -106,7 +107,7 @@ mod wire;
 
 pub use self::builder::MailboxesBuilder;
 #[cfg(feature = "tls")]
-pub use self::tls::{Tls, TlsMarking, TlsProfile, TlsVerifiers};
+pub use self::tls::{Tls, TlsMarking, TlsProfile, TlsValidity, TlsVerifiers};
 
 use std::collections::BTreeMap;
 use std::fmt;

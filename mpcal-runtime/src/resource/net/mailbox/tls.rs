@@ -1,9 +1,13 @@
 //! Mutual TLS between nodes. Each node presents a certificate signed by the cluster's certificate authority.
 //!
 //! A node checks its own certificate as a peer would, when it loads the certificate. Files are read again before a
-//! handshake, so a renewed certificate needs no restart and an idle node does no polling.
+//! handshake and when the node looks for problems, so a renewed certificate needs no restart.
+//!
+//! Sessions are never resumed. A resumed session skips the verification of certificates, so it would admit a peer whose
+//! certificate has expired.
 
 mod marking;
+mod validity;
 mod verifier;
 
 use std::fmt::Display;
@@ -16,18 +20,20 @@ use std::time::Duration;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use parking_lot::Mutex;
 use rustls::client::danger::ServerCertVerifier;
-use rustls::client::verify_server_name;
+use rustls::client::{verify_server_name, Resumption};
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::server::danger::ClientCertVerifier;
-use rustls::server::ParsedCertificate;
+use rustls::server::{NoServerSessionStorage, ParsedCertificate};
 use rustls::{CertificateError, ClientConfig, ServerConfig};
 use tokio::time::Instant;
 use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 
 pub use self::marking::TlsMarking;
+pub use self::validity::TlsValidity;
 use self::verifier::Verifier;
+use crate::health::Problem;
 use crate::host::{self, Address, Members, Stream, Warnings};
 
 /// The shortest interval at which handshakes read the files again, so that a flood of connections costs few reads.
@@ -102,6 +108,7 @@ struct Parts<T> {
 /// A configuration that has passed all checks, with the PEM text that it was made from.
 struct Credentials {
     pem: Parts<Vec<u8>>,
+    validity: Option<TlsValidity>,
     connector: TlsConnector,
     acceptor: TlsAcceptor,
 }
@@ -274,6 +281,15 @@ impl Tls {
         self.0.current.lock().clone()
     }
 
+    /// Returns the problem of a certificate that has expired or ends soon.
+    pub(super) fn problem(&self) -> Option<Problem> {
+        let file = match &self.0.paths {
+            Some(paths) => paths.certificate.display().to_string(),
+            None => "of this node".to_owned(),
+        };
+        self.credentials().validity?.inspect(&file)
+    }
+
     pub(super) async fn connect(
         &self,
         stream: Stream,
@@ -442,21 +458,28 @@ impl Credentials {
             ),
             other => invalid(&labels.key, other),
         };
-        let server = ServerConfig::builder_with_provider(provider.clone())
+        let validity = TlsValidity::of(&chain);
+        let mut server = ServerConfig::builder_with_provider(provider.clone())
             .with_safe_default_protocol_versions()
             .map_err(|error| invalid("protocol versions", error))?
             .with_client_cert_verifier(clients)
             .with_single_cert(chain.clone(), key.clone_key())
             .map_err(bad_key)?;
-        let client = ClientConfig::builder_with_provider(provider)
+        server.session_storage = Arc::new(NoServerSessionStorage {});
+        server.send_tls13_tickets = 0;
+
+        let mut client = ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
             .map_err(|error| invalid("protocol versions", error))?
             .dangerous()
             .with_custom_certificate_verifier(servers)
             .with_client_auth_cert(chain, key)
             .map_err(bad_key)?;
+        client.resumption = Resumption::disabled();
+
         Ok(Self {
             pem,
+            validity,
             connector: Arc::new(client).into(),
             acceptor: Arc::new(server).into(),
         })
