@@ -2,15 +2,50 @@
 //!
 //! `RUST_LOG` is a comma-separated list of levels and `target=level` pairs, such as `warn,mpcal_runtime::wal=debug`.
 
+mod queue;
+
 use std::io;
+use std::sync::LazyLock;
+use std::time::Duration;
 
 use tracing::Level;
 use tracing_subscriber::filter::Targets;
+use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::layer::SubscriberExt;
+
+#[doc(hidden)]
+pub use self::queue::{non_blocking, NonBlocking};
+
+/// The longest time that [`flush`] waits.
+const FLUSH_TIME: Duration = Duration::from_secs(1);
+
+static STANDARD_ERROR: LazyLock<NonBlocking> = LazyLock::new(|| non_blocking(io::stderr()));
+
+impl MakeWriter<'_> for NonBlocking {
+    type Writer = Self;
+
+    fn make_writer(&self) -> Self {
+        self.clone()
+    }
+}
+
+/// Waits for up to a second until the queued lines are on standard error. Call it before the program exits.
+pub fn flush() {
+    STANDARD_ERROR.flush_within(FLUSH_TIME);
+}
+
+/// Writes `text` to standard error, in order with the log.
+#[cfg(feature = "deploy")]
+pub(crate) fn print(text: &str) {
+    let _ = io::Write::write_all(&mut STANDARD_ERROR.clone(), text.as_bytes());
+}
 
 /// Installs a `tracing` subscriber that writes to standard error, at the level `info` unless `RUST_LOG` is set.
 ///
 /// Does nothing if the program already has a global subscriber. A malformed `RUST_LOG` is reported and ignored.
+///
+/// A slow reader of standard error delays a call by at most 10 ms. Up to 1 MiB of lines then wait, and further ones are
+/// dropped and counted.
 pub fn init() {
     let setting = std::env::var("RUST_LOG").unwrap_or_default();
     let directives: Vec<&str> = setting
@@ -23,10 +58,7 @@ pub fn init() {
         .transpose();
     let filter = parsed.as_ref().ok().and_then(Clone::clone);
     let filter = filter.unwrap_or_else(|| Targets::new().with_default(Level::INFO));
-    // The layer would report a failed write with `eprintln!`, which panics if standard error is closed.
-    let lines = tracing_subscriber::fmt::layer()
-        .with_writer(io::stderr)
-        .log_internal_errors(false);
+    let lines = tracing_subscriber::fmt::layer().with_writer(STANDARD_ERROR.clone());
     let installed = tracing::subscriber::set_global_default(
         tracing_subscriber::registry().with(lines).with(filter),
     );

@@ -8,8 +8,11 @@
 //! | `mpcal_retries_total` | counter: paths that were blocked | `archetype`, `label` |
 //! | `mpcal_conflicts_total` | counter: attempts repeated after a conflicting commit | `archetype`, `label` |
 //! | `mpcal_restarts_total` | counter | `archetype` |
-//! | `mpcal_inbox_messages` | gauge | `mailbox` |
-//! | `mpcal_outbox_messages` | gauge | `mailbox` |
+//! | `mpcal_inbox_messages` | gauge | `link`, `mailbox` |
+//! | `mpcal_outbox_messages` | gauge | `link`, `mailbox` |
+//! | `mpcal_messages_total` | counter: messages between nodes, including retransmissions | `link`, `direction`, `kind` |
+//! | `mpcal_dropped_messages_total` | counter | `link`, `cause` |
+//! | `mpcal_dropped_log_lines_total` | counter | |
 //! | `mpcal_flush_seconds` | histogram | |
 //! | `mpcal_certificate_expiry_timestamp_seconds` | gauge: the end of a TLS certificate, in Unix time | `certificate` |
 //! | `mpcal_problem` | gauge: 1 while a [problem](crate::health) lasts | `kind`, `subject` |
@@ -19,8 +22,51 @@
 
 use std::time::Duration;
 
-pub(crate) use metrics::Gauge;
-use metrics::{Counter, Histogram};
+use metrics::Histogram;
+pub(crate) use metrics::{Counter, Gauge};
+
+/// Gives the installed recorder the help text of each metric.
+#[doc(hidden)]
+pub fn describe() {
+    for (name, help) in [
+        ("mpcal_commits_total", "Committed steps"),
+        ("mpcal_retries_total", "Blocked paths through steps"),
+        (
+            "mpcal_conflicts_total",
+            "Attempts repeated after a conflict",
+        ),
+        ("mpcal_restarts_total", "Restarts of failed archetypes"),
+        ("mpcal_messages_total", "Messages between nodes"),
+        (
+            "mpcal_dropped_messages_total",
+            "Messages that this node has dropped",
+        ),
+        (
+            "mpcal_dropped_log_lines_total",
+            "Log lines dropped because their reader was too slow",
+        ),
+    ] {
+        metrics::describe_counter!(name, help);
+    }
+    for (name, help) in [
+        ("mpcal_inbox_messages", "Unread messages"),
+        (
+            "mpcal_outbox_messages",
+            "Unsent and unacknowledged messages",
+        ),
+        ("mpcal_problem", "1 while the problem lasts"),
+        (
+            "mpcal_certificate_expiry_timestamp_seconds",
+            "The end of a certificate's validity",
+        ),
+    ] {
+        metrics::describe_gauge!(name, help);
+    }
+    metrics::describe_histogram!(
+        "mpcal_flush_seconds",
+        "Durations of the log's writes with their fsync"
+    );
+}
 
 /// The metrics of one archetype. They count the commits, retries and conflicts of each critical section, which is
 /// identified by its label.
@@ -106,13 +152,30 @@ pub(crate) fn restarted(archetype: &'static str) {
 }
 
 /// Returns the gauge for the number of messages in the inbox of `mailbox`.
-pub(crate) fn inbox(mailbox: String) -> Gauge {
-    metrics::gauge!("mpcal_inbox_messages", "mailbox" => mailbox)
+pub(crate) fn inbox(link: &str, mailbox: String) -> Gauge {
+    metrics::gauge!("mpcal_inbox_messages", "link" => link.to_owned(), "mailbox" => mailbox)
 }
 
 /// Returns the gauge for the number of outgoing messages that are in transit to `mailbox`.
-pub(crate) fn outbox(mailbox: String) -> Gauge {
-    metrics::gauge!("mpcal_outbox_messages", "mailbox" => mailbox)
+pub(crate) fn outbox(link: &str, mailbox: String) -> Gauge {
+    metrics::gauge!("mpcal_outbox_messages", "link" => link.to_owned(), "mailbox" => mailbox)
+}
+
+/// Returns the counter of the messages of one `kind` that `link` carries in one `direction`.
+pub(crate) fn messages(link: &str, direction: &'static str, kind: &str) -> Counter {
+    let (link, kind) = (link.to_owned(), kind.to_owned());
+    metrics::counter!("mpcal_messages_total", "link" => link, "direction" => direction, "kind" => kind)
+}
+
+/// Returns the counter of the messages that `link` drops for one `cause`.
+pub(crate) fn dropped_messages(link: &str, cause: String) -> Counter {
+    metrics::counter!("mpcal_dropped_messages_total", "link" => link.to_owned(), "cause" => cause)
+}
+
+/// Counts a dropped log line.
+#[cfg(feature = "logging")]
+pub(crate) fn dropped_log_line() {
+    metrics::counter!("mpcal_dropped_log_lines_total").increment(1);
 }
 
 /// Returns the gauge that shows whether `subject` has a problem of the given `kind`.

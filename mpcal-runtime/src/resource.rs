@@ -58,7 +58,9 @@ pub use net::signed::{Certificates, Signed, SigningKey, Statement, VerifyingKey}
 pub(crate) use net::wire5;
 pub(crate) use net::{
     failure_detector::{HeartbeatAuthentication, WatchId, Watcher},
-    mailbox::{AnyIndex, AnyMailboxes, Control, DrainGoal, MailboxSettings, MailboxTypes, ToValue},
+    mailbox::{
+        AnyIndex, AnyMailboxes, Control, DrainGoal, Listing, MailboxSettings, MailboxTypes, ToValue,
+    },
     tunnel::Tunnels,
 };
 pub use replicated::{Replicated, ReplicatedConfig, ReplicatedSet};

@@ -28,6 +28,7 @@ mod entry;
 mod extent;
 mod files;
 mod format2;
+mod health;
 mod import;
 mod log_file;
 mod opaque_sets;
@@ -45,7 +46,7 @@ pub use self::compat::Marks;
 use std::fs::File;
 use std::future::Future;
 use std::io::{self, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -254,6 +255,10 @@ struct WalInner {
     work: Notify,
     /// The sequence number of the last record that is on disk.
     flushed: AtomicU64,
+    /// The start of the write that is under way.
+    write_began_at: Mutex<Option<tokio::time::Instant>>,
+    /// The path of the log, if it is a file.
+    path: OnceLock<PathBuf>,
     failed: AtomicBool,
     /// `true` if the log is neither closed nor failed.
     usable: AtomicBool,
@@ -385,6 +390,7 @@ impl Wal {
             opened.active.header.nonce,
             config.max_waiting,
         ));
+        inner.path.get_or_init(|| path.to_owned());
         let mut log = LogFile::new(
             files.clone(),
             opened,
@@ -690,6 +696,8 @@ impl WalInner {
             writer: Mutex::new(None),
             work: Notify::new(),
             flushed: AtomicU64::new(found.last),
+            write_began_at: Mutex::new(None),
+            path: OnceLock::new(),
             failed: AtomicBool::new(false),
             usable: AtomicBool::new(true),
             ended: AtomicBool::new(false),

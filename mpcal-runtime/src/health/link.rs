@@ -23,6 +23,8 @@ pub struct LinkStatus {
     pub inboxes: Vec<(String, usize)>,
     /// The outbox of each remote mailbox that has one.
     pub outboxes: Vec<OutboxStatus>,
+    /// The number of remote mailboxes in the address book, including any that `outboxes` leaves out.
+    pub outbox_count: usize,
     /// Each cause for which messages were dropped, with their number and the time since the last one.
     pub drops: Vec<(DropCause, u64, Duration)>,
 }
@@ -32,14 +34,15 @@ pub struct LinkStatus {
 pub struct OutboxStatus {
     /// The mailbox's index in TLA+ syntax.
     pub mailbox: String,
-    /// The peer's address, without a channel.
+    /// The peer's address without a channel, which is empty if the address book has none.
     pub address: String,
+    /// `true` if a connection is sending the messages.
     pub is_connected: bool,
     /// The number of messages that are unsent or unacknowledged.
     pub queued: usize,
     /// The time for which the peer has been needed and has not answered, and the last error.
     pub failure: Option<(Duration, String)>,
-    /// The time for which the queue has been full.
+    /// The time for which the queue has not moved, if it is full.
     pub full_for: Option<Duration>,
 }
 
@@ -51,8 +54,11 @@ pub enum DropCause {
     UnknownRecipient,
     /// The peer was unreachable, or the connection broke.
     Disconnected,
+    /// The queue to the peer had no room.
     FullOutbox,
+    /// The recipient's queue had no room.
     FullInbox,
+    /// The message exceeded a limit on its size, or could not be encoded.
     TooLarge,
     /// The peer's version of the message type cannot hold the message.
     Incompatible,
@@ -88,6 +94,14 @@ impl fmt::Display for DropCause {
     }
 }
 
+impl OutboxStatus {
+    /// Returns the failure, if it has lasted longer than a restart of the peer.
+    pub fn lasting_failure(&self) -> Option<&(Duration, String)> {
+        let failure = self.failure.as_ref();
+        failure.filter(|(time, _)| *time >= GRACE_TIME)
+    }
+}
+
 impl LinkStatus {
     /// Returns the link's problems. `describe` names the peer of an outbox, such as "node 2 at 10.0.0.2:7000".
     pub fn problems(&self, describe: &dyn Fn(&OutboxStatus) -> String) -> Vec<Problem> {
@@ -95,8 +109,7 @@ impl LinkStatus {
         let mut problems = Vec::new();
 
         for outbox in &self.outboxes {
-            let failure = outbox.failure.as_ref();
-            if let Some((time, error)) = failure.filter(|(time, _)| *time >= GRACE_TIME) {
+            if let Some((time, error)) = outbox.lasting_failure() {
                 let peer = describe(outbox);
                 let message = format!(
                     "cannot reach {peer} for {} s: {error}; check that it runs, and its address and credentials",

@@ -111,6 +111,14 @@ impl Listener {
         }
     }
 
+    /// Returns the port, if this is the listener of a channel.
+    pub(crate) fn port(&self) -> Option<Channels> {
+        match &self.0 {
+            ListenerKind::Channel(listener) => Some(listener.port()),
+            ListenerKind::Tcp(_) | ListenerKind::Other(_) => None,
+        }
+    }
+
     /// Returns the gate of the port, if this is the listener of a channel and the port has one.
     pub(crate) fn gate(&self) -> Option<Arc<dyn Gate>> {
         match &self.0 {

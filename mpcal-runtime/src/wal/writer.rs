@@ -60,7 +60,7 @@ impl WalWriter {
     /// Writes and flushes the batch, and then starts a compaction if one is due. `last` is the sequence number of the
     /// batch's last record.
     async fn write(&mut self, log: &Arc<WalInner>, last: u64) -> io::Result<()> {
-        let start = host::now();
+        let start = *log.write_began_at.lock().insert(host::now());
         append(&mut *self.storage, &self.bytes).await?;
         host::pause().await;
         self.flush(log, last, start)?;
@@ -74,7 +74,7 @@ impl WalWriter {
     /// Writes and flushes the buffered records on the calling thread. Unlike [`write`](Self::write), it never yields
     /// and never starts a compaction.
     fn write_inline(&mut self, log: &WalInner, last: u64) -> io::Result<()> {
-        let start = host::now();
+        let start = *log.write_began_at.lock().insert(host::now());
         self.storage.append(&self.bytes)?;
         self.flush(log, last, start)?;
         self.storage.append(&log.flush_marker())
@@ -233,6 +233,7 @@ impl WalInner {
     /// Ends a write by putting `writer` back into `self.writer`, where the next thread that writes can take it.
     /// `result` is the outcome of the write. If it is `Err`, the log is marked as failed first.
     fn finish_write(&self, mut writer: WalWriter, result: io::Result<()>) {
+        *self.write_began_at.lock() = None;
         if writer.bytes.capacity() > RETAINED_CAPACITY {
             writer.bytes = Vec::new();
         }

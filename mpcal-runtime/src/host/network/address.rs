@@ -83,6 +83,15 @@ impl Address {
         }
     }
 
+    /// Returns the address of the port that serves the channel.
+    pub(crate) fn without_channel(&self) -> Self {
+        Self {
+            channel: None,
+            dialer: Dialer(None),
+            ..self.clone()
+        }
+    }
+
     /// Returns this address, to be reached through `dial`.
     pub(crate) fn through(mut self, dial: Weak<dyn Dial>) -> Self {
         self.dialer = Dialer(Some(dial));

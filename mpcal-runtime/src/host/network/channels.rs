@@ -3,6 +3,7 @@
 //! A connection begins with a header: the magic bytes, the length of a channel's name in one byte, and the name. The
 //! rest of the connection belongs to that channel's listener, which does its own authentication and encryption.
 
+use std::any::Any;
 use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
@@ -72,6 +73,8 @@ impl Drop for Port {
 struct ChannelTable {
     backlogs: Mutex<BTreeMap<Vec<u8>, Backlog>>,
     members: Mutex<Vec<Weak<Members>>>,
+    /// The services that a node inspects for its status. This module cannot name their types.
+    attached: Mutex<Vec<Weak<dyn Any + Send + Sync>>>,
     warnings: Warnings,
     /// The application's advice about a peer that sends no header.
     advice: Mutex<Option<String>>,
@@ -113,6 +116,24 @@ impl Channels {
     /// Makes the mailboxes that are opened on this port from now on consult `gate`.
     pub(crate) fn set_gate(&self, gate: Arc<dyn Gate>) {
         *self.0.table.gate.lock() = Some(gate);
+    }
+
+    /// Adds a service to those that [`attached`](Self::attached) returns.
+    pub(crate) fn attach(&self, service: Weak<dyn Any + Send + Sync>) {
+        let mut attached = self.0.table.attached.lock();
+
+        // Removing the ended services only before the vector grows takes constant time for each call.
+        if attached.len() == attached.capacity() {
+            attached.retain(|service| service.strong_count() > 0);
+        }
+        attached.push(service);
+    }
+
+    /// Returns the attached services of the type `T` that are still open.
+    pub(crate) fn attached<T: Any + Send + Sync>(&self) -> Vec<Arc<T>> {
+        let attached = self.0.table.attached.lock().clone();
+        let open = attached.iter().filter_map(Weak::upgrade);
+        open.filter_map(|service| service.downcast().ok()).collect()
     }
 
     /// Opens the channel `name` and returns its listener. Listeners for the same name share the channel's connections.
@@ -258,6 +279,10 @@ impl ChannelListener {
         self.port
             .address
             .ok_or_else(|| io::ErrorKind::AddrNotAvailable.into())
+    }
+
+    pub(super) fn port(&self) -> Channels {
+        Channels(self.port.clone())
     }
 
     pub(super) fn gate(&self) -> Option<Arc<dyn Gate>> {

@@ -254,6 +254,10 @@ impl AnyQueue {
         self.state.lock().contents.empty_slot()
     }
 
+    pub(in crate::resource) fn message_count(&self) -> usize {
+        self.state.lock().messages.len()
+    }
+
     /// Returns the number of messages that have ever been consumed.
     pub(in crate::resource) fn taken_count(&self) -> u64 {
         self.state.lock().taken

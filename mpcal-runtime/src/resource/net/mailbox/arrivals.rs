@@ -15,9 +15,11 @@ use tokio::sync::oneshot;
 
 use super::endpoint::Endpoint;
 use super::inbox::{Content, Decoded, Envelope, Inbox};
+use super::meter::Direction;
 use super::session::ReceiverSession;
 use super::unread::Charge;
 use super::wire::violation;
+use crate::health::DropCause;
 use crate::host::run_apart;
 
 /// The size in bytes of the largest reassembled message that the connection's own task decodes.
@@ -67,8 +69,8 @@ impl<'n> Arrivals<'n> {
 
     /// Handles a message that fits in one frame.
     pub(super) fn on_message(&mut self, to: u32, sequence: u64, payload: &[u8]) -> io::Result<()> {
-        let Some(charge) = self.destination.endpoint.unread.charge(payload.len()) else {
-            return Ok(());
+        let Some(charge) = self.destination.admit(payload) else {
+            return self.destination.drop_message();
         };
         if self.backlogs.contains_key(&(to, false)) {
             return self.enqueue(to, Some(sequence), charge, payload.to_vec());
@@ -111,15 +113,15 @@ impl<'n> Arrivals<'n> {
         }
         let bytes = std::mem::take(&mut partial.bytes);
         self.partial.remove(&lane);
-        let Some(charge) = self.destination.endpoint.unread.charge(bytes.len()) else {
-            return Ok(());
+        let Some(charge) = self.destination.admit(&bytes) else {
+            return self.destination.drop_message();
         };
         if bytes.len() > MAX_INLINE_DECODE || self.backlogs.contains_key(&(to, false)) {
             return self.enqueue(to, sequence, charge, bytes);
         }
         if self.backlogs.contains_key(&lane) {
             // An earlier bulk message is still being decoded.
-            return Ok(());
+            return self.destination.drop_message();
         }
         self.destination
             .deliver(to, sequence, &charge, Content::Encoded(&bytes))
@@ -134,7 +136,7 @@ impl<'n> Arrivals<'n> {
     ) -> io::Result<()> {
         // A bulk message may be overtaken, but must not overtake.
         if sequence.is_none() && self.backlogs.contains_key(&(to, true)) {
-            return Ok(());
+            return self.destination.drop_message();
         }
         let is_bulk = sequence.is_none() && !self.backlogs.contains_key(&(to, false));
         let config = &self.destination.endpoint.config;
@@ -142,12 +144,14 @@ impl<'n> Arrivals<'n> {
         let window = config.inbox_capacity.max(1);
         if backlog.len() < window {
             backlog.push_back((sequence, charge, Stage::Encoded(bytes)));
+            Ok(())
         } else if config.delivery.is_reliable() {
-            return Err(violation(format!(
+            Err(violation(format!(
                 "peer exceeded its send window of {window} messages"
-            )));
+            )))
+        } else {
+            self.destination.drop_message()
         }
-        Ok(())
     }
 
     /// Starts to decode the waiting messages, and delivers those that are ready.
@@ -194,6 +198,19 @@ impl<'n> Arrivals<'n> {
 }
 
 impl Destination<'_> {
+    /// Counts a complete message. Returns `None` if the unread messages leave no room for it.
+    fn admit(&self, encoded: &[u8]) -> Option<Charge> {
+        let endpoint = self.endpoint;
+        endpoint.meter.count_message(Direction::Received, encoded);
+        endpoint.unread.charge(encoded.len())
+    }
+
+    /// Completes the arrival of a relaxed message for which there is no room.
+    fn drop_message(&self) -> io::Result<()> {
+        self.endpoint.meter.count_drops(DropCause::FullInbox, 1);
+        Ok(())
+    }
+
     fn inbox(&self, to: u32) -> io::Result<&Arc<Inbox>> {
         let inbox = self
             .endpoint
@@ -264,6 +281,7 @@ impl Destination<'_> {
                 position: to as usize,
                 sequence,
                 charge,
+                meter: &self.endpoint.meter,
             },
         )
     }

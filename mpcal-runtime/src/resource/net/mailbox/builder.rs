@@ -51,6 +51,12 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
         self.listener(port.listener(name))
     }
 
+    /// Sets the label `link` of the mailboxes' [metrics](crate::measure). The default is the name of the channel.
+    pub fn name(mut self, name: &str) -> Self {
+        self.settings.name = Some(name.to_owned());
+        self
+    }
+
     /// Allows messages of up to `bytes` bytes, even if they exceed [`MailboxConfig::max_frame`]. Both nodes must allow
     /// a message's size. The default is 1 GiB, unless delivery is relaxed or `max_frame` has been changed.
     ///

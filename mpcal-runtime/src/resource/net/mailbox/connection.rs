@@ -486,6 +486,10 @@ impl<'n> Connection<'n> {
                     "peer has sent no message or heartbeat for {:?}",
                     self.silence
                 );
+                if let Some(outgoing) = &self.outgoing {
+                    let began_at = now().checked_sub(self.silence).unwrap_or_else(now);
+                    outgoing.peer.record_failure(began_at, message.clone());
+                }
                 return Err(io::Error::new(io::ErrorKind::TimedOut, message));
             }
             if !std::mem::take(&mut self.wrote) && self.out.is_empty() {
@@ -588,6 +592,7 @@ impl SendHalf {
         // This handshake answers any request that was made while there was no connection.
         peer.notify.take_reconnect_request();
 
+        let mut missing = None;
         let mut remote_positions = Vec::with_capacity(peer.outboxes.len());
         for (index, outbox) in &peer.outboxes {
             let remote_position = remote.mailboxes.iter().position(|mailbox| mailbox == index);
@@ -607,13 +612,21 @@ impl SendHalf {
                         ?index,
                         "peer does not host mailbox {}: check the address book",
                         outbox.name
-                    )
+                    );
+                    missing = Some(&outbox.name);
                 }
             }
             remote_positions.push(
                 remote_position.and_then(|remote_position| u32::try_from(remote_position).ok()),
             );
         }
+
+        peer.record_connection();
+        if let Some(mailbox) = missing {
+            let error = format!("the node at that address does not host mailbox {mailbox}");
+            peer.record_failure(now(), error);
+        }
+
         let positions = (0..peer.outboxes.len() as u32).collect();
         let window = u64::from(remote.window).max(1);
         Ok(Self {

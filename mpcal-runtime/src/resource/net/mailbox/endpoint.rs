@@ -19,6 +19,7 @@ use super::inbox::Inbox;
 use super::incarnations::{Incarnation, Incarnations};
 use super::inflow::Inflows;
 use super::link::{Link, Traffic};
+use super::meter::LinkMeter;
 use super::session::{ReceiverSession, Sessions, MAX_SESSIONS};
 use super::transport;
 use super::unread::UnreadBytes;
@@ -60,6 +61,7 @@ pub(super) struct Endpoint {
     /// The total number of messages from other nodes that are waiting in this node's inboxes.
     pub(super) message_count: Arc<AtomicUsize>,
     pub(super) unread: UnreadBytes,
+    pub(super) meter: Arc<LinkMeter>,
     pub(super) inflows: Inflows,
     /// The number of open inbound connections that have passed authentication. It is limited to
     /// `config.max_connections`.
@@ -95,7 +97,10 @@ impl Endpoint {
                 continue;
             }
             let before = peer.progress();
+            let start = host::now();
             if let Err(error) = self.connect_once(link, first_address, send_guard).await {
+                let explained = transport::explain(&error, &self.config);
+                peer.record_failure(start, explained.as_ref().unwrap_or(&error).to_string());
                 peer.connection_lost();
                 tracing::debug!(address = %peer.address, %error, "cannot connect to a mailbox peer");
                 self.warn(&error, &peer.address, true);

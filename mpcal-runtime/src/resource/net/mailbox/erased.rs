@@ -15,12 +15,14 @@ use tokio::time::Instant;
 use super::dead_letters::DeadLetters;
 use super::endpoint::Endpoint;
 use super::index::{AnyIndex, Index};
+use super::meter::LinkMeter;
 use super::outbox::{DrainGoal, Outbox};
 use super::routes::{RouteOptions, Routes, Tasks};
 use super::senders::Senders;
 use super::types::{MailboxTypes, Outgoing};
 use super::{Delivery, MailboxConfig};
 use crate::base::error::{Abort, Error, StepResult};
+use crate::health::DropCause;
 use crate::host::SyncFuture;
 use crate::resource::local::queue::AnyQueue;
 use crate::resource::net::peers::Peers;
@@ -82,7 +84,15 @@ impl AnyMailboxes {
         };
 
         let peers = Arc::new(Peers::<AnyIndex>::new());
-        let routes = Routes::new(types, peers, BTreeSet::new(), None, RouteOptions::default());
+        let meter = LinkMeter::new(String::new(), None);
+        let routes = Routes::new(
+            types,
+            peers,
+            BTreeSet::new(),
+            None,
+            RouteOptions::default(),
+            meter,
+        );
         Arc::new(Self {
             types,
             inboxes,
@@ -178,7 +188,9 @@ impl AnyMailboxes {
         }
 
         match inbox.deliver_staged(staged, write.message, encoded) {
-            Err(Abort::Retry) if !self.delivery.is_reliable() => Ok(()),
+            Err(Abort::Retry) if !self.delivery.is_reliable() => {
+                self.drop_message(section, DropCause::FullInbox)
+            }
             other => other.inspect(|()| record_local_send(section, inbox, write.index)),
         }
     }
@@ -191,20 +203,28 @@ impl AnyMailboxes {
         bound: usize,
     ) -> StepResult<()> {
         let Some(outbox) = self.routes.outbox(section, write.index, self.delivery)? else {
-            return Ok(());
+            return self.drop_message(section, DropCause::UnknownRecipient);
         };
         let staged = section.stage(&outbox);
         let position = Outbox::staged_count(staged);
         outbox.send(staged, write.message, write.is_bulk, bound)?;
+        if Outbox::staged_count(staged) == position {
+            return self.drop_message(section, DropCause::FullOutbox);
+        }
 
-        if let (true, Some(recorder)) =
-            (Outbox::staged_count(staged) > position, section.recorder())
-        {
+        if let Some(recorder) = section.recorder() {
             // The number is off if another section sends first. Trace validation then identifies the message by value.
             let number = outbox.next_sequence() + position as u64;
             let id = message_id(self.sender, write.index, number);
             recorder.cause(true, |access| Cause::Sent(access, id));
         }
+        Ok(())
+    }
+
+    /// Completes a write whose message is lost, as relaxed delivery allows.
+    #[cold]
+    pub(super) fn drop_message(&self, section: &mut Section, cause: DropCause) -> StepResult<()> {
+        self.routes.meter.stage_drop(section, cause);
         Ok(())
     }
 }

@@ -4,11 +4,13 @@ use std::any::Any;
 use std::io;
 use std::sync::Arc;
 
+use super::meter::LinkMeter;
 use super::session::{Arrival, ReceiverSession};
 use super::types::MailboxTypes;
 use super::unread::Charge;
 use super::wire::violation;
 use super::MailboxConfig;
+use crate::health::DropCause;
 use crate::resource::local::queue::AnyQueue;
 use crate::value::opaque::interning::with_interning;
 
@@ -43,6 +45,7 @@ pub(super) struct Envelope<'c> {
     /// The sequence number, or `None` for a bulk message, which is never retransmitted.
     pub(super) sequence: Option<u64>,
     pub(super) charge: &'c Charge,
+    pub(super) meter: &'c LinkMeter,
 }
 
 impl Inbox {
@@ -78,20 +81,26 @@ impl Inbox {
             position,
             sequence,
             charge,
+            meter,
         } = *envelope;
         let source = &session.sources[position];
         let Some(sequence) = sequence.filter(|_| config.delivery.is_reliable()) else {
-            // With relaxed delivery, a full inbox drops the message.
-            session.if_current(connection, |_| {
-                sequence.is_none_or(|sequence| source.arrive_relaxed(sequence))
-                    && self.queue.try_push_from(
-                        slot,
-                        sender,
-                        sequence.unwrap_or(0),
-                        charge.origin(),
-                        config.max_messages,
-                    )
+            let delivered = session.if_current(connection, |_| {
+                let is_fresh = sequence.is_none_or(|sequence| source.arrive_relaxed(sequence));
+                let number = sequence.unwrap_or(0);
+                let origin = charge.origin();
+                is_fresh.then(|| {
+                    self.queue
+                        .try_push_from(slot, sender, number, origin, config.max_messages)
+                })
             });
+
+            // With relaxed delivery, a full inbox drops the message, and so does a newer connection.
+            match delivered.flatten() {
+                Some(true) => {}
+                Some(false) => meter.count_drops(DropCause::FullInbox, 1),
+                None => meter.count_drops(DropCause::Disconnected, 1),
+            }
             return Ok(());
         };
         let arrival = session.if_current(connection, |_| {

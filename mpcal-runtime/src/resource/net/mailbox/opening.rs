@@ -14,6 +14,7 @@ use super::inbox::Inbox;
 use super::incarnations::Incarnations;
 use super::index::{AddressBook, AnyIndex, Index};
 use super::inflow::Inflows;
+use super::meter::LinkMeter;
 use super::payload::{ByteLimits, MAX_MESSAGE};
 use super::persistence::MailboxWal;
 use super::routes::{RouteOptions, Routes};
@@ -22,6 +23,7 @@ use super::types::MailboxTypes;
 use super::unread::UnreadBytes;
 use super::versions::{UpgradeOptions, Versions};
 use super::{Delivery, MailboxConfig};
+use crate::base::shard_name;
 use crate::host::{self, Listener};
 use crate::measure;
 use crate::resource::local::queue::AnyQueue;
@@ -37,6 +39,8 @@ type Starter = Box<dyn FnOnce() -> io::Result<Arc<AnyMailboxes>>>;
 /// that a program can change.
 pub(crate) struct MailboxSettings {
     types: MailboxTypes,
+    /// The name of the link in metrics and problems, or `None` for that of its channel.
+    pub(super) name: Option<String>,
     pub(super) config: MailboxConfig,
     pub(crate) listener: Option<Listener>,
     local: BTreeSet<AnyIndex>,
@@ -61,6 +65,7 @@ impl MailboxSettings {
     pub(crate) fn new(types: MailboxTypes, config: &MailboxConfig) -> Self {
         Self {
             types,
+            name: None,
             config: config.clone(),
             listener: None,
             local: BTreeSet::new(),
@@ -185,15 +190,37 @@ impl MailboxSettings {
     /// Opens the mailboxes, without waiting for any peer.
     pub(crate) fn open(mut self) -> io::Result<Arc<AnyMailboxes>> {
         self.upgrades.gate = self.listener.as_ref().and_then(Listener::gate);
-        self.recover()?()
+        let port = self.listener.as_ref().and_then(Listener::port);
+
+        let mailboxes = self.recover(None)?()?;
+        if let Some(port) = port {
+            port.attach(Arc::<AnyMailboxes>::downgrade(&mailboxes));
+        }
+        Ok(mailboxes)
+    }
+
+    /// Returns the name of the link. All shards use the same one, so that their counters add up.
+    fn link_name(&self) -> String {
+        let channel = self.listener.as_ref().and_then(Listener::channel_name);
+        let channel = channel.as_deref().unwrap_or_default();
+        let unsharded = shard_name::unqualify(channel).unwrap_or(channel);
+        self.name.as_deref().unwrap_or(unsharded).to_owned()
     }
 
     /// Recovers the stored messages of the node and of its processes, and returns the function that starts their
     /// endpoints. Starting writes to the log, so it comes after everything that can refuse stored messages.
-    fn recover(self) -> io::Result<Starter> {
+    /// The endpoint of a process shares the node's `meter`.
+    fn recover(self, meter: Option<Arc<LinkMeter>>) -> io::Result<Starter> {
+        let mut versions = Versions::new(self.types, &self.config, self.upgrades.clone());
+        let schema = versions.schema.as_ref().map(|message| &message.schema);
+        let meter = meter.unwrap_or_else(|| LinkMeter::new(self.link_name(), schema));
+
         let mut separate = Vec::new();
         for id in self.separate_processes() {
-            separate.push((hash_process(&id), self.for_process(id).recover()?));
+            separate.push((
+                hash_process(&id),
+                self.for_process(id).recover(Some(meter.clone()))?,
+            ));
         }
 
         let Self {
@@ -203,7 +230,6 @@ impl MailboxSettings {
             mut local,
             peers,
             log,
-            upgrades,
             routes: options,
             has_bulk,
             ..
@@ -237,7 +263,6 @@ impl MailboxSettings {
             );
             return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
         }
-        let mut versions = Versions::new(types, &config, upgrades);
         let chunked_size = options.limits.chunked_size(&config);
         if chunked_size > 0 {
             versions.own.max_message = chunked_size.max(config.max_frame) as u64;
@@ -249,7 +274,14 @@ impl MailboxSettings {
                 .filter(|_| !delivery.is_reliable()),
         );
 
-        let routes = Arc::new(Routes::new(types, peers, local.clone(), log, options));
+        let routes = Arc::new(Routes::new(
+            types,
+            peers,
+            local.clone(),
+            log,
+            options,
+            meter.clone(),
+        ));
         let book = routes.book();
         routes.open_outboxes(&book, &config)?;
         self.absent
@@ -262,7 +294,7 @@ impl MailboxSettings {
         }
         let mut inboxes = Vec::new();
         for index in local {
-            let inbox = open_inbox(&types, &*index, &config, routes.log())?;
+            let inbox = open_inbox(&types, &*index, &config, &routes)?;
             if !self.senders.is_empty() {
                 inbox.separate_senders();
             }
@@ -291,6 +323,7 @@ impl MailboxSettings {
                 incarnations,
                 message_count: Arc::default(),
                 unread,
+                meter,
                 accepted: AtomicUsize::new(0),
                 warnings: host::Warnings::default(),
                 versions,
@@ -332,12 +365,12 @@ fn open_inbox(
     types: &MailboxTypes,
     index: &dyn Index,
     config: &MailboxConfig,
-    log: Option<&MailboxWal>,
+    routes: &Routes,
 ) -> io::Result<Arc<AnyQueue>> {
     let name = index.as_value().to_string();
-    let length = measure::inbox(name.clone());
+    let length = measure::inbox(&routes.meter.name, name.clone());
     let queue = AnyQueue::new(types.new_buffer, config.inbox_capacity, length);
-    let Some(log) = log else {
+    let Some(log) = routes.log() else {
         return Ok(Arc::new(queue));
     };
 

@@ -8,16 +8,19 @@
 
 mod draining;
 mod messages;
+mod progress;
 mod sending;
 
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use tokio::time::Instant;
 
 pub(crate) use self::draining::DrainGoal;
 use self::messages::Messages;
 pub(super) use self::sending::{SendStatus, Target};
+use super::meter::LinkMeter;
 use super::notify::MailboxNotify;
 use super::payload::{
     is_configured, BulkStage, ByteLimits, OversizePolicy, Payload, Transfer, LARGE,
@@ -29,6 +32,7 @@ use super::types::Outgoing;
 use super::wire;
 use super::{Delivery, MailboxConfig};
 use crate::base::error::{Abort, Error, StepResult};
+use crate::health::DropCause;
 use crate::host::log_warning;
 use crate::measure::Gauge;
 use crate::resource::local::waiters::Waiters;
@@ -44,6 +48,8 @@ pub(super) struct Outbox {
     core: Arc<CellHeader>,
     queue: Mutex<SendQueue>,
     capacity: usize,
+    /// The number of messages at which the outbox last refused one. A `BoundedLink` sets it below `capacity`.
+    full_at: AtomicUsize,
     /// This node's maximum frame size in bytes.
     max_frame: usize,
     /// This node's limit in bytes on a message in chunks, or 0 if it sends no chunks.
@@ -53,7 +59,7 @@ pub(super) struct Outbox {
     policy: OversizePolicy,
     /// `true` if the receiver reported a configured limit on messages in its latest handshake.
     is_receiver_limited: AtomicBool,
-    /// `true` if [`post`](Self::post) has warned of an oversized message since that handshake.
+    /// `true` if a dropped oversized message has been logged since that handshake.
     has_warned: AtomicBool,
     /// The size in bytes of the largest message that this outbox can send. It must satisfy the limits of both this node
     /// and the receiving node. The receiving node reports its limit when a connection is established.
@@ -76,6 +82,7 @@ pub(super) struct Outbox {
     empty: Waiters,
     /// The gauge that reports the number of queued messages.
     length: Gauge,
+    meter: Arc<LinkMeter>,
     /// The outbox's storage in the write-ahead log, or `None` if the outbox is not durable.
     store: Option<MailboxStore>,
 }
@@ -107,6 +114,8 @@ struct SendQueue {
     transfer: Option<Transfer>,
     /// The bulk message that has left `messages` and is not completely sent yet.
     bulk: Option<BulkStage>,
+    /// The value of `first` at the last [observation](Outbox::observe_stall), and the time at which it was first seen.
+    observed: Option<(u64, Instant)>,
 }
 
 /// The messages that a running critical section has sent to one remote mailbox. They enter the outbox only when the
@@ -125,7 +134,7 @@ impl Outbox {
         config: &MailboxConfig,
         limits: ByteLimits,
         name: String,
-        length: Gauge,
+        (length, meter): (Gauge, Arc<LinkMeter>),
         store: Option<MailboxStore>,
         recovered: RecoveredMailbox,
     ) -> Self {
@@ -151,8 +160,10 @@ impl Outbox {
                 accepts_chunks: false,
                 transfer: None,
                 bulk: None,
+                observed: None,
             }),
             capacity: config.outbox_capacity.max(1),
+            full_at: AtomicUsize::new(config.outbox_capacity.max(1)),
             max_frame: config.max_frame,
             chunked_size,
             max_queued: limits.max_queued,
@@ -166,6 +177,7 @@ impl Outbox {
                     .max(chunked_size),
             ),
             length,
+            meter,
             name,
             delivery: config.delivery,
             // `attach` replaces this notifier with that of the mailbox's node.
@@ -197,7 +209,9 @@ impl Outbox {
         if let Some(size) = oversized.filter(|_| !self.holds_oversized()) {
             return Err(self.too_large(size));
         }
-        if length + staged.messages.len() >= self.capacity.min(bound) || is_heavy {
+        let limit = self.capacity.min(bound);
+        if length + staged.messages.len() >= limit || is_heavy {
+            self.full_at.store(limit, Ordering::Relaxed);
             return if self.delivery.is_reliable() {
                 Err(Abort::Retry)
             } else {
@@ -291,12 +305,14 @@ impl Outbox {
                      {most}: {OVERSIZE_REMEDY}"
                 ));
             }
+            self.meter.count_drops(DropCause::TooLarge, 1);
             return false;
         }
 
         {
             let mut queue = self.queue.lock();
             if queue.messages.len() >= self.capacity || self.is_heavy(&queue) {
+                self.meter.count_drops(DropCause::FullOutbox, 1);
                 return false;
             }
             queue
@@ -423,6 +439,9 @@ impl Outbox {
     pub(super) fn connection_lost(&self) {
         if self.delivery == Delivery::Relaxed {
             let mut queue = self.queue.lock();
+            let count = queue.messages.len() as u64 + u64::from(queue.bulk.is_some());
+            self.meter.count_drops(DropCause::Disconnected, count);
+
             queue.first += queue.messages.len() as u64;
             queue.messages = Messages::default();
             (queue.next, queue.transfer, queue.bulk) = (queue.first, None, None);

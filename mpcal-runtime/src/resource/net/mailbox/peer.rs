@@ -1,10 +1,18 @@
 //! The outboxes for one remote node.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::time::Instant;
 
 use super::notify::MailboxNotify;
 use super::outbox::Outbox;
-use crate::host::Address;
+use crate::host::{self, Address};
+
+/// The time for which a failure counts although nothing is sent. The peer may have returned meanwhile.
+const FAILURE_MEMORY: Duration = Duration::from_secs(60);
 
 /// The sending side's state for one remote node: its address, and an outbox for each mailbox that the node hosts. At
 /// most one connection at a time sends the messages in these outboxes.
@@ -16,9 +24,68 @@ pub(super) struct Peer {
     pub(super) notify: Arc<MailboxNotify>,
     /// The lock that lets only one connection at a time send messages to this peer. The sending connection holds it.
     pub(super) send_lock: Arc<tokio::sync::Mutex<()>>,
+    is_connected: AtomicBool,
+    failure: Mutex<Option<Failure>>,
+}
+
+/// The failed attempts to reach a peer since its last connection.
+struct Failure {
+    began_at: Instant,
+    last_at: Instant,
+    error: String,
 }
 
 impl Peer {
+    pub(super) fn new(address: Address, outboxes: Vec<(Vec<u8>, Arc<Outbox>)>) -> Self {
+        let notify = Arc::new(MailboxNotify::new(outboxes.len()));
+        for (position, (_, outbox)) in (0..).zip(&outboxes) {
+            outbox.attach(&notify, position);
+        }
+
+        Self {
+            address,
+            outboxes,
+            notify,
+            send_lock: Arc::default(),
+            is_connected: AtomicBool::new(false),
+            failure: Mutex::new(None),
+        }
+    }
+
+    pub(super) fn is_connected(&self) -> bool {
+        self.is_connected.load(Ordering::Relaxed)
+    }
+
+    /// Records a completed handshake, which ends any failure.
+    pub(super) fn record_connection(&self) {
+        self.is_connected.store(true, Ordering::Relaxed);
+        *self.failure.lock() = None;
+    }
+
+    /// Records that the peer has not been usable since `began_at`.
+    pub(super) fn record_failure(&self, began_at: Instant, error: String) {
+        let mut failure = self.failure.lock();
+        *failure = Some(Failure {
+            began_at: failure
+                .as_ref()
+                .map_or(began_at, |earlier| earlier.began_at),
+            last_at: host::now(),
+            error,
+        });
+    }
+
+    /// Returns the time for which the peer has been needed in vain, and the last error.
+    pub(super) fn failure(&self) -> Option<(Duration, String)> {
+        let has_messages = self.has_messages();
+        let failure = self.failure.lock();
+        let failure = failure.as_ref()?;
+
+        // Without messages there are no attempts, so the failure is known to last only until the last one.
+        let now = host::now();
+        let end = if has_messages { now } else { failure.last_at };
+        (now - end < FAILURE_MEMORY).then(|| (end - failure.began_at, failure.error.clone()))
+    }
+
     pub(super) fn has_messages(&self) -> bool {
         self.outboxes.iter().any(|(_, outbox)| !outbox.is_empty())
     }
@@ -37,6 +104,7 @@ impl Peer {
 
     /// Notifies every outbox that the connection broke or could not be established.
     pub(super) fn connection_lost(&self) {
+        self.is_connected.store(false, Ordering::Relaxed);
         self.outboxes
             .iter()
             .for_each(|(_, outbox)| outbox.connection_lost());

@@ -16,7 +16,7 @@ use tokio::task::JoinSet;
 use super::endpoint::Endpoint;
 use super::index::{AddressBook, AnyIndex, Index};
 use super::link::Link;
-use super::notify::MailboxNotify;
+use super::meter::LinkMeter;
 use super::outbox::{DrainGoal, Outbox};
 use super::payload::ByteLimits;
 use super::peer::Peer;
@@ -24,6 +24,7 @@ use super::persistence::{MailboxWal, RecoveredMailbox, LOCAL_SENDER};
 use super::types::MailboxTypes;
 use super::{Delivery, MailboxConfig};
 use crate::base::error::{Abort, Error, StepResult};
+use crate::health::DropCause;
 use crate::host::{self, Address};
 use crate::measure::{self, Gauge};
 use crate::resource::local::shared::Shared;
@@ -43,6 +44,7 @@ pub(super) struct Routes {
     log: Option<MailboxWal>,
     types: MailboxTypes,
     options: RouteOptions,
+    pub(super) meter: Arc<LinkMeter>,
     table: RwLock<BTreeMap<AnyIndex, Route>>,
     /// A counter of the changes to `table`. A section that writes to a peer which was just added waits on it.
     version: Shared<i64>,
@@ -93,6 +95,7 @@ impl Routes {
         local: BTreeSet<AnyIndex>,
         log: Option<MailboxWal>,
         options: RouteOptions,
+        meter: Arc<LinkMeter>,
     ) -> Self {
         Self {
             peers,
@@ -100,6 +103,7 @@ impl Routes {
             log,
             types,
             options,
+            meter,
             table: RwLock::default(),
             version: Shared::new(0),
             freed_sequence: AtomicU64::new(0),
@@ -156,7 +160,10 @@ impl Routes {
     ) -> bool {
         let outbox = match self.table.read().get(index) {
             Some(Route::Listed(outbox)) => outbox.clone(),
-            Some(Route::Removed(_) | Route::Failed(_)) | None => return true,
+            Some(Route::Removed(_) | Route::Failed(_)) | None => {
+                self.meter.count_drops(DropCause::UnknownRecipient, 1);
+                return true;
+            }
         };
         outbox.post(encode(), marks)
     }
@@ -165,6 +172,15 @@ impl Routes {
         let entry =
             |(index, route): (&AnyIndex, &Route)| Some((index.clone(), route.outbox()?.clone()));
         self.table.read().iter().filter_map(entry).collect()
+    }
+
+    /// Returns the outboxes of the mailboxes that are not in the address book.
+    pub(super) fn unlisted(&self) -> Vec<Arc<Outbox>> {
+        let unlisted = |route: &Route| match route {
+            Route::Removed(outbox) => Some(outbox.clone()),
+            Route::Listed(_) | Route::Failed(_) => None,
+        };
+        self.table.read().values().filter_map(unlisted).collect()
     }
 
     /// Waits until every outbox has reached `goal` or has left the address book.
@@ -233,19 +249,20 @@ impl Routes {
             // A recorder never forgets a gauge.
             Gauge::noop()
         } else {
-            measure::outbox(name.clone())
+            measure::outbox(&self.meter.name, name.clone())
         };
+        let metrics = (length, self.meter.clone());
 
         match &self.log {
             None => Ok(Arc::new(Outbox::new(
-                config, limits, name, length, None, empty,
+                config, limits, name, metrics, None, empty,
             ))),
             Some(log) => log.claim(&self.types, &format!("to {value}"), |store, recovered| {
                 Ok(Outbox::new(
                     config,
                     limits,
                     name,
-                    length,
+                    metrics,
                     Some(store),
                     recovered,
                 ))
@@ -282,16 +299,7 @@ impl Routes {
             .iter()
             .for_each(|link| _ = nodes.remove(&link.peer.address));
         for (address, outboxes) in nodes {
-            let notify = Arc::new(MailboxNotify::new(outboxes.len()));
-            (0u32..)
-                .zip(&outboxes)
-                .for_each(|(position, (_, outbox))| outbox.attach(&notify, position));
-            let link = Arc::new(Link::new(Peer {
-                address,
-                outboxes,
-                notify,
-                send_lock: Arc::default(),
-            }));
+            let link = Arc::new(Link::new(Peer::new(address, outboxes)));
             endpoint.links.lock().push(link.clone());
             tasks
                 .lock()
@@ -390,6 +398,7 @@ mod tests {
             BTreeSet::new(),
             None,
             options,
+            LinkMeter::new(String::new(), None),
         );
         let book = BTreeMap::from([(AnyIndex::new(7_i64), "127.0.0.1:1".parse().unwrap())]);
 

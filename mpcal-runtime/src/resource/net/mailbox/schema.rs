@@ -32,7 +32,7 @@ struct Description {
 
 /// The schema of this node's messages.
 pub(super) struct MessageSchema {
-    schema: Schema,
+    pub(super) schema: Schema,
     pub(super) encoded: Vec<u8>,
     pub(super) fingerprint: Fingerprint,
 }

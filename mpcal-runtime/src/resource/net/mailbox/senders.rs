@@ -11,6 +11,7 @@ use super::index::{AnyIndex, Index};
 use super::outbox::Outbox;
 use super::Delivery;
 use crate::base::error::{Abort, StepResult};
+use crate::health::DropCause;
 use crate::resource::local::queue::AnyQueue;
 use crate::txn::section::Section;
 use crate::value::check_nesting;
@@ -105,7 +106,9 @@ impl AnyMailboxes {
         let is_durable = self.delivery == Delivery::Durable;
         let encoded = check_nesting(|| is_durable.then(|| (self.types.encode)(write.message)))?;
         match inbox.deliver_own(staged, write.message, encoded, bound) {
-            Err(Abort::Retry) if !self.delivery.is_reliable() => Ok(()),
+            Err(Abort::Retry) if !self.delivery.is_reliable() => {
+                self.drop_message(section, DropCause::FullInbox)
+            }
             other => other.inspect(|()| record_local_send(section, inbox, index)),
         }
     }

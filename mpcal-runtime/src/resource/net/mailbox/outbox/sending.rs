@@ -6,7 +6,9 @@ use std::sync::Arc;
 use bytes::{Bytes, BytesMut};
 
 use super::{Outbox, SendQueue, OVERSIZE_REMEDY};
+use crate::health::DropCause;
 use crate::host::{log_warning, run_apart};
+use crate::resource::net::mailbox::meter::Direction;
 use crate::resource::net::mailbox::payload::{BulkStage, Encoder, Payload, Transfer};
 use crate::resource::net::mailbox::schema::Translator;
 use crate::resource::net::mailbox::wire::{self, Frame};
@@ -91,6 +93,8 @@ impl Outbox {
                 Payload::Bulk(encode) if queue.accepts_chunks => {
                     if queue.bulk.is_none() && self.encode_apart(sequence, encode) {
                         queue.bulk = Some(BulkStage::Encoding(sequence));
+                    } else {
+                        self.meter.count_drops(DropCause::FullOutbox, 1);
                     }
                     self.advance(queue);
                     continue;
@@ -175,27 +179,38 @@ impl Outbox {
                 return None;
             }
             bytes => {
-                let mailbox = &self.name;
-                let size = bytes.map(|bytes| bytes.len());
-                tracing::error!(
-                    mailbox,
-                    size,
-                    most,
-                    "dropped a message that is too large or cannot be encoded: raise `max_frame` on both nodes, or \
-                     `max_message`"
-                );
+                if !self.has_warned.swap(true, Ordering::Relaxed) {
+                    let mailbox = &self.name;
+                    let size = bytes.map(|bytes| bytes.len());
+                    tracing::error!(
+                        mailbox,
+                        size,
+                        most,
+                        "dropped a message that is too large or cannot be encoded: raise `max_frame` on both nodes, \
+                         or `max_message`"
+                    );
+                }
+                self.meter.count_drops(DropCause::TooLarge, 1);
                 return None;
             }
         };
-        let Some(translator) = target.translator else {
-            return Some(bytes);
-        };
-        let translated = translator.translate(&bytes, most).inspect_err(|reason| {
-            if !std::mem::replace(&mut queue.has_untranslatable, true) {
-                self.warn_untranslatable(reason);
+
+        let translation = target.translator.map(|to| to.translate(&bytes, most));
+        let translated = match translation.transpose() {
+            Ok(translated) => translated,
+            Err(reason) => {
+                if !std::mem::replace(&mut queue.has_untranslatable, true) {
+                    self.warn_untranslatable(&reason);
+                }
+                if !self.delivery.is_reliable() {
+                    self.meter.count_drops(DropCause::Incompatible, 1);
+                }
+                return None;
             }
-        });
-        translated.ok().map(Bytes::from)
+        };
+
+        self.meter.count_message(Direction::Sent, &bytes);
+        Some(translated.map_or(bytes, Bytes::from))
     }
 
     /// Moves on to the next message. A relaxed outbox forgets the current one.
