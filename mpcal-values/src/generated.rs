@@ -80,7 +80,7 @@ macro_rules! __tags {
             fn from_value(value: &$crate::Value) -> $crate::Eval<Self> {
                 match value {
                     $($crate::Value::$kind(text) if *text == *$text => Ok(Self::$variant),)*
-                    _ => Err($crate::EvalError(::std::format!("{value} is not a value of {}", ::std::stringify!($name)))),
+                    _ => Err($crate::EvalError(::std::format!("{} is not a value of {}", $crate::abridged(value), ::std::stringify!($name)))),
                 }
             }
             fn ordinal(&self) -> Option<i64> {
@@ -305,7 +305,6 @@ macro_rules! __shapes {
         $($variant:ident { $($field:ident = $key:literal),* } $(with $tag:literal = $tag_value:expr)?),*
     } $(; defaults { $($absent:literal = $default:expr),* })?) => {
         impl $crate::Data for $name {
-            #[allow(unreachable_patterns, reason = "there may be one variant")]
             fn schema() -> Option<$crate::Schema> {
                 Some($crate::Schema::OneOf(::std::vec![$($crate::Schema::record(::std::vec![
                     $(($key.to_owned(), $crate::generated::schema_of_some(|own: &Self| match own {
@@ -331,7 +330,7 @@ macro_rules! __shapes {
                         $($field: $crate::Data::from_value(value.field($key)?)?),*
                     });
                 })*
-                Err($crate::EvalError(::std::format!("{value} matches no variant of {}", ::std::stringify!($name))))
+                Err($crate::EvalError(::std::format!("{} matches no variant of {}", $crate::abridged(value), ::std::stringify!($name))))
             }
             $crate::__deltas!(records { $($variant { $($field),* }),* });
         }
@@ -458,7 +457,7 @@ pub use crate::{
     __optional_order as optional_order, __record as record, __shapes as shapes,
     __some_field as some_field, __tags as tags,
 };
-use crate::{Data, Eval, EvalError, Schema, Set, Value};
+use crate::{abridged, Data, Eval, EvalError, Schema, Set, Value};
 
 /// Returns `true` if `value` is an element of the opaque set `name`, for which the configuration lists `samples`.
 #[must_use]
@@ -504,7 +503,7 @@ pub fn holds_no_value(name: &str) -> EvalError {
 /// value that was found instead.
 #[must_use]
 pub fn of_another_kind(expected: &str, value: &impl Data) -> EvalError {
-    EvalError(format!("expected {expected}, found {}", value.to_value()))
+    EvalError(format!("expected {expected}, found {}", abridged(value)))
 }
 
 /// Evaluates `Len(function)` without converting the function to a sequence.
@@ -556,7 +555,8 @@ pub fn has_fields(value: &Value, fields: &[&str]) -> Eval<()> {
         Ok(())
     } else {
         Err(EvalError(format!(
-            "expected a record with the fields {fields:?}, found {value}"
+            "expected a record with the fields {fields:?}, found {}",
+            abridged(value)
         )))
     }
 }

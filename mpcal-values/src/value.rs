@@ -1,6 +1,7 @@
 //! The value types. They are mutually recursive: a dynamic value contains collections, whose elements convert to
 //! dynamic values.
 
+pub(crate) mod abridge;
 pub(crate) mod atom;
 pub mod changes;
 pub(crate) mod convert;

@@ -5,13 +5,15 @@
 /// * `fields { from, kind }` is for a struct or a tuple.
 /// * `wrappers 1 { Some }` is for consecutive variants that wrap one value each, given the index of the first.
 /// * `records { Ask { from }, Tell { to } }` is for variants with fields.
+///
+/// The expansion has no `allow`, which would be an error in a crate that forbids the lint. rustc does not lint the
+/// macros of another crate, so only the uses in this one need an `allow`.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __deltas {
     (fields { $($field:tt),* }) => {
         const HAS_NESTED_DELTAS: bool = true;
 
-        #[allow(unused, reason = "the last index is not read")]
         fn write_delta(&self, earlier: &Self, sink: &mut impl $crate::delta::DeltaSink) {
             let mut index = 0;
             $(
@@ -20,7 +22,6 @@ macro_rules! __deltas {
             )*
         }
 
-        #[allow(unused, reason = "the last index is not read")]
         fn apply_delta(&mut self, delta: $crate::delta::Delta<impl $crate::delta::DeltaSource>) -> Option<()> {
             let $crate::delta::Delta::Part(index, deltas) = delta else {
                 return delta.apply_flat(self);
@@ -35,7 +36,6 @@ macro_rules! __deltas {
     (wrappers $first:literal { $($variant:ident),* }) => {
         const HAS_NESTED_DELTAS: bool = true;
 
-        #[allow(unused, irrefutable_let_patterns, reason = "there may be one variant")]
         fn write_delta(&self, earlier: &Self, sink: &mut impl $crate::delta::DeltaSink) {
             let mut index = $first;
             $(
@@ -56,7 +56,6 @@ macro_rules! __deltas {
             }
         }
 
-        #[allow(irrefutable_let_patterns, reason = "there may be one variant")]
         fn apply_deferred_edits(&mut self) {
             $(if let Self::$variant(value) = self {
                 $crate::Data::apply_deferred_edits(value);
@@ -66,7 +65,6 @@ macro_rules! __deltas {
     (records { $($variant:ident { $($field:ident),* }),* }) => {
         const HAS_NESTED_DELTAS: bool = true;
 
-        #[allow(unused, irrefutable_let_patterns, reason = "there may be one variant, or no field")]
         fn write_delta(&self, earlier: &Self, sink: &mut impl $crate::delta::DeltaSink) {
             let mut variant = 0;
             $(
@@ -86,7 +84,6 @@ macro_rules! __deltas {
             sink.whole(self);
         }
 
-        #[allow(unused, reason = "there may be no field")]
         fn apply_delta(&mut self, delta: $crate::delta::Delta<impl $crate::delta::DeltaSource>) -> Option<()> {
             let $crate::delta::Delta::Part(_, fields) = delta else {
                 return delta.apply_flat(self);

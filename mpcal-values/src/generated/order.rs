@@ -67,7 +67,7 @@ pub fn stand_in<T: Data>(value: &T, schema: &OnceLock<Option<Schema>>) -> Option
 }
 
 #[cfg(test)]
-#[allow(dead_code, unreachable_pub, reason = "the macros define accessors")]
+#[allow(unused, unreachable_pub, reason = "the macros suit any enum")]
 mod tests {
     use serde::{Deserialize, Serialize};
 

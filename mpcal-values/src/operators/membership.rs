@@ -3,7 +3,7 @@
 //!
 //! As in TLC, testing a value of the wrong kind is an error, and testing a model value yields `false`.
 
-use crate::{fail, Eval, Set, Str, Value};
+use crate::{abridged, fail, Eval, Set, Str, Value};
 
 /// Applies TLC's rule for a membership test on a value of the wrong type, such as `"a" \in Nat`.
 ///
@@ -18,7 +18,8 @@ fn check_kind<T>(v: &Value, what: &str, found: Option<T>) -> Eval<Option<T>> {
         (Some(found), _) => Ok(Some(found)),
         (None, Value::Model(_)) => Ok(None),
         (None, v) => fail(format!(
-            "cannot test set membership: expected {what}, found {v}"
+            "cannot test set membership: expected {what}, found {}",
+            abridged(v)
         )),
     }
 }
@@ -44,7 +45,12 @@ pub fn in_domain(v: &Value, f: &Value) -> Eval<bool> {
             (!items.is_empty()).then_some(Value::Int(1)),
         ),
         Value::Function(function) => (function.get(v).is_some(), function.keys().next()),
-        other => return fail(format!("{other} is not a function, it has no domain")),
+        other => {
+            return fail(format!(
+                "{} is not a function, it has no domain",
+                abridged(other)
+            ))
+        }
     };
     if is_in {
         return Ok(true);

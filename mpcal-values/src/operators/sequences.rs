@@ -1,6 +1,9 @@
 //! Operators on sequences and functions, and most operators of the `TLC` module.
 
+use std::io::{self, Write};
+
 use super::Given;
+use crate::value::abridge::{abridged, abridged_to};
 use crate::{fail, Data, Eval, EvalError, Function, Seq, Set, Str, Value};
 
 /// Evaluates `Len(s)`.
@@ -86,7 +89,8 @@ pub fn sort_seq<T: Data>(s: &Seq<T>, mut less: impl FnMut(&T, &T) -> Eval<bool>)
 /// Evaluates `Print(out, value)`: prints `out` to standard output on every evaluation, as TLC does, and returns
 /// `value`.
 pub fn print_and<A: Data, B: Data>(out: &A, value: &B) -> B {
-    println!("{}", out.to_value());
+    // Unlike `println!`, this does not panic if the reader has closed the pipe.
+    let _ = writeln!(io::stdout(), "{}", out.to_value());
     value.clone()
 }
 
@@ -131,7 +135,10 @@ pub fn value_domain(v: &Value) -> Eval<Set<Value>> {
     match v {
         Value::Seq(s) => Ok((1..=s.len() as i64).map(Value::Int).collect()),
         Value::Function(f) => Ok(domain(f)),
-        other => fail(format!("{other} is not a function, it has no domain")),
+        other => fail(format!(
+            "{} is not a function, it has no domain",
+            abridged(other)
+        )),
     }
 }
 
@@ -145,7 +152,11 @@ pub fn value_at<'v>(f: &'v Value, i: &Value) -> Eval<&'v Value> {
     match (f, i) {
         (Value::Seq(s), Value::Int(i)) => s.at(*i),
         (Value::Function(f), i) => f.at(i),
-        (other, i) => fail(format!("{i} is not in the domain of {other}")),
+        (other, i) => fail(format!(
+            "{} is not in the domain of {}",
+            abridged(i),
+            abridged(other)
+        )),
     }
 }
 
@@ -155,7 +166,11 @@ pub fn value_index_mut<'v>(f: &'v mut Value, i: &Value) -> Eval<&'v mut Value> {
     match (f, i) {
         (Value::Seq(s), Value::Int(i)) => s.at_mut(*i),
         (Value::Function(f), i) => f.at_mut(i),
-        (other, i) => fail(format!("{i} is not in the domain of {other}")),
+        (other, i) => fail(format!(
+            "{} is not in the domain of {}",
+            abridged(i),
+            abridged(other)
+        )),
     }
 }
 
@@ -240,10 +255,16 @@ pub fn to_tla_string<T: Data>(v: &T) -> Str {
 
 /// Evaluates `Assert(condition, message)`. Fails with `message` if `condition` is `false`.
 pub fn assert_that<T: Data>(condition: bool, message: &T) -> Eval<bool> {
+    // The model's author chose what to show, so only a huge message is shortened.
+    const MAX_MESSAGE_LENGTH: usize = 10_000;
+
     if condition {
         Ok(true)
     } else {
-        fail(format!("Assert: {}", message.to_value()))
+        fail(format!(
+            "Assert: {}",
+            abridged_to(message, MAX_MESSAGE_LENGTH)
+        ))
     }
 }
 

@@ -8,9 +8,10 @@ use std::hash::Hash;
 use serde::de::DeserializeOwned;
 use serde::Serialize;
 
+use super::abridge::budget::{Collector, Kind};
 use super::changes::{Change, Changes, Parts};
 use super::delta::{collections, dynamic, Delta, DeltaSink, DeltaSource};
-use crate::{fail, Atom, Eval, Function, Schema, Seq, Set, Slot, Str, Value};
+use crate::{abridged, fail, Atom, Eval, Function, Schema, Seq, Set, Slot, Str, Value};
 
 /// A Rust type that represents TLA+ values. All generated types implement it.
 ///
@@ -169,7 +170,11 @@ fn expected<T>(what: &str, value: &Value) -> Eval<T> {
             "expected {what}, found a variable that has no value yet"
         ));
     }
-    fail(format!("expected {what}, found {}: {value}", value.kind()))
+    fail(format!(
+        "expected {what}, found {}: {}",
+        value.kind(),
+        abridged(value)
+    ))
 }
 
 impl Data for Value {
@@ -312,11 +317,14 @@ impl<T: Data> Data for Seq<T> {
         if let Some(items) = clone_if_same_type(self) {
             return Value::Seq(items);
         }
-        let mut items = Seq::new();
+        let mut items = Collector::new(Kind::Seq, self.len());
         for x in self.iter() {
+            if !items.admits_next() {
+                break;
+            }
             items.push(x.to_value());
         }
-        Value::Seq(items)
+        items.finish()
     }
     fn schema() -> Option<Schema> {
         Some(Schema::Seq(Box::new(T::schema()?)))
@@ -367,11 +375,14 @@ impl<T: Data> Data for Set<T> {
         if let Some(items) = clone_if_same_type(self) {
             return Value::Set(items);
         }
-        let mut items = Set::new();
+        let mut items = Collector::new(Kind::Set, self.len());
         for x in self.iter() {
-            items.insert(x.to_value());
+            if !items.admits_next() {
+                break;
+            }
+            items.push(x.to_value());
         }
-        Value::Set(items)
+        items.finish()
     }
     fn schema() -> Option<Schema> {
         Some(Schema::Set(Box::new(T::schema()?)))
@@ -419,11 +430,14 @@ impl<K: Data, V: Data> Data for Function<K, V> {
         if let Some(entries) = clone_if_same_type(self) {
             return Value::function(entries);
         }
-        let mut entries = Function::new();
+        let mut entries = Collector::new(Kind::Function, self.len());
         for (k, v) in self.iter() {
+            if !entries.admits_next() {
+                break;
+            }
             entries.insert(k.to_value(), v.to_value());
         }
-        Value::function(entries)
+        entries.finish()
     }
     fn schema() -> Option<Schema> {
         Some(Schema::Function(Box::new((K::schema()?, V::schema()?))))
@@ -470,6 +484,7 @@ impl<K: Data, V: Data> Data for Function<K, V> {
     }
 }
 
+#[allow(unused_assignments, reason = "`__deltas` does not read its last index")]
 impl<T: Data> Data for Slot<T> {
     fn to_value(&self) -> Value {
         match self {
@@ -511,6 +526,7 @@ impl Data for () {
 
 macro_rules! tuples {
     ($($count:literal: $($name:ident . $index:tt),+;)+) => {$(
+        #[allow(unused_assignments, reason = "`__deltas` does not read its last index")]
         impl<$($name: Data),+> Data for ($($name,)+) {
             fn to_value(&self) -> Value {
                 Value::Seq([$(self.$index.to_value()),+].into_iter().collect())

@@ -8,7 +8,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use super::field_index::FieldIndex;
 use super::nesting::{nested, serialize_collection};
-use crate::{fail, Eval, Function, Seq, Set, Str};
+use crate::{abridged, fail, Eval, Function, Seq, Set, Str};
 
 /// A dynamically typed TLA+ value, in canonical form.
 ///
@@ -147,7 +147,10 @@ impl Value {
     pub fn field(&self, name: &'static str) -> Eval<&Value> {
         match self {
             Value::Function(f) => f.at(&Value::Str(Str::literal(name))),
-            other => fail(format!("{other} is not a record, it has no field {name}")),
+            other => fail(format!(
+                "{} is not a record, it has no field {name}",
+                abridged(other)
+            )),
         }
     }
 
@@ -200,7 +203,11 @@ impl Value {
                     .map_or(Ok(false), |(index, key)| index.compare_unequal(key))
             }
             (a, b) if a.rank() == b.rank() => Ok(false),
-            (a, b) => fail(format!("{a} and {b} cannot be compared")),
+            (a, b) => fail(format!(
+                "{} and {} cannot be compared",
+                abridged(a),
+                abridged(b)
+            )),
         }
     }
 

@@ -4,17 +4,14 @@
 //! share a domain.
 
 mod counts;
+mod encoding;
 mod range;
 mod storage;
 
 use std::cmp::Ordering;
 use std::fmt;
 use std::hash::{Hash, Hasher};
-use std::marker::PhantomData;
 use std::num::NonZeroU32;
-
-use serde::de::{MapAccess, Visitor};
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::changes::{Change, Changes, Parts};
 use super::set::{self, Difference};
@@ -325,7 +322,7 @@ impl<'f, K: Data, V: Data> Iterator for Iter<'f, K, V> {
 fn not_in_domain<K: Data>(key: &K) -> EvalError {
     EvalError(format!(
         "{} is not in the domain of the function",
-        key.to_value()
+        crate::abridged(key)
     ))
 }
 
@@ -386,44 +383,6 @@ impl<K: Data, V: Data> FromIterator<(K, V)> for Function<K, V> {
             function.insert_ascending(k, v);
         }
         function
-    }
-}
-
-impl<K: Data, V: Data> Serialize for Function<K, V> {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        // Binary formats need the length before the entries.
-        use serde::ser::SerializeMap;
-        let mut map = serializer.serialize_map(Some(self.len()))?;
-        for (k, v) in self.iter() {
-            map.serialize_entry(&k, v)?;
-        }
-        map.end()
-    }
-}
-
-impl<'de, K: Data, V: Data> Deserialize<'de> for Function<K, V> {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        crate::value::schema::probe::answer_probe::<Self, D>()?;
-        deserializer.deserialize_map(FunctionVisitor(PhantomData))
-    }
-}
-
-/// The serde visitor that builds a [`Function`] from a map.
-struct FunctionVisitor<K, V>(PhantomData<fn() -> (K, V)>);
-
-impl<'de, K: Data, V: Data> Visitor<'de> for FunctionVisitor<K, V> {
-    type Value = Function<K, V>;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a function, as a map")
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
-        let mut function = Function::new();
-        while let Some((k, v)) = map.next_entry()? {
-            function.insert_ascending(k, v);
-        }
-        Ok(function)
     }
 }
 

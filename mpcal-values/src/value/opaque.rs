@@ -5,6 +5,7 @@
 //! derived from its encoding. Schemas, migrations and the interpreter therefore need no special case.
 
 mod codec;
+pub(crate) mod debug;
 #[doc(hidden)]
 pub mod fingerprint;
 #[doc(hidden)]
@@ -29,7 +30,7 @@ use serde::{de, Deserialize, Deserializer, Serialize, Serializer};
 pub use self::codec::{Codec, MessagePack, Raw};
 pub use self::name::{abbreviating, set_of};
 use self::name::{Abbreviation, Encoded, NameVisitor, Parts};
-use crate::{fail, Data, Eval, EvalError, Schema, Str, Value};
+use crate::{abridged, fail, Data, Eval, EvalError, Schema, Str, Value};
 
 /// A set of model values whose elements are bound to the Rust type `T`. Generated code implements this trait.
 pub trait OpaqueSet<T>: 'static {
@@ -380,6 +381,9 @@ impl<T: Debug + Send + Sync + 'static, S: OpaqueSet<T>> Data for Opaque<T, S> {
     }
 
     fn to_value(&self) -> Value {
+        if let Some(stand_in) = debug::stand_in(self) {
+            return stand_in;
+        }
         readable::encode::<T, S::Codec>(|| self.try_value()).unwrap_or_else(|| {
             match &*self.content {
                 Content::Sample(name, _) => Value::Model(name.clone()),
@@ -394,9 +398,10 @@ impl<T: Debug + Send + Sync + 'static, S: OpaqueSet<T>> Data for Opaque<T, S> {
         }
         let Value::Model(name) = value else {
             return fail(format!(
-                "expected an element of {}, found {}: {value}",
+                "expected an element of {}, found {}: {}",
                 S::NAME,
-                value.kind()
+                value.kind(),
+                abridged(value)
             ));
         };
         match Parts::of_name(name).filter(|parts| parts.set == S::NAME) {

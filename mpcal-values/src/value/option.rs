@@ -12,6 +12,7 @@ pub(crate) fn option_schema(payload: Schema) -> Schema {
 /// `None` is the model value `Nil`, so `T` itself must not hold `Nil`.
 ///
 /// `None` sorts first. That is the order of [`Value`], unless `T` holds model values whose names sort before `Nil`.
+#[allow(unused_assignments, reason = "`__deltas` does not read its last index")]
 impl<T: Data> Data for Option<T> {
     fn to_value(&self) -> Value {
         self.as_ref().map_or(NIL, Data::to_value)

@@ -51,7 +51,7 @@ fn list<'v>(
 }
 
 /// Returns `true` if `text` has the form of an identifier, so that it can be printed as a record's field name.
-fn is_name(text: &str) -> bool {
+pub(super) fn is_name(text: &str) -> bool {
     text.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
         && text.contains(|c: char| c.is_ascii_alphabetic())
 }

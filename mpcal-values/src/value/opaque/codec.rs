@@ -131,9 +131,7 @@ impl<T: Serialize + DeserializeOwned> Codec<T> for MessagePack {
     }
 
     fn decode(encoded: &Bytes) -> Result<T, String> {
-        check_depth(encoded)
-            .and_then(|()| rmp_serde::from_slice(encoded))
-            .map_err(|error| error.to_string())
+        decode_message_pack(encoded)
     }
 
     fn fingerprint(value: &T) -> Option<Fingerprint> {
@@ -166,6 +164,13 @@ impl<T: Serialize + DeserializeOwned> Codec<T> for MessagePack {
     fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<T, D::Error> {
         T::deserialize(deserializer)
     }
+}
+
+/// Decodes MessagePack, unless it is nested too deeply.
+pub(super) fn decode_message_pack<T: DeserializeOwned>(encoded: &[u8]) -> Result<T, String> {
+    check_depth(encoded)
+        .and_then(|()| rmp_serde::from_slice(encoded))
+        .map_err(|error| error.to_string())
 }
 
 /// Returns the encodings to try for the stand-in of the model value `name`.
@@ -229,10 +234,24 @@ pub(super) fn readable_serializer(
         .with_human_readable()
 }
 
-/// Decodes the output of a [`readable_serializer`].
+/// Decodes the output of a [`readable_serializer`]. If that has several values, decodes the first that is a `T`.
 pub(super) fn decode_readable<T, C: Codec<T>>(encoded: &[u8]) -> Result<T, String> {
     let mut deserializer = rmp_serde::Deserializer::from_read_ref(encoded).with_human_readable();
-    check_depth(encoded)
-        .and_then(|()| C::deserialize(&mut deserializer))
-        .map_err(|error| error.to_string())
+    check_depth(encoded).map_err(|error| error.to_string())?;
+
+    let error = match C::deserialize(&mut deserializer) {
+        Ok(value) => return Ok(value),
+        Err(error) => error.to_string(),
+    };
+    match after_first_value(encoded) {
+        [] => Err(error),
+        rest => decode_readable::<T, C>(rest).map_err(|_| error),
+    }
+}
+
+/// Returns the bytes that follow the first value in `encoded`.
+fn after_first_value(encoded: &[u8]) -> &[u8] {
+    let mut rest = encoded;
+    let skipped = IgnoredAny::deserialize(&mut rmp_serde::Deserializer::new(&mut rest));
+    skipped.map_or(&[], |_| rest)
 }

@@ -34,10 +34,21 @@ pub fn is_opaque(schema: &Schema) -> bool {
 /// # Errors
 /// Fails if `contents` cannot be serialized.
 pub fn wrap(contents: &impl Serialize) -> Eval<Value> {
+    wrap_any(&[contents])
+}
+
+/// Returns a value that converts like the [`wrap`] of the first of `candidates` that suits the opaque type.
+///
+/// # Errors
+/// Fails if a candidate cannot be serialized.
+#[doc(hidden)]
+pub fn wrap_any(candidates: &[impl Serialize]) -> Eval<Value> {
     let mut payload = Vec::new();
-    contents
-        .serialize(&mut codec::readable_serializer(&mut payload))
-        .map_err(|error| EvalError(error.to_string()))?;
+    for contents in candidates {
+        contents
+            .serialize(&mut codec::readable_serializer(&mut payload))
+            .map_err(|error| EvalError(error.to_string()))?;
+    }
     Ok(carrying(&payload))
 }
 
