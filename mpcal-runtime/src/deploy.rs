@@ -18,6 +18,8 @@
 //! | To | Use |
 //! | --- | --- |
 //! | run a program with a command line and a cluster file | `Deployment::main`, with the Cargo feature `deploy` |
+//! | run a node inside a program that has its own `main` | `Deployment::spawn`, with the same feature |
+//! | see why a node is stuck | [`NodeHandle::problems`], [`NodeHandle::report`] |
 //! | describe a cluster in Rust | [`Deployment::loopback`], [`Cluster`] |
 //! | start one node, or all of them | [`Deployment::start`], [`Deployment::start_all`], [`Deployment::launch`] |
 //! | add a member of an open set to a running cluster | [`Deployment::discover`] |
@@ -33,7 +35,10 @@ mod cluster;
 mod definition;
 mod embedded;
 mod error;
+mod health;
 mod identity;
+#[cfg(feature = "deploy")]
+mod inquiry;
 #[cfg(feature = "deploy")]
 mod json;
 mod library;
@@ -46,6 +51,7 @@ mod plan;
 #[cfg(feature = "deploy")]
 mod program;
 mod replication;
+mod report;
 mod running;
 mod selection;
 mod shards;
@@ -75,6 +81,9 @@ pub use self::library::{LibraryResource, ResourceContext};
 pub use self::membership::Member;
 use self::model::{typed, AnyModel};
 pub use self::node::{BindContext, NodeHandle, Process, ProcessHandle};
+#[cfg(feature = "deploy")]
+pub use self::program::{NodeOptions, SpawnedNode};
+pub use self::report::NodeReport;
 pub use self::running::{RunningCluster, RunningNode};
 #[cfg(feature = "signatures")]
 pub use self::signatures::Keyring;

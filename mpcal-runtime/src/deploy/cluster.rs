@@ -55,7 +55,7 @@ pub struct NodeSpec {
     pub processes: Vec<Value>,
     /// The node's data directory, if it differs from the [cluster's](Settings::data).
     pub data: Option<PathBuf>,
-    /// The address on which `main` serves Prometheus metrics.
+    /// The address on which `main` and `spawn` serve metrics, probes and the status over HTTP.
     pub metrics: Option<SocketAddr>,
     /// The program's own settings, which it reads with [`NodeHandle::setting`](super::NodeHandle::setting).
     pub settings: BTreeMap<String, String>,
@@ -88,6 +88,8 @@ pub struct Settings {
     pub accept_loss: Vec<String>,
     /// `true` if a node accepts peers that run another version of the model, for a rolling upgrade. Default: `false`.
     pub accept_other_versions: bool,
+    /// `true` if a node serves the values of its variables in its status, on request. Default: `false`.
+    pub expose_variables: bool,
     /// The number of independent instances of the model that run on the nodes, up to 16,384. They share each node's
     /// threads, connections and log. Default: 1.
     pub shards: usize,
@@ -151,6 +153,7 @@ impl Default for Settings {
             lost_data: None,
             accept_loss: Vec::new(),
             accept_other_versions: false,
+            expose_variables: false,
             shards: 1,
             max_members: 256,
             mailboxes: MailboxConfig::default(),

@@ -3,6 +3,7 @@
 //! The public types of `deploy` are thin shells, so that the user's crate compiles only the model's own wiring. An
 //! `async fn` is compiled in the crate that awaits it, so the methods that the shells call return boxed futures.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use super::aliasing;
@@ -13,7 +14,7 @@ use super::node::NodeCore;
 use super::plan::Plan;
 use super::wiring::{Bindings, Console, Launches, Mode, NodeWiring, Start};
 use crate::base::identity::Identity;
-use crate::host::Boxed;
+use crate::host::{log_warning, Boxed};
 
 /// A function that returns the definition of an embedded model, given the constants of the outer one.
 type Embedding = dyn Fn(&AnyConstants) -> Arc<Definition> + Send + Sync;
@@ -180,6 +181,17 @@ fn check_plan(plan: &Plan, nodes: &[NodeSpec], settings: &Settings) -> Result<()
     if !absent.is_empty() {
         let absent = error::list(absent.into_iter().map(|process| plan.describe(process)));
         tracing::warn!("no node of the cluster runs {absent}");
+    }
+
+    // Such an address works while all nodes share a machine, so released clusters may rely on it.
+    let is_wildcard = |address: SocketAddr| address.ip().is_unspecified() && address.port() != 0;
+    for NodeSpec { name, address, .. } in nodes {
+        if address.socket_addr().is_some_and(is_wildcard) {
+            log_warning(&format!(
+                "no other machine can reach `{name}` at {address}: set `address` to the node's own name or IP address, \
+                 and `listen` to the wildcard"
+            ));
+        }
     }
     Ok(())
 }

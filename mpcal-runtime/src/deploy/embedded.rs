@@ -103,6 +103,7 @@ impl NodeCore {
                 stop: self.stop.clone(),
                 outer: Some(self.clone()),
                 shard: self.shard,
+                health: self.health.clone(),
                 resources: channels.map(NodeResources::new).unwrap_or_default().into(),
             });
             core.create_embedded();

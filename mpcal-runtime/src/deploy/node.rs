@@ -14,6 +14,7 @@ use tokio::task::JoinSet;
 
 use super::cluster::{AnyCluster, NodeSpec, ResourceSettings};
 use super::error::{list, BoxError, Error, Result};
+use super::health::Health;
 use super::identity::{self, Gatekeeper};
 use super::links::DurableLink;
 use super::membership::Directory;
@@ -59,6 +60,8 @@ pub(super) struct NodeCore {
     /// The core of the model that embeds this one, or else that of shard 0.
     pub(super) outer: Option<Arc<NodeCore>>,
     pub(super) shard: usize,
+    /// The health of the whole node, which all its cores share.
+    pub(super) health: Arc<Health>,
     pub(super) resources: Mutex<NodeResources>,
 }
 

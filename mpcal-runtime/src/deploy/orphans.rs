@@ -77,14 +77,23 @@ impl NodeCore {
 
     /// Reports each log in the data directory whose node the cluster does not have.
     pub(super) fn check_foreign_logs(&self) -> Result<()> {
+        // A member that has joined knows only the fixed nodes. Its own name follows from its id, so it was not renamed.
+        let is_member_name = |name: &str| {
+            let process = name.split('-').next().unwrap_or(name);
+            self.plan.open_sets.contains_key(process)
+        };
+        let member_nodes = self.plan.member_nodes(&self.placement);
+        let is_member_node = member_nodes.contains(&self.index);
+        if is_member_node && is_member_name(&self.spec().name) {
+            return Ok(());
+        }
+
         let disk = host::disk();
         for file in disk.names(self.data()).unwrap_or_default() {
             let Some(owner) = file.to_str().and_then(|file| file.strip_suffix(".wal")) else {
                 continue;
             };
-            let process = owner.split('-').next().unwrap_or(owner);
-            let is_member = self.plan.open_sets.contains_key(process);
-            if is_member || self.cluster.nodes.iter().any(|node| node.name == owner) {
+            if is_member_name(owner) || self.cluster.nodes.iter().any(|node| node.name == owner) {
                 continue;
             }
 
@@ -95,10 +104,6 @@ impl NodeCore {
             );
 
             // A node that has a log was not renamed, and a member does not know the names of the other members.
-            let is_member_node = self
-                .plan
-                .member_nodes(&self.placement)
-                .contains(&self.index);
             if is_member_node || disk.exists(&self.log_path())? {
                 log_warning(&problem);
             } else {

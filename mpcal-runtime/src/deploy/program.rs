@@ -1,8 +1,12 @@
-//! The `main` function of a generated node: its command line, logging, signals and metrics.
+//! The `main` function of a generated node: its command line, logging, signals and HTTP port.
 
 mod arguments;
 mod console;
+mod diagnosis;
+mod http;
+mod options;
 mod prometheus;
+mod spawned;
 mod status;
 
 use std::io::{self, Write};
@@ -11,16 +15,20 @@ use std::process::ExitCode;
 
 use futures_util::future::LocalBoxFuture;
 
-use self::arguments::{Command, Join, Remedies, Restore};
-use super::cluster::{file, AnyCluster};
+use self::arguments::{Command, Restore};
+use self::diagnosis::Diagnosis;
+pub use self::options::NodeOptions;
+use self::options::Remedies;
+pub use self::spawned::SpawnedNode;
+use super::cluster::file;
 use super::definition::Definition;
 use super::error::{list, Error, Result};
+use super::inquiry::VARIABLES_REFUSED;
 use super::node::NodeCore;
 use super::running::Group;
 use super::wiring::{Console, Wiring};
-use super::{Backup, Deployment, Member};
+use super::{Backup, Deployment};
 use crate::exec::node::process;
-use crate::value::Str;
 use crate::{host, logging};
 
 impl<M: Wiring> Deployment<M> {
@@ -32,16 +40,18 @@ impl<M: Wiring> Deployment<M> {
     /// | `--print-cluster [--base-port PORT]` | prints a cluster file for this machine |
     /// | `--cluster FILE [--node NAME] [--data DIR]` | runs one node |
     /// | `--join ADDRESS --id ID [--cluster FILE] [--data DIR]` | runs a [new member](Self::discover) of an open set |
+    /// | `--cluster FILE --status [--variables]` | prints the status of all nodes, and the likely cause of a fault |
     /// | `--cluster FILE --backup DIR` | [backs up](Self::backup) the running cluster |
     /// | `--verify-backup DIR` | [verifies](Backup::open) a backup |
     /// | `--cluster FILE --restore DIR [--node NAME] [--data DIR]` | [restores](Self::restore) all nodes, or one |
+    /// | `… --metrics ADDRESS` | also serves metrics, probes and the status over HTTP |
     /// | `… --set-aside ID,…` | also [sets durable messages aside](super::Settings::set_aside) |
     /// | `… --accept-loss ID,…` | also [accepts a loss of data](super::Settings::accept_loss) |
     ///
     /// The function starts a tokio runtime, and logs to standard error as `RUST_LOG` says. Ctrl-C and `SIGTERM` shut
     /// the node down gracefully, and `SIGHUP` makes it read the peers from the cluster file again. Requests and replies
     /// that no service handles are JSON lines on standard input and output. `SIGUSR1` prints the
-    /// [status](super::NodeHandle::status) of the processes.
+    /// node's [status](super::NodeHandle::report). A program with a `main` of its own calls [`spawn`](Self::spawn).
     ///
     /// The exit code is 0 after a graceful shutdown, 1 after a failure, and 2 for a wrong command line.
     ///
@@ -56,15 +66,18 @@ impl<M: Wiring> Deployment<M> {
 impl Definition {
     fn main(&self) -> ExitCode {
         let report = |error: Error, code: u8| {
-            let _ = writeln!(io::stderr(), "error: {error}");
+            logging::print(&format!("error: {error}\n"));
             ExitCode::from(code)
         };
-        match Command::parse(std::env::args_os().skip(1)) {
+        let code = match Command::parse(std::env::args_os().skip(1)) {
             Ok(command) => self
                 .execute(command)
                 .map_or_else(|error| report(error, 1), |()| ExitCode::SUCCESS),
             Err(error) => report(error, 2),
-        }
+        };
+
+        logging::flush();
+        code
     }
 
     fn execute(&self, command: Command) -> Result<()> {
@@ -86,13 +99,10 @@ impl Definition {
                 let data = data.as_deref().unwrap_or(&scratch.0);
                 block_on(Box::pin(self.run_all(data, remedies)))
             }
-            Command::Node {
-                cluster,
-                node,
-                data,
-                remedies,
-            } => block_on(Box::pin(self.run_one(&cluster, node, data, remedies))),
-            Command::Join(join) => block_on(Box::pin(self.run_member(join))),
+            Command::Node(options) => block_on(Box::pin(self.run_node_program(options))),
+            Command::Status { cluster, variables } => {
+                block_on(Box::pin(self.print_status(&cluster, variables)))
+            }
             Command::Backup { cluster, directory } => {
                 let cluster = self.load(&cluster)?;
                 write_backup(self.backup(cluster, directory))
@@ -122,7 +132,7 @@ impl Definition {
     async fn run_all(&self, data: &Path, remedies: Remedies) -> Result<()> {
         let status_requests = status::listen();
         let mut cluster = self.loopback(0)?.data(data);
-        remedies.apply(&mut cluster.settings);
+        remedies.apply(&mut cluster);
 
         let console = Console::default();
         let (_, mut nodes) = self.start_all(cluster, Some(&console)).await?;
@@ -134,93 +144,57 @@ impl Definition {
         }
     }
 
-    async fn run_one(
-        &self,
-        path: &Path,
-        name: Option<String>,
-        data: Option<PathBuf>,
-        remedies: Remedies,
-    ) -> Result<()> {
+    async fn run_node_program(&self, options: NodeOptions) -> Result<()> {
         // From here on, signals no longer kill the process, which may spend a while on recovery.
         let mut shutdown = Box::pin(process::shutdown_signal());
         let hangups = process::Signals::hangups();
         let status_requests = status::listen();
 
-        let mut cluster = self.load(path)?;
-        remedies.apply(&mut cluster.settings);
-        let name = name.map_or_else(|| own_name(&cluster), Ok)?;
-        let position = cluster.position(&name)?;
-        let spec = &mut cluster.nodes[position];
-        spec.data = data.or(spec.data.take());
-        if let Some(address) = spec.metrics {
-            prometheus::serve(address).await?;
-        }
         let console = Console::default();
         let mut node = tokio::select! {
             biased;
-            started = self.start(cluster, &name, Some(&console), None) => started?,
+            started = self.start_node(&options, Some(&console)) => started?,
             // A node whose last step is in doubt may wait for its peers indefinitely.
             () = &mut shutdown => return Ok(()),
         };
         process::notify_ready();
-        let handle = node.core.clone();
+
+        let core = node.tasks.core.clone();
         tokio::select! {
-            ended = console::attach(console, Box::pin(node.run_until(shutdown))) => ended.map(drop),
-            never = status::serve(status_requests, vec![handle.clone()]) => match never {},
-            never = self.reload_on(hangups, path, &handle) => match never {},
+            ended = console::attach(console, Box::pin(node.tasks.run_until(shutdown))) => ended.map(drop),
+            never = status::serve(status_requests, vec![core.clone()]) => match never {},
+            never = self.reload_on(hangups, options.own_file(), &core) => match never {},
         }
     }
 
-    async fn run_member(&self, join: Join) -> Result<()> {
-        let mut member = Member::new(join.contact, Str::from(join.id));
-        member.process = join.process;
-        member.address = join.address;
-        if let Some(path) = &join.cluster {
-            member.settings = file::load_settings(path)?;
-        }
-        if let Some(data) = join.data {
-            member.settings.data = data;
-        }
-
-        // A member has no peers to reload, but must survive a `SIGHUP` that is meant for all nodes.
-        let _hangups = process::Signals::hangups();
-        let status_requests = status::listen();
-
-        let cluster = self.discover(&member).await?;
-        let console = Console::default();
-        let name = cluster.nodes[0].name.clone();
-        let mut node = self.start(cluster, &name, Some(&console), None).await?;
-
-        let handle = node.core.clone();
-        tokio::select! {
-            ended = console::attach(console, node.run()) => ended.map(drop),
-            never = status::serve(status_requests, vec![handle]) => match never {},
-        }
-    }
-
-    /// Updates the peers of `node` from the cluster file whenever the process receives `SIGHUP`.
+    /// Updates the peers of `node` from its cluster file whenever the process receives `SIGHUP`. A member has no such
+    /// file, but must survive a signal that is meant for all nodes.
     async fn reload_on(
         &self,
         mut hangups: process::Signals,
-        path: &Path,
+        path: Option<&Path>,
         node: &NodeCore,
     ) -> std::convert::Infallible {
-        let reload = || {
-            let cluster = self.load(path)?;
-            if (self.model.identify)(&cluster.constants)? != node.identity {
-                return Err(Error::new(
-                    "the constants change only when all nodes restart",
-                ));
-            }
-            node.update_peers(&cluster.nodes, &cluster.settings)
-        };
         loop {
             hangups.next().await;
-            match reload() {
-                Ok(()) => tracing::info!("updated the peers from {}", path.display()),
-                Err(error) => tracing::error!("keeping the current peers: {error}"),
+            if let Some(Err(error)) = path.map(|path| self.reload(path, node)) {
+                tracing::error!("keeping the current peers: {error}");
             }
         }
+    }
+
+    async fn print_status(&self, path: &Path, wants_variables: bool) -> Result<()> {
+        let cluster = self.load(path)?;
+        if wants_variables && !cluster.settings.expose_variables {
+            return Err(Error::new(VARIABLES_REFUSED));
+        }
+
+        let diagnosis = Diagnosis::of(&cluster, wants_variables).await;
+        print(&diagnosis.to_string())?;
+        if diagnosis.is_healthy() {
+            return Ok(());
+        }
+        Err(Error::new("the cluster has a fault"))
     }
 }
 
@@ -246,30 +220,6 @@ fn print(text: &str) -> Result<()> {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(error.into()),
         _ => Ok(()),
     }
-}
-
-/// Returns the node's name from `MPCAL_NODE`, or else the node that is named like this machine.
-fn own_name(cluster: &AnyCluster) -> Result<String> {
-    if let Some(name) = std::env::var_os("MPCAL_NODE").filter(|name| !name.is_empty()) {
-        return Ok(name.to_string_lossy().into_owned());
-    }
-    let from_kernel = || std::fs::read_to_string("/proc/sys/kernel/hostname").ok();
-    let host = std::env::var("HOSTNAME")
-        .ok()
-        .or_else(from_kernel)
-        .or_else(|| std::env::var("COMPUTERNAME").ok());
-    let host = host.as_deref().unwrap_or_default().trim();
-    let named = |wanted: &str| {
-        cluster
-            .names()
-            .find(|name| name.eq_ignore_ascii_case(wanted))
-    };
-    named(host).or_else(|| named(host.split('.').next()?)).map(str::to_owned).ok_or_else(|| {
-        let nodes = list(cluster.names());
-        Error::new(format!(
-            "no node is named like this host, `{host}`: pass `--node` or set `MPCAL_NODE` to one of {nodes}"
-        ))
-    })
 }
 
 /// The path of a directory for logs that need not outlive the program. A node creates the directory if it needs one.

@@ -372,6 +372,7 @@ impl NodeCore {
             )));
         }
         self.update_addresses(&addresses(nodes, &placement));
+        *self.health.nodes.lock() = nodes.to_vec();
 
         let fixed = self.plan.fixed_nodes(nodes, &placement);
         let resources = self.resources.lock();

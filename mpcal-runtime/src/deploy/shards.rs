@@ -55,6 +55,7 @@ impl NodeCore {
                 stop: self.stop.clone(),
                 outer: Some(self.clone()),
                 shard,
+                health: self.health.clone(),
                 resources: resources.into(),
                 ..**self
             });

@@ -9,9 +9,10 @@ use futures_util::future::{try_join_all, BoxFuture};
 use tokio::task::JoinSet;
 use tracing::Instrument;
 
-use super::cluster::{AnyCluster, NodeSpec, Settings};
+use super::cluster::{AnyCluster, NodeSpec};
 use super::definition::Definition;
 use super::error::{Error, Result};
+use super::health::Health;
 use super::membership::{self, Membership};
 use super::node::{NodeCore, NodeResources};
 use super::plan::Plan;
@@ -30,16 +31,32 @@ struct Startup<'a> {
     console: Option<&'a Console>,
     /// The longest wait for the outcome of a step that is in doubt.
     recovery_limit: Option<Duration>,
+    on_open: Observer,
 }
+
+/// A function that receives a node before it recovers its log.
+type Observer = Box<dyn Fn(&Arc<NodeCore>) + Send + Sync>;
 
 impl Definition {
     /// Starts the node `name`.
     pub(super) fn start<'a>(
         &'a self,
+        cluster: AnyCluster,
+        name: &'a str,
+        console: Option<&'a Console>,
+        recovery_limit: Option<Duration>,
+    ) -> BoxFuture<'a, Result<Tasks>> {
+        self.start_observed(cluster, name, console, recovery_limit, Box::new(|_| ()))
+    }
+
+    /// Starts the node `name`, and passes it to `on_open` before its recovery, which may take long.
+    pub(super) fn start_observed<'a>(
+        &'a self,
         mut cluster: AnyCluster,
         name: &'a str,
         console: Option<&'a Console>,
         recovery_limit: Option<Duration>,
+        on_open: Observer,
     ) -> BoxFuture<'a, Result<Tasks>> {
         Box::pin(async move {
             let index = cluster.position(name)?;
@@ -55,13 +72,14 @@ impl Definition {
                 )));
             }
 
-            let listener = listen(&mut cluster.nodes[index], &cluster.settings).await?;
+            let listener = listen(&mut cluster.nodes[index]).await?;
             let startup = Startup {
                 definition: self,
                 plan,
                 identity,
                 console,
                 recovery_limit,
+                on_open,
             };
             startup.start(&cluster, index, listener).await
         })
@@ -77,7 +95,7 @@ impl Definition {
             let (plan, identity) = self.check(&cluster)?;
             let mut listeners = Vec::new();
             for (index, node) in cluster.nodes.iter_mut().enumerate() {
-                listeners.push((index, listen(node, &cluster.settings).await?));
+                listeners.push((index, listen(node).await?));
             }
 
             // Member nodes start last, because they wait for the fixed nodes to admit them.
@@ -92,6 +110,7 @@ impl Definition {
                 identity,
                 console,
                 recovery_limit: None,
+                on_open: Box::new(|_| ()),
             };
             let (startup, description) = (&startup, &cluster);
             let start = |(index, listener): (usize, Listener)| async move {
@@ -159,6 +178,7 @@ impl Startup<'_> {
         tracing::info!(%address, model, hash = %format_args!("{hash:#018x}"), "starting");
 
         let mut node = Node::new();
+        let listening = listener.local_addr()?;
         let channels = Channels::new(listener);
         if let Some(open) = &cluster.step_logs {
             node.record(&open(name)?);
@@ -174,6 +194,7 @@ impl Startup<'_> {
             stop: node.stop_handle(),
             outer: None,
             shard: 0,
+            health: Health::new(&cluster.nodes),
             resources: NodeResources::new(channels.clone()).into(),
         });
         let tasks = Tasks {
@@ -192,6 +213,11 @@ impl Startup<'_> {
         identity::guard(&core, &channels)?;
         core.create_embedded();
         core.create_shards()?;
+
+        core.watch_health(listening);
+        #[cfg(feature = "deploy")]
+        super::inquiry::serve(&core)?;
+        (self.on_open)(&core);
         Ok((tasks, membership))
     }
 
@@ -241,12 +267,13 @@ impl Startup<'_> {
             let task = async move { task.await.map_err(|error| Error::of_user(&error)) };
             tasks.spawn_service(Box::pin(task));
         }
+        core.health.mark_started();
         Ok(tasks)
     }
 }
 
 /// Binds the port of `node`, and replaces a port of 0 in its address.
-async fn listen(node: &mut NodeSpec, settings: &Settings) -> Result<Listener> {
+async fn listen(node: &mut NodeSpec) -> Result<Listener> {
     // The port is the first descriptor that a node opens.
     if host::is_os() {
         host::raise_open_file_limit();
@@ -263,11 +290,6 @@ async fn listen(node: &mut NodeSpec, settings: &Settings) -> Result<Listener> {
             "the node `{name}` cannot listen on {address}: {error}; {help}"
         ))
     })?;
-    if !settings.is_protected() && !address.ip().is_loopback() {
-        tracing::warn!(
-            "`{name}` listens on {address} without a secret or TLS, so anyone can send it messages"
-        );
-    }
 
     if node.address.port() == 0 {
         // Other machines cannot reach the node at a wildcard address.

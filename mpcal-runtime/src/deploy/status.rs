@@ -8,7 +8,7 @@ use futures_util::future::join_all;
 use super::node::{NodeCore, NodeHandle};
 use crate::exec::probe::{Activity, Probe, Report};
 use crate::host::SyncFuture;
-use crate::txn::explanation::BlockedPath;
+use crate::txn::explanation::{BlockedPath, Detail};
 use crate::value::Value;
 
 /// The name under which a process's probe is among the handles of its parameters.
@@ -34,21 +34,24 @@ pub struct ProcessStatus {
 
 impl fmt::Display for ProcessStatus {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let activity = match self.activity {
-            Activity::Running => "is running",
-            Activity::Blocked => "is blocked",
-            Activity::Committing => "has been in one step for more than a second",
-            Activity::Done => "has terminated",
-            Activity::Stopped => "has stopped",
-        };
-        write!(f, "{}({}) {activity}", self.name, self.id)?;
-
+        write!(f, "{}({}) {}", self.name, self.id, describe(self.activity))?;
         if let Some(label) = self.label {
             write!(f, " at {label}")?;
         }
         self.paths
             .iter()
             .try_for_each(|path| write!(f, "\n  {path}"))
+    }
+}
+
+/// Returns the words that follow the name of a process.
+pub(super) fn describe(activity: Activity) -> &'static str {
+    match activity {
+        Activity::Running => "is running",
+        Activity::Blocked => "is blocked",
+        Activity::Committing => "has been in one step for more than a second",
+        Activity::Done => "has terminated",
+        Activity::Stopped => "has stopped",
     }
 }
 
@@ -77,6 +80,14 @@ impl NodeCore {
         }
         Box::pin(join_all(requests))
     }
+
+    /// Asks the driver of `process` for its status.
+    pub(super) async fn probe(&self, process: usize, detail: Detail) -> Report {
+        match self.provided::<Arc<Probe>>(process, PROBE) {
+            Some(probe) => probe.ask(detail).await,
+            None => Activity::Stopped.into(),
+        }
+    }
 }
 
 async fn status_of(core: Arc<NodeCore>, process: usize) -> ProcessStatus {
@@ -84,10 +95,8 @@ async fn status_of(core: Arc<NodeCore>, process: usize) -> ProcessStatus {
         activity,
         label,
         paths,
-    } = match core.provided::<Arc<Probe>>(process, PROBE) {
-        Some(probe) => probe.ask().await,
-        None => Activity::Stopped.into(),
-    };
+        ..
+    } = core.probe(process, Detail::Reads).await;
 
     let process = &core.plan.processes[process];
     ProcessStatus {

@@ -24,8 +24,10 @@ use crate::host::inspection::{Inspection, StepEffects};
 use crate::host::{self, Host};
 use crate::measure::{CounterKind, Meter};
 use crate::step_log::StepLog;
+use crate::txn::explanation::{Detail, Explanation};
 use crate::txn::section::Section;
 use crate::txn::wait_list::WakePermits;
+use crate::value::{abridged, excerpt_scope};
 
 /// The number of steps for which a driver uses pessimistic locking after a conflict with another archetype.
 ///
@@ -204,15 +206,19 @@ impl<A: Archetype> Driver<A> {
             self.stepper.section.set_expects_idle(self.expects_idle);
             let is_probed = self.probe.is_requested();
             if is_probed {
-                self.stepper.section.explanation = Some(Box::default());
+                self.stepper.section.explanation = Some(self.probe.new_explanation());
             }
             let progress = calls
                 .release_after(pin!(self.next_step()))
                 .await
                 .map_err(|error| *error)?;
             if is_probed {
-                let label = self.stepper.archetype().label();
-                report(&self.probe, &mut self.stepper.section, label, progress);
+                let explanation = self.stepper.section.explanation.take();
+                let archetype = self.stepper.archetype();
+                let step = (progress, archetype.label(), self.counters.commits);
+                report(&self.probe, explanation, step, &|| {
+                    Inspection::of(archetype)
+                });
             }
 
             match progress {
@@ -350,23 +356,49 @@ fn flush_prints(section: &mut Section) -> BoxFuture<'_, ()> {
     })
 }
 
-/// Answers `probe` after a step that was attempted with an explanation. `label` is that of the next step.
+/// Answers `probe` after a step that was attempted with an `explanation`. `label` is that of the next step.
 #[cold]
-fn report(probe: &Probe, section: &mut Section, label: &'static str, progress: Progress) {
-    let paths = section.explanation.take().unwrap_or_default().paths;
-    let label = Some(label);
-    probe.answer(&match progress {
-        Progress::Committed => Report {
-            label,
-            ..Activity::Running.into()
-        },
-        Progress::Blocked => Report {
-            activity: Activity::Blocked,
-            label,
-            paths,
-        },
-        Progress::Done => Activity::Done.into(),
-    });
+fn report(
+    probe: &Probe,
+    explanation: Option<Box<Explanation>>,
+    (progress, label, step_count): (Progress, &'static str, u64),
+    inspect: &dyn Fn() -> Inspection,
+) {
+    let Explanation { detail, paths, .. } = *explanation.unwrap_or_default();
+    let (activity, label, paths) = match progress {
+        Progress::Committed => (Activity::Running, Some(label), Vec::new()),
+        Progress::Blocked => (Activity::Blocked, Some(label), paths),
+        Progress::Done => (Activity::Done, None, Vec::new()),
+    };
+    let variables = match detail {
+        Detail::Reads | Detail::Excerpts => Vec::new(),
+        Detail::Variables => describe_variables(inspect),
+    };
+
+    let report = Report {
+        activity,
+        label,
+        paths,
+        step_count,
+        variables,
+    };
+    probe.answer(detail, &report);
+}
+
+/// Returns the shortened values of an archetype's variables, and of the parameters that have one.
+fn describe_variables(inspect: &dyn Fn() -> Inspection) -> Vec<(&'static str, String)> {
+    let scope = excerpt_scope();
+    let inspection = inspect();
+    drop(scope);
+
+    let mut described = Vec::new();
+    for (name, value) in &inspection.variables {
+        described.push((*name, abridged(value)));
+    }
+    for (name, value) in &inspection.parameters {
+        described.extend(value.as_ref().map(|value| (*name, abridged(value))));
+    }
+    described
 }
 
 /// Tells `host` what the committed `section` has read and written, if the host has asked for that.

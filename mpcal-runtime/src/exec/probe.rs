@@ -13,14 +13,15 @@ use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
 use crate::host;
-use crate::txn::explanation::BlockedPath;
+use crate::txn::explanation::{BlockedPath, Detail, Explanation};
 use crate::txn::wait_list::Notifier;
 
 /// The time that a driver has to answer.
 const ANSWER_LIMIT: Duration = Duration::from_secs(1);
 
 /// The execution state of a process.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "lowercase")]
 #[non_exhaustive]
 pub enum Activity {
     /// The process has just taken a step.
@@ -41,6 +42,10 @@ pub(crate) struct Report {
     pub(crate) activity: Activity,
     pub(crate) label: Option<&'static str>,
     pub(crate) paths: Vec<BlockedPath>,
+    /// The number of steps that the driver has committed.
+    pub(crate) step_count: u64,
+    /// The variables and parameters with their shortened values, if they were requested.
+    pub(crate) variables: Vec<(&'static str, String)>,
 }
 
 impl From<Activity> for Report {
@@ -49,6 +54,8 @@ impl From<Activity> for Report {
             activity,
             label: None,
             paths: Vec::new(),
+            step_count: 0,
+            variables: Vec::new(),
         }
     }
 }
@@ -64,22 +71,22 @@ pub(crate) struct Probe {
 
 #[derive(Default)]
 struct ProbeState {
-    requests: Vec<oneshot::Sender<Report>>,
+    requests: Vec<(Detail, oneshot::Sender<Report>)>,
     /// The final activity, once the driver has ended.
     end: Option<Activity>,
 }
 
 impl Probe {
     /// Asks the driver for its status.
-    pub(crate) async fn ask(&self) -> Report {
+    pub(crate) async fn ask(&self, detail: Detail) -> Report {
         let (request, answer) = oneshot::channel();
         {
             let mut state = self.state.lock();
             if let Some(activity) = state.end {
                 return activity.into();
             }
-            state.requests.retain(|request| !request.is_closed());
-            state.requests.push(request);
+            state.requests.retain(|(_, request)| !request.is_closed());
+            state.requests.push((detail, request));
             self.is_requested.store(true, Ordering::SeqCst);
         }
         self.alarm.wake_task();
@@ -108,19 +115,39 @@ impl Probe {
         .await
     }
 
-    /// Answers all open requests.
-    pub(crate) fn answer(&self, report: &Report) {
+    /// Returns an empty explanation with the detail that the oldest request asks for.
+    #[cold]
+    pub(crate) fn new_explanation(&self) -> Box<Explanation> {
+        let state = self.state.lock();
+        let oldest = state.requests.first().map(|(detail, _)| *detail);
+        Box::new(Explanation {
+            detail: oldest.unwrap_or(Detail::Excerpts),
+            ..Explanation::default()
+        })
+    }
+
+    /// Answers the open requests for `detail`. Any others need another attempt.
+    pub(crate) fn answer(&self, detail: Detail, report: &Report) {
         let mut state = self.state.lock();
-        self.is_requested.store(false, Ordering::SeqCst);
-        state
-            .requests
-            .drain(..)
-            .for_each(|request| drop(request.send(report.clone())));
+        for (wanted, request) in std::mem::take(&mut state.requests) {
+            if wanted == detail {
+                drop(request.send(report.clone()));
+            } else {
+                state.requests.push((wanted, request));
+            }
+        }
+
+        let has_requests = !state.requests.is_empty();
+        self.is_requested.store(has_requests, Ordering::SeqCst);
     }
 
     /// Answers all open and future requests with `activity`.
     pub(crate) fn end(&self, activity: Activity) {
-        self.state.lock().end = Some(activity);
-        self.answer(&activity.into());
+        let mut state = self.state.lock();
+        state.end = Some(activity);
+        self.is_requested.store(false, Ordering::SeqCst);
+        for (_, request) in std::mem::take(&mut state.requests) {
+            drop(request.send(activity.into()));
+        }
     }
 }

@@ -145,10 +145,7 @@ impl<I: Data, R: Data, W: Data> Resource<I, R, W> {
     #[cold]
     fn explain_read(&self, explanation: &mut Explanation, index: &I, value: Option<&R>) {
         match value {
-            Some(value) => explanation
-                .current
-                .reads
-                .push((self.name(index), value.to_value())),
+            Some(value) => explanation.add_read(self.name(index), &|| value.to_value()),
             None => explanation.current.obstacle = Obstacle::Read(self.name(index)),
         }
     }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::value::Value;
+use crate::value::{excerpt_scope, Value};
 
 /// The maximum number of distinct paths that an explanation lists.
 const MAX_PATHS: usize = 32;
@@ -59,14 +59,33 @@ impl fmt::Display for BlockedPath {
     }
 }
 
+/// The amount of a process's state that its status includes.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Detail {
+    /// The whole values that each path has read.
+    #[default]
+    Reads,
+    /// Only the first elements of those values, so that the cost does not grow with the state.
+    Excerpts,
+    /// Excerpts, also of the variables.
+    Variables,
+}
+
 /// The blocked paths of one step so far.
 #[derive(Default)]
 pub(crate) struct Explanation {
+    pub(crate) detail: Detail,
     pub(crate) current: BlockedPath,
     pub(crate) paths: Vec<BlockedPath>,
 }
 
 impl Explanation {
+    /// Adds a read of `resource` to the current path. `value` converts the value that was read.
+    pub(crate) fn add_read(&mut self, resource: String, value: &dyn Fn() -> Value) {
+        let _scope = (self.detail != Detail::Reads).then(excerpt_scope);
+        self.current.reads.push((resource, value()));
+    }
+
     /// Adds the current path to the blocked ones.
     pub(crate) fn end_path(&mut self) {
         let path = std::mem::take(&mut self.current);

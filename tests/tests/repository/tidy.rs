@@ -90,7 +90,7 @@ fn dependencies_are_confined_to_wrapper_modules() {
             "metrics::",
             &[
                 "mpcal-runtime/src/measure.rs",
-                "mpcal-runtime/src/deploy/program/prometheus",
+                "mpcal-runtime/src/deploy/program/prometheus.rs",
             ],
         ),
         (

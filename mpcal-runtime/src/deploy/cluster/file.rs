@@ -37,6 +37,8 @@ struct Document {
     #[serde(default)]
     accept_other_versions: bool,
     #[serde(default)]
+    expose_variables: bool,
+    #[serde(default)]
     discard: Vec<String>,
     lost_data: Option<LostData>,
     shards: Option<usize>,
@@ -262,6 +264,7 @@ impl Document {
         settings.drain = self.drain.unwrap_or(settings.drain);
         settings.peer_wait = self.peer_wait.unwrap_or(settings.peer_wait);
         settings.accept_other_versions = self.accept_other_versions;
+        settings.expose_variables = self.expose_variables;
         settings.discard.clone_from(&self.discard);
         settings.lost_data = self.lost_data;
         settings.shards = self.shards.unwrap_or(settings.shards);

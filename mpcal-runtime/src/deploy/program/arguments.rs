@@ -2,14 +2,16 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
+use std::fmt::Display;
 use std::path::PathBuf;
+use std::str::FromStr;
 
 use lexopt::Arg::{Long, Short};
 use lexopt::Parser;
 
-use crate::deploy::cluster::Settings;
+use super::options::{Join, NodeOptions, Remedies};
 use crate::deploy::error::{Error, Result};
-use crate::host::Address;
+use crate::value::Value;
 
 pub(super) const USAGE: &str = "\
 Usage:
@@ -17,6 +19,7 @@ Usage:
   PROGRAM --print-cluster [--base-port PORT]         Print a cluster file for this machine
   PROGRAM --cluster FILE [--node NAME] [--data DIR]  Run one node of a cluster
   PROGRAM --join ADDRESS --id ID [--data DIR]        Run a new member of an open set
+  PROGRAM --cluster FILE --status [--variables]      Ask all nodes, and name the likely cause of a fault
   PROGRAM --cluster FILE --backup DIR                Back up the running cluster
   PROGRAM --verify-backup DIR                        Check a backup without restoring it
   PROGRAM --cluster FILE --restore DIR               Create the nodes' data from a backup
@@ -25,6 +28,7 @@ Options:
   --node NAME        The node to run [default: $MPCAL_NODE, or the host name], or to restore [default: all]
   --data DIR         The directory of the logs [default: as in FILE, `data` for --join, or else a temporary one]
   --base-port PORT   The port of the first node [default: 7000]
+  --metrics ADDRESS  Serve metrics, probes and the status over HTTP [default: as in FILE]
   --set-aside IDS    Move the durable messages with these comma-separated ids to files
   --accept-loss IDS  Continue without the lost data to which a node's error gives this id
   -h, --help         Print this help
@@ -47,13 +51,11 @@ pub(super) enum Command {
     PrintCluster {
         base_port: u16,
     },
-    Node {
+    Node(NodeOptions),
+    Status {
         cluster: PathBuf,
-        node: Option<String>,
-        data: Option<PathBuf>,
-        remedies: Remedies,
+        variables: bool,
     },
-    Join(Join),
     Backup {
         cluster: PathBuf,
         directory: PathBuf,
@@ -68,31 +70,6 @@ pub(super) struct Restore {
     pub(super) cluster: PathBuf,
     pub(super) directory: PathBuf,
     pub(super) node: Option<String>,
-    pub(super) data: Option<PathBuf>,
-}
-
-/// The flags with which an operator lets a failed node continue.
-#[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Remedies {
-    set_aside: Vec<String>,
-    accept_loss: Vec<String>,
-}
-
-impl Remedies {
-    pub(super) fn apply(self, settings: &mut Settings) {
-        settings.set_aside = self.set_aside;
-        settings.accept_loss = self.accept_loss;
-    }
-}
-
-/// The arguments of `--join`.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) struct Join {
-    pub(super) contact: Address,
-    pub(super) id: String,
-    pub(super) process: Option<String>,
-    pub(super) address: Option<Address>,
-    pub(super) cluster: Option<PathBuf>,
     pub(super) data: Option<PathBuf>,
 }
 
@@ -118,11 +95,13 @@ impl Flags {
         while let Some(argument) = parser.next()? {
             let (name, value) = match argument {
                 Short('h') | Long("help") => return Ok(None),
-                Long(name @ "print-cluster") => (name.to_owned(), OsString::new()),
+                Long(name @ ("print-cluster" | "status" | "variables")) => {
+                    (name.to_owned(), OsString::new())
+                }
                 Long(
                     name @ ("cluster" | "node" | "data" | "base-port" | "set-aside" | "accept-loss"
                     | "join" | "id" | "process" | "address" | "backup" | "verify-backup"
-                    | "restore"),
+                    | "restore" | "metrics"),
                 ) => {
                     let name = name.to_owned();
                     match parser.value() {
@@ -151,6 +130,15 @@ impl Flags {
             self.reject_rest("with `--verify-backup`")?;
             return Ok(Command::VerifyBackup(directory.into()));
         }
+        if self.take("status").is_some() {
+            let cluster = self.take("cluster").ok_or("`--status` needs `--cluster`")?;
+            let variables = self.take("variables").is_some();
+            self.reject_rest("with `--status`")?;
+            return Ok(Command::Status {
+                cluster: cluster.into(),
+                variables,
+            });
+        }
         if let Some(directory) = self.take("backup") {
             let cluster = self.take("cluster").ok_or("`--backup` needs `--cluster`")?;
             self.reject_rest("with `--backup`")?;
@@ -174,17 +162,23 @@ impl Flags {
             self.reject_rest("with `--restore`")?;
             return Ok(Command::Restore(restore));
         }
-        if let Some(contact) = self.take_address("join")? {
+        if let Some(contact) = self.take_parsed("join")? {
+            let id = self.take_text("id").ok_or("`--join` needs `--id`")?;
             let join = Join {
                 contact,
-                id: self.take_text("id").ok_or("`--join` needs `--id`")?,
+                id: Value::Str(id.into()),
                 process: self.take_text("process"),
-                address: self.take_address("address")?,
+                address: self.take_parsed("address")?,
+            };
+            let options = NodeOptions {
                 cluster: self.take("cluster").map(PathBuf::from),
+                join: Some(join),
                 data,
+                metrics: self.take_parsed("metrics")?,
+                ..NodeOptions::default()
             };
             self.reject_rest("with `--join`")?;
-            return Ok(Command::Join(join));
+            return Ok(Command::Node(options));
         }
 
         let remedies = Remedies {
@@ -196,14 +190,16 @@ impl Flags {
             return Ok(Command::All { data, remedies });
         };
 
-        let node = self.take_text("node");
-        self.reject_rest("with `--cluster`")?;
-        Ok(Command::Node {
-            cluster,
-            node,
+        let options = NodeOptions {
+            cluster: Some(cluster),
+            node: self.take_text("node"),
+            join: None,
             data,
+            metrics: self.take_parsed("metrics")?,
             remedies,
-        })
+        };
+        self.reject_rest("with `--cluster`")?;
+        Ok(Command::Node(options))
     }
 
     fn take(&mut self, name: &str) -> Option<OsString> {
@@ -215,8 +211,8 @@ impl Flags {
             .map(|text| text.to_string_lossy().into_owned())
     }
 
-    fn take_address(&mut self, name: &str) -> Result<Option<Address>, String> {
-        let parsed = self.take_text(name).map(|text| text.parse::<Address>());
+    fn take_parsed<T: FromStr<Err: Display>>(&mut self, name: &str) -> Result<Option<T>, String> {
+        let parsed = self.take_text(name).map(|text| text.parse::<T>());
         parsed
             .transpose()
             .map_err(|error| format!("`--{name}`: {error}"))
@@ -276,12 +272,7 @@ mod tests {
             parse("--print-cluster --base-port=9000"),
             Ok(Command::PrintCluster { base_port: 9000 })
         );
-        let node = Command::Node {
-            cluster: "c.toml".into(),
-            node: Some("a".to_owned()),
-            data: Some("d=1".into()),
-            remedies: Remedies::default(),
-        };
+        let node = Command::Node(NodeOptions::cluster("c.toml").node("a").data("d=1"));
         assert_eq!(parse("--node a --cluster c.toml --data d=1"), Ok(node));
     }
 
@@ -304,6 +295,11 @@ mod tests {
         for (line, message) in [
             ("--node a", "`--node` cannot be used on its own"),
             ("--join a:1", "`--join` needs `--id`"),
+            ("--status", "`--status` needs `--cluster`"),
+            (
+                "--cluster c --metrics 80",
+                "`--metrics`: invalid socket address syntax",
+            ),
             ("--backup b", "`--backup` needs `--cluster`"),
             (
                 "--cluster c --backup b --node a",

@@ -1,11 +1,12 @@
 //! The status report that a node prints on `SIGUSR1`.
 
 use std::convert::Infallible;
-use std::io::{self, Write};
 use std::sync::Arc;
 
 use crate::deploy::node::NodeCore;
+use crate::deploy::report::Disclosure;
 use crate::exec::node::process::Signals;
+use crate::logging;
 
 /// The environment variable with a line for the node to print whenever it is ready for a request.
 ///
@@ -19,27 +20,23 @@ pub(super) fn listen() -> Signals {
     requests
 }
 
-/// Prints the status of the processes of `nodes` after each signal.
+/// Prints the processes and the problems of `nodes` after each signal. Only the operator of the machine can send one,
+/// so the waits include the values that were read.
 pub(super) async fn serve(mut requests: Signals, nodes: Vec<Arc<NodeCore>>) -> Infallible {
     loop {
         requests.next().await;
 
-        let mut report = String::new();
+        let mut text = String::new();
         for node in &nodes {
-            report.extend(
-                node.status()
-                    .await
-                    .iter()
-                    .map(|process| format!("{process}\n")),
-            );
+            let report = node.report(Disclosure::Reads).await;
+            text += &report.describe_processes();
+            text.extend(report.problems.iter().map(|problem| format!("{problem}\n")));
         }
-        print(report);
+        print(text);
     }
 }
 
 fn print(mut report: String) {
     report.extend(std::env::var(PROMPT).map(|prompt| prompt + "\n"));
-
-    // The node keeps running if nothing reads its output.
-    let _ = io::stderr().write_all(report.as_bytes());
+    logging::print(&report);
 }

@@ -103,87 +103,14 @@ fn an_error_has_its_line_and_column() {
 #[cfg(unix)]
 mod program {
     use std::net::SocketAddr;
-    use std::path::Path;
-    use std::process::Stdio;
 
-    use anyhow::{Context, Result};
+    use anyhow::Result;
     use mpcal_test_support::free_address;
-    use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWriteExt, BufReader, Lines};
-    use tokio::process::{Child, ChildStderr, ChildStdout, Command};
-    use tokio::time::timeout;
+    use tokio::process::Command;
 
     use crate::network::tls::Authority;
-    use crate::wiring::{locks, LIMIT};
-
-    const PROGRAM: &str = env!("CARGO_BIN_EXE_locks");
-
-    struct Program {
-        child: Child,
-        output: Lines<BufReader<ChildStdout>>,
-        log: Lines<BufReader<ChildStderr>>,
-    }
-
-    async fn line_with(
-        lines: &mut Lines<BufReader<impl AsyncRead + Unpin>>,
-        text: &str,
-    ) -> Result<String> {
-        let mut skipped = Vec::new();
-        loop {
-            let line = timeout(LIMIT, lines.next_line())
-                .await??
-                .with_context(|| format!("no {text} in {skipped:?}"))?;
-            if line.contains(text) {
-                return Ok(line);
-            }
-            skipped.push(line);
-        }
-    }
-
-    impl Program {
-        async fn start(command: &mut Command) -> Result<Self> {
-            command
-                .env_remove("RUST_LOG")
-                .stdin(Stdio::piped())
-                .stdout(Stdio::piped())
-                .stderr(Stdio::piped());
-            let mut child = command.kill_on_drop(true).spawn()?;
-            let output = BufReader::new(child.stdout.take().expect("it is piped")).lines();
-            let mut log = BufReader::new(child.stderr.take().expect("it is piped")).lines();
-            line_with(&mut log, " ready").await?;
-            Ok(Self { child, output, log })
-        }
-
-        async fn node(file: &Path, name: &str) -> Result<Self> {
-            Self::start(
-                Command::new(PROGRAM)
-                    .arg("--cluster")
-                    .arg(file)
-                    .env("MPCAL_NODE", name),
-            )
-            .await
-        }
-
-        async fn send(&mut self, line: &str) -> Result<()> {
-            Ok(self
-                .child
-                .stdin
-                .as_mut()
-                .expect("it is piped")
-                .write_all(format!("{line}\n").as_bytes())
-                .await?)
-        }
-
-        async fn ask(&mut self, line: &str) -> Result<String> {
-            self.send(line).await?;
-            line_with(&mut self.output, "").await
-        }
-
-        fn signal(&self, name: &str) -> Result<()> {
-            let id = self.child.id().context("the program has exited")?;
-            mpcal_test_support::signal(id, name);
-            Ok(())
-        }
-    }
+    use crate::program::{http, line_with, Program, PROGRAM};
+    use crate::wiring::locks;
 
     #[tokio::test]
     async fn the_printed_cluster_can_be_read() -> Result<()> {
@@ -362,10 +289,7 @@ mod program {
         assert_eq!(client.ask("\"release\"").await?, "\"released\"");
         assert_eq!(client.ask("\"acquire\"").await?, "\"granted\"");
 
-        let mut stream = tokio::net::TcpStream::connect(metrics).await?;
-        let mut response = String::new();
-        stream.write_all(b"GET /metrics HTTP/1.1\r\n\r\n").await?;
-        stream.read_to_string(&mut response).await?;
+        let response = http(metrics, "GET /metrics", "").await?;
         assert!(
             response.contains("mpcal_commits_total{archetype=\"Client\",label=\"step\"}"),
             "{response}"

@@ -19,6 +19,8 @@ mod losses;
 mod lost_data;
 mod lost_disks;
 mod macro_arguments;
+#[cfg(unix)]
+mod monitoring;
 mod network;
 mod opaque;
 mod opaque_compiler;
@@ -28,6 +30,8 @@ mod open_sets;
 mod operator;
 mod orphans;
 mod payloads;
+#[cfg(unix)]
+mod program;
 mod progress;
 mod ready_sets;
 mod replication;

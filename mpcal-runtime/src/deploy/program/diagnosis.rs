@@ -1,0 +1,285 @@
+//! The command `--status`: asks all nodes, and prints their status, who waits for whom, and the likely cause.
+
+use std::fmt::{self, Display, Formatter};
+use std::io;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+
+use crate::deploy::cluster::{AnyCluster, NodeSpec};
+use crate::deploy::inquiry;
+use crate::deploy::report::{NodeReport, PeerReport, ProcessReport};
+use crate::exec::probe::Activity;
+use crate::health::ProblemKind;
+use crate::host;
+
+/// The time that a node has to answer. A process in a long step takes a second of it.
+const ANSWER_TIME: Duration = Duration::from_millis(1700);
+
+/// The time for which a cluster must stand still to count as deadlocked. Nodes do not answer at the same instant.
+const STANDSTILL_TIME: Duration = Duration::from_millis(300);
+
+/// The answers of all nodes of a cluster file.
+pub(super) struct Diagnosis {
+    answers: Vec<Answer>,
+    is_deadlocked: bool,
+}
+
+struct Answer {
+    node: NodeSpec,
+    report: io::Result<NodeReport>,
+}
+
+impl Diagnosis {
+    pub(super) async fn of(cluster: &AnyCluster, wants_variables: bool) -> Self {
+        let mut diagnosis = Self::ask(cluster, wants_variables).await;
+        if diagnosis.may_be_deadlocked() {
+            host::sleep(STANDSTILL_TIME).await;
+            let later = Self::ask(cluster, wants_variables).await;
+            let is_deadlocked = later.may_be_deadlocked() && later.steps() == diagnosis.steps();
+            diagnosis = Self {
+                is_deadlocked,
+                ..later
+            };
+        }
+        diagnosis
+    }
+
+    async fn ask(cluster: &AnyCluster, wants_variables: bool) -> Self {
+        let ask = |node: NodeSpec| async move {
+            let inquiry = inquiry::ask(&node, &cluster.settings.mailboxes, wants_variables);
+            let report = host::timeout(ANSWER_TIME, inquiry).await;
+            Answer {
+                report: report.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())),
+                node,
+            }
+        };
+        Self {
+            answers: join_all(cluster.nodes.iter().cloned().map(ask)).await,
+            is_deadlocked: false,
+        }
+    }
+
+    fn reports(&self) -> impl Iterator<Item = &NodeReport> {
+        self.answers.iter().filter_map(Answer::own_report)
+    }
+
+    fn report_of(&self, name: Option<&str>) -> Option<&NodeReport> {
+        self.reports().find(|report| Some(&*report.node) == name)
+    }
+
+    fn processes(&self) -> impl Iterator<Item = &ProcessReport> {
+        self.reports().flat_map(|report| &report.processes)
+    }
+
+    fn steps(&self) -> Vec<u64> {
+        self.processes().map(|process| process.steps).collect()
+    }
+
+    /// Returns the shards in which processes are left, all of which wait for other processes.
+    fn stuck_shards(&self) -> Vec<usize> {
+        let shard_count = self.processes().map(|it| it.shard + 1).max().unwrap_or(0);
+        let mut is_stuck = vec![None; shard_count];
+        for process in self.processes().filter(|it| it.activity != Activity::Done) {
+            *is_stuck[process.shard].get_or_insert(true) &= process.waits_for_processes;
+        }
+
+        let shards = 0..shard_count;
+        shards
+            .filter(|shard| is_stuck[*shard] == Some(true))
+            .collect()
+    }
+
+    /// Returns `true` if a shard is stuck although all nodes run and reach each other.
+    fn may_be_deadlocked(&self) -> bool {
+        let is_intact = |answer: &Answer| {
+            answer.own_report().is_some_and(|report| {
+                let is_known = |peer: &PeerReport| peer.error.is_none() && peer.node.is_some();
+                report.not_ready.is_none() && report.peers.iter().all(is_known)
+            })
+        };
+        self.answers.iter().all(is_intact) && !self.stuck_shards().is_empty()
+    }
+
+    /// Returns a line for each queue whose messages wait for another node.
+    fn waits(&self) -> Vec<String> {
+        let mut lines = Vec::new();
+        for report in self.reports() {
+            for queue in report.queues.iter().filter(|queue| queue.messages > 0) {
+                let Some(address) = &queue.to else { continue };
+                let peer = report.peers.iter().find(|peer| peer.address == *address);
+                let receiver = peer.map_or_else(|| "an absent node".to_owned(), name_of);
+                lines.push(format!("`{}` waits for {receiver}: {queue}", report.node));
+            }
+        }
+        lines
+    }
+
+    /// Returns the likely causes, with those first that explain the later ones.
+    fn causes(&self) -> Vec<String> {
+        let mut causes: Vec<_> = self.answers.iter().filter_map(Answer::fault).collect();
+        causes.extend(self.problems(&[ProblemKind::FailedDisk, ProblemKind::HungFsync]));
+        for report in self.reports() {
+            let peers = report.peers.iter();
+            causes.extend(peers.filter_map(|peer| self.link_fault(report, peer)));
+        }
+        if self.is_deadlocked {
+            causes.push(self.describe_deadlock());
+        }
+
+        // These follow from any fault above.
+        if causes.is_empty() {
+            causes.extend(self.problems(&[
+                ProblemKind::UnreachablePeer,
+                ProblemKind::LostQuorum,
+                ProblemKind::FullOutbox,
+                ProblemKind::DroppedMessages,
+            ]));
+            for report in self.reports() {
+                let reason = report.not_ready.as_ref();
+                causes.extend(
+                    reason.map(|it| format!("`{}` cannot take requests: {it}", report.node)),
+                );
+            }
+        }
+        causes
+    }
+
+    fn problems(&self, kinds: &[ProblemKind]) -> Vec<String> {
+        let mut lines = Vec::new();
+        for report in self.reports() {
+            for problem in report.problems.iter().filter(|it| kinds.contains(&it.kind)) {
+                lines.push(format!("on `{}`, {}", report.node, problem.message));
+            }
+        }
+        lines
+    }
+
+    /// Explains why the node of `report` cannot reach a `peer` that has answered this command.
+    fn link_fault(&self, report: &NodeReport, peer: &PeerReport) -> Option<String> {
+        let error = peer.error.as_ref()?;
+        let target = self.report_of(peer.node.as_deref())?;
+        let (from, to) = (&report.node, &target.node);
+        if peer.address != target.address {
+            return Some(format!(
+                "`{from}` seeks `{to}` at {}, but `{to}` has the address {}: correct the cluster file of `{from}`, and \
+                 send it SIGHUP",
+                peer.address, target.address
+            ));
+        }
+
+        let back = target
+            .peers
+            .iter()
+            .find(|it| it.node.as_ref() == Some(from));
+        let scope = match back {
+            Some(back) if back.error.is_some() => "in both directions",
+            Some(back) if back.connected => "in this direction only",
+            Some(_) | None => "at least in this direction",
+        };
+        Some(format!(
+            "`{from}` cannot reach `{to}`, although both answer this command: {error}. The path between them fails \
+             {scope}; unless that error names another cause, check the network and the firewall"
+        ))
+    }
+
+    fn describe_deadlock(&self) -> String {
+        let stuck = self.stuck_shards();
+        let shard = stuck[0];
+        let blocked = self
+            .processes()
+            .filter(|it| it.shard == shard && it.waits_for_processes);
+        let describe = |it: &ProcessReport| {
+            format!(
+                "{} at {}",
+                it.process,
+                it.label.as_deref().unwrap_or_default()
+            )
+        };
+        let processes = blocked.map(describe).collect::<Vec<_>>().join(", ");
+
+        let place = match stuck.len() {
+            _ if self.processes().all(|process| process.shard == 0) => String::new(),
+            1 => format!(" in shard {shard}"),
+            count => format!(" in {count} shards, such as shard {shard}"),
+        };
+        format!(
+            "a deadlock{place}: {processes} wait only for other processes, and no timer or request can wake them. \
+             Check the model with this cluster's constants and capacities, and with the messages that a crash or a \
+             lossy link can lose"
+        )
+    }
+
+    /// Returns `true` if no cause of a fault was found.
+    pub(super) fn is_healthy(&self) -> bool {
+        self.causes().is_empty()
+    }
+}
+
+impl Answer {
+    /// Returns the report, unless it is missing or comes from another node.
+    fn own_report(&self) -> Option<&NodeReport> {
+        let report = self.report.as_ref().ok();
+        report.filter(|report| report.node == self.node.name)
+    }
+
+    /// Explains why the node has not answered.
+    fn fault(&self) -> Option<String> {
+        use io::ErrorKind::{ConnectionRefused, ConnectionReset, TimedOut, UnexpectedEof};
+
+        let NodeSpec { name, address, .. } = &self.node;
+        let error = match &self.report {
+            Ok(report) if report.node == *name => return None,
+            Ok(report) => {
+                let other = &report.node;
+                return Some(format!(
+                    "`{other}` answers at {address}, which this file gives to `{name}`"
+                ));
+            }
+            Err(error) => error,
+        };
+
+        // An error with a message of ours comes from the handshake, which names its cause.
+        let explanation = match (error.kind(), error.get_ref()) {
+            (ConnectionRefused, None) => {
+                "nothing listens there. The node is down, and its log says why, or it listens on another port".into()
+            }
+            (TimedOut, _) => "it does not answer. The process is frozen or overloaded, or its machine is cut off".into(),
+            (ConnectionReset | UnexpectedEof, None) => {
+                "the connection was closed. The node is stopping or runs release 0.1.4, or another program has the port".into()
+            }
+            _ => error.to_string(),
+        };
+        Some(format!("`{name}` at {address}: {explanation}"))
+    }
+}
+
+fn name_of(peer: &PeerReport) -> String {
+    let name = peer.node.as_ref().map(|name| format!("`{name}`"));
+    name.unwrap_or_else(|| format!("the member at {}", peer.address))
+}
+
+impl Display for Diagnosis {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        for Answer { node, report } in &self.answers {
+            match report {
+                Ok(report) => write!(f, "{report}")?,
+                Err(error) => writeln!(
+                    f,
+                    "node `{}` at {}: no status: {error}",
+                    node.name, node.address
+                )?,
+            }
+        }
+
+        for (title, lines) in [("Waiting", self.waits()), ("Likely cause", self.causes())] {
+            if !lines.is_empty() {
+                writeln!(f, "\n{title}:\n  {}", lines.join("\n  "))?;
+            }
+        }
+        if self.is_healthy() {
+            writeln!(f, "\nNo fault found. If a request hangs, compare the processes' waits with the model.")?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,298 @@
+//! The status of a whole node: its problems, the processes of all its shards, its peers and its queues.
+//!
+//! The serde form is the node's JSON status. Nodes and commands of different releases exchange it, so add only fields
+//! with defaults.
+
+mod text;
+
+use std::sync::Arc;
+
+use futures_util::future::join_all;
+use serde::{Deserialize, Serialize};
+
+use super::aliasing::Provider;
+use super::node::{NodeCore, NodeHandle};
+use crate::exec::probe::Activity;
+use crate::health::{LinkStatus, OutboxStatus, Problem};
+use crate::host::Boxed;
+use crate::resource::Listing;
+use crate::txn::explanation::{BlockedPath, Detail, Obstacle};
+use crate::value::abridged;
+
+/// The status of a node. Returned by [`NodeHandle::report`].
+///
+/// `Display` prints it as text, and `Serialize` gives the JSON that the manual's page on monitoring describes.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct NodeReport {
+    pub(super) node: String,
+    pub(super) model: String,
+    pub(super) address: String,
+    /// The reason why the node is not ready.
+    pub(super) not_ready: Option<String>,
+    pub(super) problems: Vec<Problem>,
+    pub(super) processes: Vec<ProcessReport>,
+    pub(super) peers: Vec<PeerReport>,
+    pub(super) queues: Vec<QueueReport>,
+    pub(super) drops: Vec<DropReport>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(super) struct ProcessReport {
+    pub(super) process: String,
+    pub(super) shard: usize,
+    pub(super) activity: Activity,
+    pub(super) label: Option<String>,
+    pub(super) steps: u64,
+    /// The reason for each blocked path.
+    pub(super) waits: Vec<String>,
+    /// `true` if the process is blocked, and no timer, client or call can wake it.
+    pub(super) waits_for_processes: bool,
+    pub(super) variables: Vec<VariableReport>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(super) struct VariableReport {
+    name: String,
+    value: String,
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct PeerReport {
+    /// The name in the cluster file, or `None` for a member that has joined.
+    pub(super) node: Option<String>,
+    pub(super) address: String,
+    pub(super) connected: bool,
+    pub(super) error: Option<String>,
+}
+
+/// The sum of the queues to one mailbox, over all shards and senders.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(super) struct QueueReport {
+    pub(super) link: String,
+    pub(super) mailbox: String,
+    /// The address of the receiving node, or `None` for an inbox.
+    pub(super) to: Option<String>,
+    pub(super) messages: usize,
+    pub(super) full: bool,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct DropReport {
+    link: String,
+    cause: String,
+    messages: u64,
+}
+
+/// The users' data that a report includes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Disclosure {
+    Nothing,
+    /// The values that each blocked path has read.
+    #[cfg(feature = "deploy")]
+    Reads,
+    /// Those values, and all variables.
+    Variables,
+}
+
+impl<C> NodeHandle<C> {
+    /// Returns the status of the whole node, with all its shards. The call takes at most a second, and its cost does
+    /// not grow with the size of the variables.
+    ///
+    /// The report has no values of variables or messages, except for the index of a resource that a process waits for.
+    ///
+    /// # Cancel safety
+    /// This method is cancel safe.
+    pub async fn report(&self) -> NodeReport {
+        self.core.report(Disclosure::Nothing).await
+    }
+
+    /// Returns the [report](Self::report) with the shortened values of all variables, which are your users' data.
+    ///
+    /// # Cancel safety
+    /// This method is cancel safe.
+    pub async fn report_with_variables(&self) -> NodeReport {
+        self.core.report(Disclosure::Variables).await
+    }
+}
+
+impl NodeCore {
+    pub(super) fn report(self: &Arc<Self>, disclosure: Disclosure) -> Boxed<NodeReport> {
+        let mut root = self.clone();
+        while let Some(outer) = root.outer.clone() {
+            root = outer;
+        }
+
+        Box::pin(async move {
+            let mut report = NodeReport {
+                node: root.spec().name.clone(),
+                model: root.model.to_owned(),
+                address: root.spec().address.to_string(),
+                not_ready: root.readiness().err(),
+                problems: root.health.problems(),
+                ..NodeReport::default()
+            };
+            if root.health.has_started() {
+                report.processes = root.process_reports(disclosure).await;
+            }
+
+            let (links, _) = root.links_and_log(Listing::All).unwrap_or_default();
+            for link in &links {
+                report.add_link(link);
+            }
+            for peer in &mut report.peers {
+                peer.node = root.health.node_at(&peer.address);
+            }
+            report
+        })
+    }
+
+    async fn process_reports(self: &Arc<Self>, disclosure: Disclosure) -> Vec<ProcessReport> {
+        let cores = self.with_descendants();
+        let mut requests = Vec::new();
+        for core in &cores {
+            for process in (0..core.placement.len()).filter(|process| core.is_local(*process)) {
+                requests.push(core.process_report(process, disclosure));
+            }
+        }
+        join_all(requests).await
+    }
+
+    async fn process_report(&self, process: usize, disclosure: Disclosure) -> ProcessReport {
+        let wants_variables = disclosure == Disclosure::Variables;
+        let detail = if wants_variables {
+            Detail::Variables
+        } else {
+            Detail::Excerpts
+        };
+        let mut found = self.probe(process, detail).await;
+        let is_internal = |path: &BlockedPath| self.waits_for_processes(process, path);
+        let waits_for_processes =
+            found.activity == Activity::Blocked && found.paths.iter().all(is_internal);
+
+        let mut waits = Vec::new();
+        for path in &mut found.paths {
+            if disclosure == Disclosure::Nothing {
+                path.reads.clear();
+            }
+            let text = path.to_string();
+            if !waits.contains(&text) {
+                waits.push(text);
+            }
+        }
+
+        let planned = &self.plan.processes[process];
+        let variable = |(name, value): (&str, String)| VariableReport {
+            name: name.to_owned(),
+            value,
+        };
+        ProcessReport {
+            process: format!("{}({})", planned.name, abridged(&planned.id)),
+            shard: self.shard,
+            activity: found.activity,
+            label: found.label.map(str::to_owned),
+            steps: found.step_count,
+            waits,
+            waits_for_processes,
+            variables: found.variables.into_iter().map(variable).collect(),
+        }
+    }
+
+    /// Returns `true` if only the step of another process can unblock `path`.
+    fn waits_for_processes(&self, process: usize, path: &BlockedPath) -> bool {
+        let is_internal = |resource: &String| {
+            let parameter = resource.split('[').next().unwrap_or(resource);
+            self.is_link_or_variable(process, parameter)
+        };
+        match &path.obstacle {
+            Obstacle::Read(resource) | Obstacle::Write(resource) => is_internal(resource),
+            Obstacle::Guard { .. } | Obstacle::EmptySet => {
+                path.reads.iter().all(|(resource, _)| is_internal(resource))
+            }
+            Obstacle::Other => false,
+        }
+    }
+
+    /// Returns `true` if `parameter` is a standard link or a plain variable. A parameter that gets an expression has no
+    /// alias, and may have any resource.
+    fn is_link_or_variable(&self, process: usize, parameter: &str) -> bool {
+        let name = self.plan.processes[process].name;
+        self.plan.aliases.iter().any(|(variable, aliases)| {
+            let is_link = self.plan.links.contains_key(variable);
+            aliases.iter().any(|alias| {
+                let is_plain = alias.provider == Provider::Variable;
+                (alias.process, alias.parameter) == (name, parameter) && (is_link || is_plain)
+            })
+        })
+    }
+}
+
+impl NodeReport {
+    fn add_link(&mut self, link: &LinkStatus) {
+        for (mailbox, count) in &link.inboxes {
+            self.queue(&link.name, mailbox, None).messages += count;
+        }
+
+        for outbox in &link.outboxes {
+            let queue = self.queue(&link.name, &outbox.mailbox, Some(&outbox.address));
+            queue.messages += outbox.queued;
+            queue.full |= outbox.full_for.is_some();
+            if !outbox.address.is_empty() {
+                self.add_peer(outbox);
+            }
+        }
+
+        for (cause, count, _) in &link.drops {
+            let cause = cause.to_string();
+            let is_same = |known: &&mut DropReport| known.link == link.name && known.cause == cause;
+            match self.drops.iter_mut().find(is_same) {
+                Some(known) => known.messages += count,
+                None => self.drops.push(DropReport {
+                    link: link.name.clone(),
+                    cause,
+                    messages: *count,
+                }),
+            }
+        }
+    }
+
+    fn queue(&mut self, link: &str, mailbox: &str, to: Option<&str>) -> &mut QueueReport {
+        fn key(queue: &QueueReport) -> (&str, &str, Option<&str>) {
+            (&queue.link, &queue.mailbox, queue.to.as_deref())
+        }
+
+        let found = self.queues.binary_search_by_key(&(link, mailbox, to), key);
+        let position = found.unwrap_or_else(|position| {
+            let queue = QueueReport {
+                link: link.to_owned(),
+                mailbox: mailbox.to_owned(),
+                to: to.map(str::to_owned),
+                ..QueueReport::default()
+            };
+            self.queues.insert(position, queue);
+            position
+        });
+        &mut self.queues[position]
+    }
+
+    fn add_peer(&mut self, outbox: &OutboxStatus) {
+        let peers = &mut self.peers;
+        let found = peers.binary_search_by(|peer| peer.address.cmp(&outbox.address));
+        let position = found.unwrap_or_else(|position| {
+            let address = outbox.address.clone();
+            peers.insert(
+                position,
+                PeerReport {
+                    address,
+                    ..PeerReport::default()
+                },
+            );
+            position
+        });
+
+        let peer = &mut peers[position];
+        peer.connected |= outbox.is_connected;
+        if let Some((_, error)) = &outbox.failure {
+            peer.error = Some(error.clone());
+        }
+    }
+}

@@ -1,0 +1,279 @@
+//! The problems, the status and the diagnosis of nodes in processes of their own, and a node inside an application.
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+use anyhow::Result;
+use mpcal_runtime::deploy::{Backup, NodeOptions};
+use mpcal_test_support::free_address;
+use tokio::process::Command;
+
+use crate::program::{http, line_with, Program, PROGRAM};
+use crate::wiring::{locks, LIMIT};
+
+/// The files and addresses of a lock server and one client.
+struct Site {
+    directory: tempfile::TempDir,
+    server: SocketAddr,
+    client: SocketAddr,
+    metrics: SocketAddr,
+}
+
+impl Site {
+    fn new() -> Self {
+        Self {
+            directory: tempfile::tempdir().unwrap(),
+            server: free_address(),
+            client: free_address(),
+            metrics: free_address(),
+        }
+    }
+
+    /// Writes a cluster file that begins with `settings`, and gives the server the address `server`.
+    fn file(&self, name: &str, settings: &str, server: SocketAddr) -> PathBuf {
+        let Self {
+            client, metrics, ..
+        } = self;
+        let text = format!(
+            "{settings}
+             constants.NumClients = 1
+             node = [
+               {{ name = 'server', address = '{server}', processes = ['server'] }},
+               {{ name = 'client', address = '{client}', processes = [1], metrics = '{metrics}', data = 'client' }},
+             ]"
+        );
+        let path = self.directory.path().join(name);
+        std::fs::write(&path, text).unwrap();
+        path
+    }
+
+    /// Starts both nodes from the file `cluster.toml`, and takes the lock.
+    async fn start(&self, settings: &str) -> Result<[Program; 2]> {
+        let file = self.file("cluster.toml", settings, self.server);
+        let server = Program::node(&file, "server").await?;
+        let mut client = Program::node(&file, "client").await?;
+        assert_eq!(client.ask("\"acquire\"").await?, "\"granted\"");
+        Ok([server, client])
+    }
+
+    async fn get(&self, path: &str) -> String {
+        http(self.metrics, &format!("GET {path}"), "")
+            .await
+            .unwrap()
+    }
+
+    /// Runs `--status` until it prints `expected`. Returns its exit code and its output.
+    async fn status(&self, expected: &str) -> (Option<i32>, String) {
+        let start = Instant::now();
+        loop {
+            let mut command = Command::new(PROGRAM);
+            command.args(["--cluster", "cluster.toml", "--status"]);
+            let output = command.current_dir(&self.directory).output().await.unwrap();
+
+            let mut text = String::from_utf8(output.stdout).unwrap();
+            text = text.replace(&self.server.to_string(), "10.0.0.1:7000");
+            text = text.replace(&self.client.to_string(), "10.0.0.2:7000");
+            if text.contains(expected) {
+                return (output.status.code(), text);
+            }
+            assert!(start.elapsed() < LIMIT, "no {expected:?} in:\n{text}");
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+    }
+}
+
+#[track_caller]
+fn assert_has(text: &str, parts: &[&str]) {
+    for part in parts {
+        assert!(text.contains(part), "no {part:?} in:\n{text}");
+    }
+}
+
+#[tokio::test]
+async fn a_node_serves_probes_metrics_and_the_status_of_all_shards() -> Result<()> {
+    let site = Site::new();
+    let _nodes = site.start("shards = 3").await?;
+
+    assert_has(&site.get("/livez").await, &["200 OK"]);
+    assert_has(&site.get("/readyz").await, &["200 OK"]);
+    assert_has(&site.get("/other").await, &["404 Not Found"]);
+    assert_has(
+        &site.get("/status?variables").await,
+        &["403 Forbidden", "expose_variables"],
+    );
+    assert_has(
+        &site.get("/metrics").await,
+        &[
+            "# HELP mpcal_messages_total",
+            r#"mpcal_messages_total{direction="sent",kind="acquire",link="net"} 1"#,
+            r#"mpcal_messages_total{direction="received",kind="grant",link="net"} 1"#,
+        ],
+    );
+
+    let status = site.get("/status").await;
+    assert_has(
+        &status,
+        &[
+            "shard 0-2: client(1) is blocked at step",
+            "waits to read `requests`",
+        ],
+    );
+    assert!(!status.contains("holding"), "{status}");
+
+    let response = site.get("/status.json").await;
+    let json: serde_json::Value = serde_json::from_str(response.split_once("\r\n\r\n").unwrap().1)?;
+    assert_eq!(json["processes"][2]["shard"], 2);
+    assert_eq!(json["peers"][0]["node"], "server");
+    assert_eq!(site.status("No fault found").await.0, Some(0));
+    Ok(())
+}
+
+#[tokio::test]
+async fn variables_are_served_if_the_cluster_file_allows_it() -> Result<()> {
+    let site = Site::new();
+    let _nodes = site.start("expose_variables = true").await?;
+
+    assert_has(
+        &site.get("/status?variables").await,
+        &["phase = ", "holding"],
+    );
+    assert!(!site.get("/status").await.contains("holding"));
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_wrong_port_is_logged_diagnosed_and_resolved() -> Result<()> {
+    let site = Site::new();
+    let file = site.file("cluster.toml", "", site.server);
+    let _server = Program::node(&file, "server").await?;
+
+    let wrong = site.file("own.toml", "", free_address());
+    let mut client = Program::node(&wrong, "client").await?;
+    client.send("\"acquire\"").await?;
+    line_with(
+        &mut client.log,
+        "unreachable-peer: cannot reach the node `server`",
+    )
+    .await?;
+    assert_has(
+        &site.get("/metrics").await,
+        &[r#"mpcal_problem{kind="unreachable-peer""#],
+    );
+
+    let (code, text) = site.status("`client` seeks `server` at").await;
+    assert_eq!(code, Some(1));
+    assert_has(&text, &["but `server` has the address 10.0.0.1:7000"]);
+
+    site.file("own.toml", "", site.server);
+    client.signal("HUP")?;
+    line_with(&mut client.log, "unreachable-peer: resolved").await?;
+    site.status("No fault found").await;
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_frozen_node_is_told_from_one_that_is_down() -> Result<()> {
+    let site = Site::new();
+    let [mut server, mut client] = site.start("").await?;
+    server.signal("STOP")?;
+    site.status("it does not answer. The process is frozen")
+        .await;
+
+    server.child.kill().await?;
+    assert_eq!(client.ask("\"release\"").await?, "\"released\"");
+    let expected = "Waiting:
+  `client` waits for `server`: outbox `net[0]`: 1 waiting
+
+Likely cause:
+  `server` at 10.0.0.1:7000: nothing listens there.";
+    site.status(expected).await;
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_deadlock_is_told_from_an_idle_cluster() -> Result<()> {
+    let site = Site::new();
+    let [_server, mut client] = site.start("lost_data = 'continue'").await?;
+    site.status("No fault found").await;
+
+    // The client forgets that it holds the lock, and queues behind itself.
+    client.child.kill().await?;
+    std::fs::remove_dir_all(site.directory.path().join("client"))?;
+    let mut client = Program::node(&site.directory.path().join("cluster.toml"), "client").await?;
+    client.send("\"acquire\"").await?;
+    site.status("a deadlock: server(0) at serve, client(1) at step")
+        .await;
+    Ok(())
+}
+
+#[tokio::test]
+async fn spawned_nodes_reload_back_up_and_shut_down() -> Result<()> {
+    let site = Site::new();
+    let file = site.file("cluster.toml", "", site.server);
+    let wrong = site.file("own.toml", "", free_address());
+    let deployment = locks::deployment();
+    let server = deployment
+        .spawn(NodeOptions::cluster(&file).node("server"))
+        .await?;
+    let client = deployment
+        .spawn(NodeOptions::cluster(&wrong).node("client"))
+        .await?;
+    assert!(server.is_ready() && client.is_ready());
+
+    site.file("own.toml", "", site.server);
+    client.reload()?;
+    let backup = client.backup(site.directory.path().join("backup")).await?;
+    assert_eq!(backup.nodes().count(), 2);
+
+    client.shut_down().await?;
+    assert!(!client.is_ready());
+    assert_has(
+        &client.report().await.to_string(),
+        &["cannot take requests (stopping)"],
+    );
+
+    // The log and the ports are free again.
+    let again = deployment
+        .spawn(NodeOptions::cluster(&file).node("client"))
+        .await?;
+    again.shut_down().await?;
+    Ok(server.shut_down().await?)
+}
+
+#[tokio::test]
+async fn a_node_runs_inside_an_axum_application() -> Result<()> {
+    let directory = tempfile::tempdir()?;
+    let [address, web] = [free_address(), free_address()];
+    let node = format!("name = 'till'\naddress = '{address}'\nprocesses = ['till']");
+    let text = format!("[[node]]\n{node}\nsettings = {{ http = '{web}', backup = 'backup' }}");
+    std::fs::write(directory.path().join("cluster.toml"), text)?;
+
+    for total in [24, 48] {
+        let mut child = Command::new(env!("CARGO_BIN_EXE_pricing"))
+            .args(["--cluster", "cluster.toml", "--node", "till"])
+            .current_dir(&directory)
+            .stderr(std::process::Stdio::null())
+            .kill_on_drop(true)
+            .spawn()?;
+        while !http(web, "GET /ready", "")
+            .await
+            .is_ok_and(|it| it.contains("200 OK"))
+        {
+            assert_eq!(child.try_wait()?, None);
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+
+        let sold = http(web, "POST /sales", r#"{"requestId": 0, "quantity": 12}"#).await?;
+        assert_has(&sold, &[&format!("\"total\":{total}")]);
+        assert_has(&http(web, "GET /status", "").await?, &[r#""label":"sell""#]);
+        if total == 48 {
+            assert_has(&http(web, "POST /backup", "").await?, &["200 OK"]);
+            Backup::open(directory.path().join("backup")).await?;
+        }
+
+        mpcal_test_support::signal(child.id().unwrap(), "INT");
+        assert!(child.wait().await?.success());
+    }
+    Ok(())
+}
