@@ -95,6 +95,7 @@ macro_rules! impl_raft_envelope {
                 Some($crate::parts::term_ids::Append {
                     cluster: self.cluster,
                     term,
+                    recipient: (self.your_disk, self.your_index),
                     previous,
                     previous_term,
                     earlier_terms: entry_terms.take_while(|earlier| *earlier < term).collect(),

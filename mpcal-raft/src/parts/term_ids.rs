@@ -20,7 +20,7 @@ use smallvec::SmallVec;
 use super::forbidden;
 use super::link::RaftEnvelope;
 
-/// The number of stored ids. The terms of the landmarks are kept in any case, because every message names them.
+/// The maximum number of stored ids. The terms of the landmarks are kept in any case, because every message names them.
 const MAX_IDS: usize = 256;
 /// A log position that no log reaches, with a term that no entry has.
 const CONFLICTING_ENTRY: (i64, i64) = (i64::MAX / 2, -1);
@@ -33,6 +33,8 @@ type Terms = SmallVec<[i64; 4]>;
 pub struct Append<'a> {
     pub cluster: i64,
     pub term: i64,
+    /// The recipient's disk, and the index that it is known to have.
+    pub recipient: (i64, i64),
     pub previous: &'a mut i64,
     pub previous_term: &'a mut i64,
     /// The terms of the entries from earlier terms.
@@ -51,6 +53,12 @@ impl Append<'_> {
         terms.sort_unstable();
         terms.dedup();
         terms
+    }
+
+    /// Returns `true` if the recipient lacks entries, and has acknowledged none since the last regular heartbeat.
+    fn is_for_absent_member(&self) -> bool {
+        let (disk, index) = self.recipient;
+        index < *self.previous && index <= self.held.get(&disk).copied().unwrap_or(0)
     }
 
     /// Removes the ids from `held`, and returns each with its term.
@@ -93,16 +101,21 @@ impl TermIds {
         let inbox = CheckedInbox {
             inbox,
             ids: self.clone(),
-            checked_term: 0,
+            checked: (0, 0),
         };
         (inbox, TaggedOutbox { outbox, ids: self })
     }
 
     /// Adds the ids to a message of this server.
     fn tag(&mut self, section: &mut Section, append: &mut Append<'_>) -> StepResult<()> {
-        let terms = append.named_terms();
+        let mut terms = append.named_terms();
         let own = [(append.term, self.own_id)];
         let stored = self.store(section, append.cluster, &own, &terms)?;
+
+        // A snapshot may follow, and the landmarks cover only the first terms that the member has missed.
+        if append.is_for_absent_member() {
+            terms.extend(stored.keys().map(|(.., term)| term));
+        }
 
         for term in terms {
             if let Some(id) = stored.get(&(self.disk, append.cluster, term)) {
@@ -112,7 +125,8 @@ impl TermIds {
         Ok(())
     }
 
-    /// Removes the ids from a received message. Returns `true` if it is current, and agrees with the stored ids.
+    /// Removes the ids from a received message. Stores them and returns `true` if the message is current and agrees with
+    /// the stored ids. After a conflict, the message gets a `previous` entry that makes the model halt.
     fn check(&mut self, section: &mut Section, append: &mut Append<'_>) -> StepResult<bool> {
         let ids = append.take_ids();
 
@@ -156,13 +170,16 @@ impl TermIds {
             stored.insert((disk, cluster, *term), *id);
         }
 
-        let is_current = |key: &Key| (key.0, key.1) == (disk, cluster);
-        let obsolete = stored.keys().filter(|key| !is_current(key));
-        let unneeded = stored
-            .keys()
-            .filter(|key| is_current(key) && !needed.contains(&key.2));
-        let excess = stored.len().saturating_sub(MAX_IDS);
-        let evicted: Vec<Key> = obsolete.chain(unneeded).take(excess).collect();
+        // The message of another cluster must not evict this one's ids.
+        let of_cluster = || {
+            stored
+                .keys()
+                .filter(|key| (key.0, key.1) == (disk, cluster))
+        };
+        let excess = of_cluster().count().saturating_sub(MAX_IDS);
+        let unneeded = of_cluster().filter(|key| !needed.contains(&key.2));
+        let obsolete = stored.keys().filter(|key| key.0 != disk);
+        let evicted: Vec<Key> = unneeded.take(excess).chain(obsolete).collect();
         for key in &evicted {
             stored.remove(key);
         }
@@ -176,8 +193,8 @@ impl TermIds {
 pub struct CheckedInbox<I> {
     inbox: I,
     ids: TermIds,
-    /// The last term whose leader has agreed with the stored ids since the server started.
-    checked_term: i64,
+    /// The cluster and the term of the last leader that has agreed with the stored ids since the server started.
+    checked: (i64, i64),
 }
 
 impl<E, I> MappingMacro for CheckedInbox<I>
@@ -194,14 +211,14 @@ where
             let mut envelope = self.inbox.read(section, id)?;
             if let Some(mut append) = envelope.as_append() {
                 if self.ids.check(section, &mut append)? {
-                    self.checked_term = append.term;
+                    self.checked = (append.cluster, append.term);
                 }
             }
 
-            // A snapshot carries no ids, and answers the rejection of an `AppendEntries`. If an earlier process has
-            // rejected that, its directory may have been another, so the snapshot counts as lost.
-            let snapshot = envelope.offered_snapshot();
-            if snapshot.is_none_or(|(term, _)| term <= self.checked_term) {
+            // A snapshot carries no ids, so it counts as lost until an `AppendEntries` of its term has been checked. The
+            // server may have restarted on another directory since it rejected the one that the snapshot answers.
+            let is_checked = |(term, _)| self.checked == (envelope.claims().cluster, term);
+            if envelope.offered_snapshot().is_none_or(is_checked) {
                 return Ok(envelope);
             }
         }
@@ -279,8 +296,8 @@ mod tests {
             message,
             cluster: 9,
             disk: 7,
-            your_disk: 0,
-            your_index: 0,
+            your_disk: 7,
+            your_index: 5,
         }
     }
 
@@ -308,9 +325,24 @@ mod tests {
         assert!(accepts(&mut follower, &mut second, 1, 1).await);
         assert!(!accepts(&mut witness, &mut second, 1, 1).await);
 
+        // A member that has been away also gets the ids of terms that the message does not name.
+        assert!(accepts(&mut follower, &mut second, 2, 1).await);
+        for (your_index, expected) in [(5, None), (0, Some(second.own_id))] {
+            let tagged = atomically(|section| {
+                let mut envelope = Envelope {
+                    your_index,
+                    ..heartbeat(4, 3)
+                };
+                let mut append = envelope.as_append().unwrap();
+                follower.clone().tag(section, &mut append)?;
+                Ok(append.held.get(&(i64::MAX - 2)).copied())
+            });
+            assert_eq!(tagged.await.unwrap(), expected);
+        }
+
         // Only the landmark names the reused term, and only the follower's stored ids know it.
         let last = 2 * MAX_IDS as i64;
-        for term in 2..last {
+        for term in 5..last {
             assert!(accepts(&mut follower, &mut second, term, term - 1).await);
         }
         assert_eq!(follower.stored.load().len(), MAX_IDS);
