@@ -74,6 +74,8 @@ pub(super) struct QueueReport {
     pub(super) to: Option<String>,
     pub(super) messages: usize,
     pub(super) full: bool,
+    /// `true` if the oldest message has waited for seconds.
+    pub(super) stalled: bool,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -203,13 +205,16 @@ impl NodeCore {
             let parameter = resource.split('[').next().unwrap_or(resource);
             self.is_link_or_variable(process, parameter)
         };
-        match &path.obstacle {
+        let is_internal_obstacle = match &path.obstacle {
             Obstacle::Read(resource) | Obstacle::Write(resource) => is_internal(resource),
-            Obstacle::Guard { .. } | Obstacle::EmptySet => {
-                path.reads.iter().all(|(resource, _)| is_internal(resource))
-            }
+            Obstacle::Guard { .. } | Obstacle::EmptySet => true,
             Obstacle::Other => false,
-        }
+        };
+
+        // A timer that the path has read can send the step down another path, and a new member can send a message.
+        is_internal_obstacle
+            && path.reads.iter().all(|(resource, _)| is_internal(resource))
+            && self.plan.open_sets.is_empty()
     }
 
     /// Returns `true` if `parameter` is a standard link or a plain variable. A parameter that gets an expression has no
@@ -236,6 +241,7 @@ impl NodeReport {
             let queue = self.queue(&link.name, &outbox.mailbox, Some(&outbox.address));
             queue.messages += outbox.queued;
             queue.full |= outbox.full_for.is_some();
+            queue.stalled |= outbox.is_stalled();
             if !outbox.address.is_empty() {
                 self.add_peer(outbox);
             }
@@ -291,7 +297,7 @@ impl NodeReport {
 
         let peer = &mut peers[position];
         peer.connected |= outbox.is_connected;
-        if let Some((_, error)) = &outbox.failure {
+        if let Some(error) = outbox.current_error() {
             peer.error = Some(error.clone());
         }
     }

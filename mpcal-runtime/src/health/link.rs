@@ -42,6 +42,10 @@ pub struct OutboxStatus {
     pub queued: usize,
     /// The time for which the peer has been needed and has not answered, and the last error.
     pub failure: Option<(Duration, String)>,
+    /// The time since `failure` was last confirmed. A link without messages makes no attempts.
+    pub failure_age: Duration,
+    /// The time for which the oldest message has been seen waiting.
+    pub stalled_for: Duration,
     /// The time for which the queue has not moved, if it is full.
     pub full_for: Option<Duration>,
 }
@@ -95,6 +99,20 @@ impl fmt::Display for DropCause {
 }
 
 impl OutboxStatus {
+    /// Returns the error of a failure that the last seconds have confirmed.
+    pub(crate) fn current_error(&self) -> Option<&String> {
+        let failure = self
+            .failure
+            .as_ref()
+            .filter(|_| self.failure_age < GRACE_TIME);
+        failure.map(|(_, error)| error)
+    }
+
+    /// Returns `true` if the oldest message has waited for longer than a burst explains.
+    pub(crate) fn is_stalled(&self) -> bool {
+        self.stalled_for >= GRACE_TIME
+    }
+
     /// Returns the failure, if it has lasted longer than a restart of the peer.
     pub fn lasting_failure(&self) -> Option<&(Duration, String)> {
         let failure = self.failure.as_ref();

@@ -1,5 +1,6 @@
 //! The log lines and the gauges of a node's problems.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use tokio::time::Instant;
@@ -15,12 +16,22 @@ pub const INSPECTION_INTERVAL: Duration = Duration::from_secs(1);
 /// The number of problems of one kind that an inspection logs in full. A large cluster can have one for each peer.
 const MAX_LINES_PER_KIND: usize = 8;
 
+/// The number of subjects that get a gauge of their own. A recorder never forgets a gauge, and members come and go.
+const MAX_GAUGES: usize = 1024;
+
+/// The subject under which all further problems of a kind are counted.
+const OTHER_SUBJECTS: &str = "other";
+
+type Key = (ProblemKind, String);
+
 /// The problems that a node has reported, and that have not ended.
 #[derive(Default)]
-pub struct ProblemLog(Vec<OpenProblem>);
+pub struct ProblemLog {
+    open: BTreeMap<Key, OpenProblem>,
+    with_gauge: BTreeSet<Key>,
+}
 
 struct OpenProblem {
-    problem: Problem,
     began_at: Instant,
     logged_at: Instant,
     gauge: Gauge,
@@ -28,76 +39,61 @@ struct OpenProblem {
 
 impl Drop for OpenProblem {
     fn drop(&mut self) {
-        self.gauge.set(0.0);
+        self.gauge.decrement(1.0);
     }
-}
-
-#[derive(Debug, PartialEq, Eq)]
-enum Line {
-    Warning(String),
-    Resolution(String),
 }
 
 impl ProblemLog {
     /// Takes the result of an inspection, and logs the problems that have begun, are due again, or have ended.
     pub fn update(&mut self, found: Vec<Problem>) {
         for line in self.lines(found, host::now()) {
-            match line {
-                Line::Warning(text) => log_warning(&text),
-                Line::Resolution(text) => tracing::warn!("{text}"),
-            }
+            log_warning(&line);
         }
     }
 
-    fn lines(&mut self, found: Vec<Problem>, now: Instant) -> Vec<Line> {
-        let mut ended = std::mem::take(&mut self.0);
+    fn lines(&mut self, found: Vec<Problem>, now: Instant) -> Vec<String> {
+        let mut ended = std::mem::take(&mut self.open);
         let mut warnings = Vec::new();
 
         for problem in found {
-            let is_same = |open: &OpenProblem| {
-                open.problem.kind == problem.kind && open.problem.subject == problem.subject
-            };
-            if self.0.iter().any(is_same) {
+            let key = (problem.kind, problem.subject.clone());
+            if self.open.contains_key(&key) {
                 continue;
             }
 
-            let Some(position) = ended.iter().position(is_same) else {
+            let mut open = ended.remove(&key).unwrap_or_else(|| {
                 warnings.push((problem.kind, problem.to_string()));
-                self.0.push(OpenProblem::begin(problem, now));
-                continue;
-            };
-
-            let mut open = ended.swap_remove(position);
+                self.begin(&key, now)
+            });
             if now - open.logged_at >= repeat_interval(problem.kind) {
                 let seconds = (now - open.began_at).as_secs();
                 let text = format!("{problem} (first reported {seconds} s ago)");
                 warnings.push((problem.kind, text));
                 open.logged_at = now;
             }
-            open.problem = problem;
-            self.0.push(open);
+            self.open.insert(key, open);
         }
 
         let mut resolutions = Vec::new();
-        for open in &ended {
-            let Problem { kind, subject, .. } = &open.problem;
+        for ((kind, subject), open) in &ended {
             let seconds = (now - open.began_at).as_secs();
             let text = format!("{kind}: resolved for {subject} after {seconds} s");
             resolutions.push((*kind, text));
         }
-
-        let warnings = abridge(&warnings).into_iter().map(Line::Warning);
-        let resolutions = abridge(&resolutions).into_iter().map(Line::Resolution);
-        warnings.chain(resolutions).collect()
+        [abridge(warnings), abridge(resolutions)].concat()
     }
-}
 
-impl OpenProblem {
-    fn begin(problem: Problem, now: Instant) -> Self {
-        let gauge = measure::problem(problem.kind.name(), problem.subject.clone());
-        gauge.set(1.0);
-        Self {
-            problem,
+    fn begin(&mut self, key: &Key, now: Instant) -> OpenProblem {
+        if self.with_gauge.len() < MAX_GAUGES {
+            self.with_gauge.insert(key.clone());
+        }
+
+        let (kind, subject) = key;
+        let has_gauge = self.with_gauge.contains(key);
+        let subject = if has_gauge { subject } else { OTHER_SUBJECTS };
+        let gauge = measure::problem(kind.name(), subject.to_owned());
+        gauge.increment(1.0);
+        OpenProblem {
             began_at: now,
             logged_at: now,
             gauge,
@@ -119,17 +115,20 @@ fn repeat_interval(kind: ProblemKind) -> Duration {
 }
 
 /// Returns the first lines of each kind, and one that counts the others.
-fn abridge(lines: &[(ProblemKind, String)]) -> Vec<String> {
+fn abridge(lines: Vec<(ProblemKind, String)>) -> Vec<String> {
+    let mut counts = BTreeMap::<_, usize>::new();
     let mut kept = Vec::new();
-    for (position, (kind, text)) in lines.iter().enumerate() {
-        let count =
-            |lines: &[(ProblemKind, String)]| lines.iter().filter(|it| it.0 == *kind).count();
-        let earlier = count(&lines[..position]);
+    for (kind, text) in lines {
+        let count = counts.entry(kind).or_default();
+        *count += 1;
+        if *count <= MAX_LINES_PER_KIND {
+            kept.push(text);
+        }
+    }
 
-        if earlier < MAX_LINES_PER_KIND {
-            kept.push(text.clone());
-        } else if earlier == MAX_LINES_PER_KIND {
-            kept.push(format!("{kind}: and {} more", count(&lines[position..])));
+    for (kind, count) in counts {
+        if count > MAX_LINES_PER_KIND {
+            kept.push(format!("{kind}: and {} more", count - MAX_LINES_PER_KIND));
         }
     }
     kept
@@ -155,9 +154,9 @@ mod tests {
         }
 
         let expected = [
-            Line::Warning("unreachable-peer: refused".into()),
-            Line::Warning("unreachable-peer: refused (first reported 60 s ago)".into()),
-            Line::Resolution("unreachable-peer: resolved for a after 90 s".into()),
+            "unreachable-peer: refused",
+            "unreachable-peer: refused (first reported 60 s ago)",
+            "unreachable-peer: resolved for a after 90 s",
         ];
         assert_eq!(lines, expected);
     }
@@ -168,7 +167,7 @@ mod tests {
         found.push(Problem::new(ProblemKind::HungFsync, "log", "slow"));
 
         let lines = ProblemLog::default().lines(found, host::now());
-        let last = ["unreachable-peer: and 92 more", "hung-fsync: slow"];
-        assert_eq!(lines[8..], last.map(|text| Line::Warning(text.into())));
+        let last = ["hung-fsync: slow", "unreachable-peer: and 92 more"];
+        assert_eq!(lines[8..], last);
     }
 }

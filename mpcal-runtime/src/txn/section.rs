@@ -57,6 +57,8 @@ pub struct Section {
     ready_sets: ReadySets,
     watch_set: WatchSet,
     prints: Vec<Value>,
+    /// The functions to call if the current attempt commits.
+    on_commit: Vec<Box<dyn FnOnce() + Send + Sync>>,
     /// The write-ahead log records that must be flushed before the archetype's output may leave the node. They record
     /// the durable state that the archetype has seen, which a crash could otherwise undo.
     barrier: FlushBarrier,
@@ -85,6 +87,7 @@ impl Section {
             ready_sets: ReadySets::default(),
             watch_set: WatchSet::default(),
             prints: Vec::new(),
+            on_commit: Vec::new(),
             barrier: FlushBarrier::default(),
             recorder: None,
             observed: None,
@@ -238,6 +241,17 @@ impl Section {
         self.prints.push(value.to_value());
     }
 
+    /// Calls `observer` if the current attempt commits. Unlike a cell, this makes no other section wait.
+    pub(crate) fn on_commit(&mut self, observer: Box<dyn FnOnce() + Send + Sync>) {
+        self.on_commit.push(observer);
+    }
+
+    #[inline]
+    fn discard_output(&mut self) {
+        self.prints.clear();
+        self.on_commit.clear();
+    }
+
     /// Starts executing the critical section at `label`. If the section blocks, it is retried with each combination of
     /// its `either` and `with` choices in turn.
     #[inline]
@@ -322,6 +336,9 @@ impl Section {
             return Err(abort);
         }
         self.chooser.committed(label);
+        while let Some(observer) = self.on_commit.pop() {
+            observer();
+        }
         Ok(())
     }
 
@@ -346,7 +363,7 @@ impl Section {
     /// `with` choices.
     pub(crate) fn retry_path(&mut self) {
         self.footprint.abort();
-        self.prints.clear();
+        self.discard_output();
         self.chooser.repeat_path();
     }
 
@@ -359,7 +376,7 @@ impl Section {
             explanation.current = Default::default();
         }
         self.footprint.abort_and_lock();
-        self.prints.clear();
+        self.discard_output();
         self.chooser.repeat_path();
     }
 
@@ -383,14 +400,14 @@ impl Section {
         }
         self.footprint.watch(&mut self.watch_set);
         self.footprint.abort();
-        self.prints.clear();
+        self.discard_output();
         self.chooser.next_path()
     }
 
     /// Discards the staged changes without preparing another attempt.
     pub(crate) fn abort(&mut self) {
         self.footprint.abort();
-        self.prints.clear();
+        self.discard_output();
     }
 
     /// Sets whether the archetype is likely to block after this critical section. If so, the commit does not wake the

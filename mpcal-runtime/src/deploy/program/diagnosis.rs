@@ -8,7 +8,7 @@ use futures_util::future::join_all;
 
 use crate::deploy::cluster::{AnyCluster, NodeSpec};
 use crate::deploy::inquiry;
-use crate::deploy::report::{NodeReport, PeerReport, ProcessReport};
+use crate::deploy::report::{NodeReport, PeerReport, ProcessReport, QueueReport};
 use crate::exec::probe::Activity;
 use crate::health::ProblemKind;
 use crate::host;
@@ -90,15 +90,51 @@ impl Diagnosis {
             .collect()
     }
 
-    /// Returns `true` if a shard is stuck although all nodes run and reach each other.
+    /// Returns `true` if a shard is stuck although all nodes run, and all messages have reached their inboxes.
     fn may_be_deadlocked(&self) -> bool {
         let is_intact = |answer: &Answer| {
             answer.own_report().is_some_and(|report| {
-                let is_known = |peer: &PeerReport| peer.error.is_none() && peer.node.is_some();
-                report.not_ready.is_none() && report.peers.iter().all(is_known)
+                report.not_ready.is_none()
+                    && report.peers.iter().all(|peer| peer.error.is_none())
+                    && report.queues.iter().all(|queue| !self.is_in_transit(queue))
             })
         };
         self.answers.iter().all(is_intact) && !self.stuck_shards().is_empty()
+    }
+
+    /// Returns `true` if `queue` is an outbox with messages, none of which its receiver has in the inbox.
+    fn is_in_transit(&self, queue: &QueueReport) -> bool {
+        let Some(address) = queue.to.as_ref().filter(|_| queue.messages > 0) else {
+            return false;
+        };
+
+        // The outbox of a process that shares its node has a name such as `2 from 1`.
+        let is_its_inbox = |inbox: &QueueReport| {
+            let sender = queue.mailbox.strip_prefix(&inbox.mailbox);
+            let is_same_mailbox =
+                sender.is_some_and(|it| it.is_empty() || it.starts_with(" from "));
+            inbox.to.is_none() && inbox.link == queue.link && is_same_mailbox
+        };
+        let receivers = self.reports().filter(|report| report.address == *address);
+        let mut inboxes = receivers.flat_map(|report| &report.queues);
+        !inboxes.any(|inbox| is_its_inbox(inbox) && inbox.messages > 0)
+    }
+
+    /// Explains the messages of `report` that stay between two nodes although their connection has not failed yet.
+    fn transit_faults(&self, report: &NodeReport) -> Vec<String> {
+        let mut lines = Vec::new();
+        for queue in report
+            .queues
+            .iter()
+            .filter(|it| it.stalled && self.is_in_transit(it))
+        {
+            lines.push(format!(
+                "the messages of `{}` to `{}[{}]` have not arrived for seconds. Unless its log says why they wait, the \
+                 network has begun to lose packets, and the connection will time out",
+                report.node, queue.link, queue.mailbox
+            ));
+        }
+        lines
     }
 
     /// Returns a line for each queue whose messages wait for another node.
@@ -129,8 +165,23 @@ impl Diagnosis {
 
         // These follow from any fault above.
         if causes.is_empty() {
+            for report in self.reports() {
+                let unnamed = report.peers.iter().filter(|peer| peer.node.is_none());
+                causes.extend(unnamed.filter_map(|peer| {
+                    let error = peer.error.as_ref()?;
+                    Some(format!(
+                        "`{}` cannot reach {}: {error}",
+                        report.node,
+                        name_of(peer)
+                    ))
+                }));
+            }
+        }
+        if causes.is_empty() {
+            causes.extend(self.reports().flat_map(|it| self.transit_faults(it)));
+        }
+        if causes.is_empty() {
             causes.extend(self.problems(&[
-                ProblemKind::UnreachablePeer,
                 ProblemKind::LostQuorum,
                 ProblemKind::FullOutbox,
                 ProblemKind::DroppedMessages,
@@ -162,7 +213,7 @@ impl Diagnosis {
         let (from, to) = (&report.node, &target.node);
         if peer.address != target.address {
             return Some(format!(
-                "`{from}` seeks `{to}` at {}, but `{to}` has the address {}: correct the cluster file of `{from}`, and \
+                "`{from}` connects to `{to}` at {}, but `{to}` has the address {}: correct the cluster file of `{from}`, and \
                  send it SIGHUP",
                 peer.address, target.address
             ));
@@ -203,8 +254,14 @@ impl Diagnosis {
             1 => format!(" in shard {shard}"),
             count => format!(" in {count} shards, such as shard {shard}"),
         };
+        let is_done = |it: &ProcessReport| it.shard == shard && it.activity == Activity::Done;
+        let others = if self.processes().any(is_done) {
+            ", which have terminated"
+        } else {
+            ""
+        };
         format!(
-            "a deadlock{place}: {processes} wait only for other processes, and no timer or request can wake them. \
+            "a deadlock{place}: {processes} wait only for other processes{others}, and no timer or request can wake them. \
              Check the model with this cluster's constants and capacities, and with the messages that a crash or a \
              lossy link can lose"
         )
@@ -272,7 +329,13 @@ impl Display for Diagnosis {
             }
         }
 
-        for (title, lines) in [("Waiting", self.waits()), ("Likely cause", self.causes())] {
+        let warnings = self.problems(&[ProblemKind::ExpiringCertificate, ProblemKind::NoSecret]);
+        let sections = [
+            ("Waiting", self.waits()),
+            ("Warnings", warnings),
+            ("Likely cause", self.causes()),
+        ];
+        for (title, lines) in sections {
             if !lines.is_empty() {
                 writeln!(f, "\n{title}:\n  {}", lines.join("\n  "))?;
             }

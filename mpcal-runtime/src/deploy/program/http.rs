@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
-use tokio::task::{AbortHandle, JoinSet};
+use tokio::task::JoinSet;
 
 use super::prometheus::Registry;
 use crate::deploy::error::{Error, Result};
@@ -27,13 +27,7 @@ const TEXT: &str = "text/plain; charset=utf-8";
 pub(super) struct HttpServer {
     /// The node, once it exists. The server starts earlier, so that the recorder sees all of the node's metrics.
     pub(super) node: Arc<OnceLock<Weak<NodeCore>>>,
-    task: AbortHandle,
-}
-
-impl Drop for HttpServer {
-    fn drop(&mut self) {
-        self.task.abort();
-    }
+    task: JoinSet<()>,
 }
 
 impl HttpServer {
@@ -45,8 +39,14 @@ impl HttpServer {
         Registry::global();
 
         let node = Arc::<OnceLock<_>>::default();
-        let task = host::spawn(accept(listener, node.clone()));
+        let mut task = JoinSet::new();
+        task.spawn(host::boxed_task(accept(listener, node.clone())));
         Ok(Self { node, task })
+    }
+
+    /// Stops the server, and waits until its port is free.
+    pub(super) async fn close(mut self) {
+        self.task.shutdown().await;
     }
 }
 

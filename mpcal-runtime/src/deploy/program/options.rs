@@ -154,7 +154,17 @@ impl NodeOptions {
 /// A started node with its HTTP server.
 pub(super) struct StartedNode {
     pub(super) tasks: Tasks,
-    _http: Option<HttpServer>,
+    http: Option<HttpServer>,
+}
+
+impl StartedNode {
+    /// Releases the node's resources and its HTTP port.
+    pub(super) async fn close(self) {
+        drop(self.tasks);
+        if let Some(http) = self.http {
+            http.close().await;
+        }
+    }
 }
 
 impl Definition {
@@ -181,7 +191,7 @@ impl Definition {
         let tasks = self.start_observed(cluster, &name, console, None, Box::new(publish));
         Ok(StartedNode {
             tasks: tasks.await?,
-            _http: http,
+            http,
         })
     }
 

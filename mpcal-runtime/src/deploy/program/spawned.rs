@@ -123,7 +123,7 @@ impl Definition {
             host::spawn(async move {
                 let signal = async { _ = stop.wait_for(|is_stopping| *is_stopping).await };
                 let ended = node.tasks.run_until(signal).await;
-                drop(node);
+                node.close().await;
 
                 // The program may never ask for the outcome.
                 if let Err(error) = &ended {

@@ -161,7 +161,7 @@ async fn a_wrong_port_is_logged_diagnosed_and_resolved() -> Result<()> {
         &[r#"mpcal_problem{kind="unreachable-peer""#],
     );
 
-    let (code, text) = site.status("`client` seeks `server` at").await;
+    let (code, text) = site.status("`client` connects to `server` at").await;
     assert_eq!(code, Some(1));
     assert_has(&text, &["but `server` has the address 10.0.0.1:7000"]);
 

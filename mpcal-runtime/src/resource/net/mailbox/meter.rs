@@ -12,7 +12,6 @@ use super::kinds::MessageKinds;
 use crate::health::DropCause;
 use crate::host;
 use crate::measure::{self, Counter};
-use crate::txn::cell::{Cell, CellHeader};
 use crate::txn::section::Section;
 use crate::value::Schema;
 
@@ -22,9 +21,8 @@ pub(super) enum Direction {
     Received,
 }
 
-/// The counters of one link. As a [`Cell`], it counts the drops of a section when that commits.
+/// The counters of one link.
 pub(super) struct LinkMeter {
-    header: Arc<CellHeader>,
     pub(super) name: String,
     kinds: MessageKinds,
     /// The counters of each kind, by [`Direction`].
@@ -43,7 +41,6 @@ impl LinkMeter {
     pub(super) fn new(name: String, schema: Option<&Schema>) -> Arc<Self> {
         let kinds = MessageKinds::new(schema);
         Arc::new(Self {
-            header: CellHeader::new(),
             name,
             messages: kinds.names.iter().map(|_| Default::default()).collect(),
             kinds,
@@ -95,7 +92,8 @@ impl LinkMeter {
 
     /// Counts a drop if `section` commits. A blocked or repeated attempt has sent nothing.
     pub(super) fn stage_drop(self: &Arc<Self>, section: &mut Section, cause: DropCause) {
-        section.stage(self).push(cause);
+        let meter = self.clone();
+        section.on_commit(Box::new(move || meter.count_drops(cause, 1)));
     }
 
     /// Returns each cause with its number of drops, and the time since the last one.
@@ -103,19 +101,5 @@ impl LinkMeter {
         let all = self.drops.lock();
         let describe = |drops: &Drops| (drops.cause, drops.count, host::now() - drops.last_at);
         all.iter().map(describe).collect()
-    }
-}
-
-impl Cell for LinkMeter {
-    type Staged = Vec<DropCause>;
-
-    fn core(&self) -> &Arc<CellHeader> {
-        &self.header
-    }
-
-    fn commit(&self, staged: &mut Vec<DropCause>) {
-        for cause in staged.drain(..) {
-            self.count_drops(cause, 1);
-        }
     }
 }

@@ -9,6 +9,7 @@ use tokio::time::Instant;
 
 use super::notify::MailboxNotify;
 use super::outbox::Outbox;
+use crate::health::OutboxStatus;
 use crate::host::{self, Address};
 
 /// The time for which a failure counts although nothing is sent. The peer may have returned meanwhile.
@@ -52,10 +53,6 @@ impl Peer {
         }
     }
 
-    pub(super) fn is_connected(&self) -> bool {
-        self.is_connected.load(Ordering::Relaxed)
-    }
-
     /// Records a completed handshake, which ends any failure.
     pub(super) fn record_connection(&self) {
         self.is_connected.store(true, Ordering::Relaxed);
@@ -64,26 +61,36 @@ impl Peer {
 
     /// Records that the peer has not been usable since `began_at`.
     pub(super) fn record_failure(&self, began_at: Instant, error: String) {
+        let now = host::now();
         let mut failure = self.failure.lock();
+        let recent = failure
+            .take()
+            .filter(|it| now - it.last_at < FAILURE_MEMORY);
         *failure = Some(Failure {
-            began_at: failure
-                .as_ref()
-                .map_or(began_at, |earlier| earlier.began_at),
-            last_at: host::now(),
+            began_at: recent.map_or(began_at, |earlier| earlier.began_at),
+            last_at: now,
             error,
         });
     }
 
-    /// Returns the time for which the peer has been needed in vain, and the last error.
-    pub(super) fn failure(&self) -> Option<(Duration, String)> {
+    /// Describes the connection, and leaves the fields of the queue at their defaults.
+    pub(super) fn status(&self) -> OutboxStatus {
         let has_messages = self.has_messages();
-        let failure = self.failure.lock();
-        let failure = failure.as_ref()?;
+        let mut status = OutboxStatus {
+            is_connected: self.is_connected.load(Ordering::Relaxed),
+            ..OutboxStatus::default()
+        };
 
-        // Without messages there are no attempts, so the failure is known to last only until the last one.
-        let now = host::now();
-        let end = if has_messages { now } else { failure.last_at };
-        (now - end < FAILURE_MEMORY).then(|| (end - failure.began_at, failure.error.clone()))
+        if let Some(failure) = &*self.failure.lock() {
+            // Without messages there are no attempts, so the failure is known to last only until the last one.
+            let now = host::now();
+            let end = if has_messages { now } else { failure.last_at };
+            if now - end < FAILURE_MEMORY {
+                status.failure = Some((end - failure.began_at, failure.error.clone()));
+                status.failure_age = now - end;
+            }
+        }
+        status
     }
 
     pub(super) fn has_messages(&self) -> bool {

@@ -60,16 +60,17 @@ impl AnyMailboxes {
         let links = endpoint.links.lock().clone();
         for link in links {
             let peer = &link.peer;
-            let failure = peer.failure();
+            let connection = peer.status();
             status.outbox_count += peer.outboxes.len();
 
             for (_, outbox) in &peer.outboxes {
                 let stall = outbox.observe_stall();
-                if listing == Listing::All || stall.is_some() || failure.is_some() {
+                if listing == Listing::All || stall.is_some() || connection.failure.is_some() {
                     status.outboxes.push(OutboxStatus {
                         address: peer.address.without_channel().to_string(),
-                        is_connected: peer.is_connected(),
-                        failure: failure.clone(),
+                        is_connected: connection.is_connected,
+                        failure: connection.failure.clone(),
+                        failure_age: connection.failure_age,
                         ..outbox.status(stall)
                     });
                 }

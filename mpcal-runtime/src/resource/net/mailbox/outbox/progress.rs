@@ -30,6 +30,7 @@ impl Outbox {
         OutboxStatus {
             mailbox: self.name.clone(),
             queued,
+            stalled_for: stall.unwrap_or_default(),
             full_for: stall.filter(|_| is_full),
             ..OutboxStatus::default()
         }
