@@ -34,10 +34,20 @@ pub fn abridged<T: Data>(value: &T) -> String {
     abridged_to(value, MAX_LENGTH)
 }
 
+/// Makes [`Data::to_value`] convert only what [`abridged`] prints, until the result is dropped. The values that it
+/// yields meanwhile are good for nothing else.
+#[must_use]
+pub fn excerpt_scope() -> impl Sized {
+    // A process's variables are converted together, and the first must leave room for the others.
+    const VALUE_COUNT: usize = 16;
+
+    Scope::enter(MAX_LENGTH, VALUE_COUNT)
+}
+
 /// Returns the same as [`abridged`], but shortened to about `length` bytes.
 #[cold]
 pub(crate) fn abridged_to<T: Data>(value: &T, length: usize) -> String {
-    let scope = Scope::enter(length);
+    let scope = Scope::enter(length, 1);
     describe(value.to_value(), scope, length)
 }
 

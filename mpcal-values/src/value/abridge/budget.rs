@@ -26,10 +26,10 @@ thread_local! {
 pub(crate) struct Scope(Option<Budget>);
 
 impl Scope {
-    /// Limits conversions to what a description of `length` bytes needs.
-    pub(super) fn enter(length: usize) -> Self {
+    /// Limits conversions to what `value_count` descriptions of `length` bytes need.
+    pub(super) fn enter(length: usize, value_count: usize) -> Self {
         // This is enough for each field of a record to be a large collection.
-        let element_count = 5 * length;
+        let element_count = 5 * length * value_count;
         Self(BUDGET.replace(Some(Budget {
             length,
             element_count,
