@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use mpcal_runtime::host::{Address, Channels, Listener};
-use mpcal_runtime::resource::{MailboxConfig, Secret};
+use mpcal_runtime::resource::{AcceptedCredentials, MailboxConfig, Secret};
 
 use crate::error::{Error, Result};
 
@@ -26,6 +26,8 @@ pub struct Config {
     snapshot_bytes: u32,
     pub(crate) port: Port,
     pub(crate) mailboxes: MailboxConfig,
+    /// A copy of the setting in `mailboxes`, which a new secret would erase.
+    also_accepted: Option<AcceptedCredentials>,
 }
 
 /// The source of a node's inbound connections.
@@ -61,6 +63,7 @@ impl Config {
             snapshot_bytes: 8 << 20,
             port: Port::OwnAddress,
             mailboxes: MailboxConfig::default(),
+            also_accepted: None,
         }
     }
 
@@ -110,13 +113,26 @@ impl Config {
     /// The secret must have at least 16 bytes. Use 32 random ones.
     pub fn secret(mut self, secret: Secret) -> Self {
         self.mailboxes.secret = Some(secret);
-        self
+        match self.also_accepted.take() {
+            Some(credentials) => self.also_accept(credentials),
+            None => self,
+        }
     }
 
     /// Encrypts all connections, and accepts only peers with a valid certificate.
     #[cfg(feature = "tls")]
     pub fn tls(mut self, tls: mpcal_runtime::resource::Tls) -> Self {
         self.mailboxes.tls = Some(tls);
+        self
+    }
+
+    /// Also accepts peers that have `credentials`. The node still connects with its own.
+    ///
+    /// A running cluster changes its credentials in three rolling restarts: each node first accepts the new ones too,
+    /// then uses the new ones and accepts the old ones too, and finally has only the new ones.
+    pub fn also_accept(mut self, credentials: AcceptedCredentials) -> Self {
+        self.mailboxes = self.mailboxes.also_accept(credentials.clone());
+        self.also_accepted = Some(credentials);
         self
     }
 
@@ -170,8 +186,7 @@ impl Config {
             )));
         }
 
-        let secret_length = self.mailboxes.secret.as_ref().map(Secret::key_len);
-        if let Some(length @ ..MIN_SECRET_BYTES) = secret_length {
+        if let Some(length @ ..MIN_SECRET_BYTES) = self.mailboxes.shortest_secret() {
             return Err(Error::Invalid(format!(
                 "a secret must have at least {MIN_SECRET_BYTES} bytes, found {length}: use 32 random bytes"
             )));

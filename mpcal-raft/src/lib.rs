@@ -37,9 +37,9 @@ mod transport;
 mod upgrade;
 mod versions;
 
-pub use mpcal_runtime::resource::Secret;
 #[cfg(feature = "tls")]
 pub use mpcal_runtime::resource::Tls;
+pub use mpcal_runtime::resource::{AcceptedCredentials, Secret};
 
 pub use crate::config::Config;
 pub use crate::disk_state_machine::{Batch, DiskStateMachine, OnDisk, StoreResult};

@@ -320,7 +320,7 @@ impl Server {
                 access,
                 requests,
                 handle: handle.clone(),
-                secret: settings.secret.clone(),
+                secrets: settings.client_secrets().cloned().collect(),
                 servers,
             };
             _gateway = Some(Gateway::open(

@@ -56,8 +56,8 @@ pub(crate) struct GatewayContext {
     /// The handle to this server. Connections use it to serve watches, status queries and administrative requests, such
     /// as a leadership transfer.
     pub handle: Handle,
-    /// The shared secret that clients must prove they know, if any.
-    pub secret: Option<Secret>,
+    /// The shared secrets with which clients authenticate.
+    pub secrets: Vec<Secret>,
     /// The servers' addresses, which each client receives at the end of the handshake.
     pub servers: ClientAddresses,
     /// The limit on connections, and the check that the protocol is open.
@@ -156,28 +156,26 @@ impl ClientConnection {
 
         // Only the handshake can explain a refusal. It reveals no data, and each request is checked again.
         let _ = host::timeout(RECOVERY_TIMEOUT, service.handle.ready()).await;
-        if let Some(why) =
-            refusal.or_else(|| service.access.check().err().map(|error| error.to_string()))
-        {
-            return host::timeout(
-                HANDSHAKE_TIMEOUT,
-                wire::refuse(stream, service.secret.is_some(), &why),
-            )
-            .await?;
+        let has_secrets = !service.secrets.is_empty();
+        let closure = service.access.check(has_secrets).err();
+        if let Some(why) = refusal.or_else(|| closure.map(|error| error.to_string())) {
+            return host::timeout(HANDSHAKE_TIMEOUT, wire::refuse(stream, has_secrets, &why))
+                .await?;
         }
         let welcome = Welcome {
             server: service.servers.own,
             servers: service.servers.sockets().await,
         };
-        let handshake = wire::accept(stream, service.secret.as_ref(), &welcome);
+        let admits_anonymous = !has_secrets || service.access.check(false).is_ok();
+        let handshake = wire::accept_any(stream, &service.secrets, admits_anonymous, &welcome);
         let accepted = host::timeout(HANDSHAKE_TIMEOUT, handshake).await?;
-        let (reader, writer) =
+        let (reader, writer, has_secret) =
             accepted.inspect_err(|error| service.access.log_refusal(error, self.address))?;
         let (responses, outgoing) = mpsc::channel(MAX_RESPONSES);
         tokio::select! {
             biased;
-            written = write_responses(writer, outgoing, &service.access) => written,
-            result = self.read_requests(reader, responses) => result,
+            written = write_responses(writer, outgoing, &service.access, has_secret) => written,
+            result = self.read_requests(reader, responses, has_secret) => result,
         }
     }
 
@@ -185,6 +183,7 @@ impl ClientConnection {
         &mut self,
         mut reader: Reader,
         responses: mpsc::Sender<ServerResponse>,
+        has_secret: bool,
     ) -> io::Result<()> {
         let handle = self.service.handle.clone();
         loop {
@@ -194,7 +193,7 @@ impl ClientConnection {
             if !matches!(request, ClientRequest::Status) || handle.status().last > 0 {
                 handle.parts.gate.pass().await.map_err(io::Error::other)?;
             }
-            self.service.access.check()?;
+            self.service.access.check(has_secret)?;
 
             match request {
                 ClientRequest::Request(request)
@@ -347,9 +346,10 @@ async fn write_responses(
     mut writer: Writer,
     mut outgoing: mpsc::Receiver<ServerResponse>,
     access: &GatewayAccess,
+    has_secret: bool,
 ) -> io::Result<()> {
     while let Some(first) = outgoing.recv().await {
-        access.check()?;
+        access.check(has_secret)?;
         writer.add(&first).await?;
         while let Ok(next) = outgoing.try_recv() {
             writer.add(&next).await?;

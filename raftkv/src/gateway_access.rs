@@ -90,11 +90,11 @@ impl GatewayAccess {
         is_blocked
     }
 
-    /// Fails if a client that has completed the handshake must not be served.
-    pub(crate) fn check(&self) -> io::Result<()> {
+    /// Fails if a client that has completed the handshake must not be served. `has_secret` is `true` if it has proved
+    /// that it knows a secret.
+    pub(crate) fn check(&self, has_secret: bool) -> io::Result<()> {
         let has_users = || self.auth.is_enabled(&self.handle.machine.load().store);
-        match self.settings.consensus.secret.is_none() && self.settings.guards_clients(has_users())
-        {
+        match !has_secret && self.settings.guards_clients(has_users()) {
             true => Err(io::Error::new(io::ErrorKind::PermissionDenied, REFUSAL)),
             false => Ok(()),
         }

@@ -2,12 +2,14 @@
 
 mod api;
 mod consensus;
+mod credentials;
 mod exposure;
 mod storage;
 mod tls;
 
 pub use self::api::{ApiSettings, ClientListener};
 pub use self::consensus::{ConsensusSettings, InitialMember};
+pub(crate) use self::credentials::{CredentialChange, PeerTls};
 pub(crate) use self::exposure::is_loopback;
 pub use self::storage::{AutoCompaction, StorageSettings};
 pub(crate) use self::tls::EtcdProfile;

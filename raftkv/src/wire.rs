@@ -260,9 +260,22 @@ pub async fn accept(
     secret: Option<&Secret>,
     welcome: &Welcome,
 ) -> io::Result<(Reader, Writer)> {
+    let secrets = secret.map(std::slice::from_ref).unwrap_or_default();
+    let (reader, writer, _) = accept_any(stream, secrets, secrets.is_empty(), welcome).await?;
+    Ok((reader, writer))
+}
+
+/// Performs the server's side of the handshake with a client that knows one of `secrets`, or with any client if
+/// `admits_anonymous` is `true`. The result ends with `true` if the client has proved that it knows a secret.
+pub(crate) async fn accept_any(
+    stream: Stream,
+    secrets: &[Secret],
+    admits_anonymous: bool,
+    welcome: &Welcome,
+) -> io::Result<(Reader, Writer, bool)> {
     let (mut reader, mut writer) = split(stream, MAX_FRAME, MAX_RESPONSE_FRAME);
     let mut nonce: Nonce = host::random_bytes()?;
-    if secret.is_some() {
+    if !secrets.is_empty() {
         nonce[..NONCE_MARKER.len()].copy_from_slice(NONCE_MARKER);
     }
     writer
@@ -272,35 +285,40 @@ pub async fn accept(
         })
         .await?;
     let Introduction { version, proof } = reader.next().await?;
-    let proves =
-        |secret: &Secret, parts: &[&[u8]]| proof.is_some_and(|proof| secret.verify(parts, &proof));
+    let proven_secret = |parts: &[&[u8]]| {
+        let proof = proof?;
+        secrets.iter().find(|secret| secret.verify(parts, &proof))
+    };
+
     let other_secret = "the server has another secret, see --secret-file";
-    let verdict: Result<&Welcome, &str> = match secret {
-        Some(secret) if version == VERSION_WITH_MACS => {
+    let has_secret = match version {
+        VERSION_WITH_MACS if !secrets.is_empty() => {
             let theirs: Nonce = reader.next().await?;
-            if proves(secret, &[PURPOSE_WITH_MACS.as_bytes(), &nonce, &theirs]) {
+            if let Some(secret) = proven_secret(&[PURPOSE_WITH_MACS.as_bytes(), &nonce, &theirs]) {
                 writer.send(&Ok::<(), &str>(())).await?;
                 let [client, server] = secret.frame_keys(PURPOSE_WITH_MACS, &[&nonce, &theirs]);
                 authenticate_frames(&mut reader, &mut writer, client, server);
                 writer.send(welcome).await?;
-                return Ok((reader, writer));
+                return Ok((reader, writer, true));
             }
             Err(other_secret)
         }
-        _ if version != VERSION => Err("the server has another version of raftkv"),
-        Some(secret) if !proves(secret, &[PURPOSE, &nonce]) => Err(other_secret),
-        Some(_) if !is_wire_5_allowed() => {
-            Err("this client does not authenticate its frames: upgrade it, or start the server with --allow-wire-5")
-        }
-        Some(_) => {
-            tracing::warn!("an older client does not authenticate its frames: upgrade it, then remove --allow-wire-5");
-            Ok(welcome)
-        }
-        None => Ok(welcome),
+        VERSION => match proven_secret(&[PURPOSE, &nonce]) {
+            Some(_) if is_wire_5_allowed() => {
+                tracing::warn!("an older client does not authenticate its frames: upgrade it, then remove --allow-wire-5");
+                Ok(true)
+            }
+            _ if admits_anonymous => Ok(false),
+            Some(_) => Err("this client does not authenticate its frames: upgrade it, or start the server with --allow-wire-5"),
+            None if proof.is_some() => Err(other_secret),
+            None => Err("the server requires a secret, but the client has none: pass --secret-file"),
+        },
+        _ => Err("the server has another version of raftkv"),
     };
-    writer.send(&verdict).await?;
-    verdict
-        .map(|_| (reader, writer))
+
+    writer.send(&has_secret.map(|_| welcome)).await?;
+    has_secret
+        .map(|has_secret| (reader, writer, has_secret))
         .map_err(|why| io::Error::new(ErrorKind::PermissionDenied, why))
 }
 

@@ -178,7 +178,7 @@ fn startup_and_authentication_errors_are_reported() {
         .expect("the process runs");
     let message = text(&output);
     assert!(
-        output.status.code() == Some(1) && message.contains("the server has another secret"),
+        output.status.code() == Some(1) && message.contains("the server requires a secret"),
         "{message}"
     );
 }

@@ -1,8 +1,8 @@
-//! Mutual TLS between nodes.
+//! Mutual TLS between nodes, and the move to it.
 
 use std::time::Duration;
 
-use mpcal_raft::{Error, Replica, Tls};
+use mpcal_raft::{AcceptedCredentials, Config, Error, Replica, Secret, Tls};
 
 use crate::cluster::{append, length, Cluster, Journal};
 
@@ -31,4 +31,40 @@ async fn only_a_node_with_a_trusted_certificate_catches_up() {
     untrusted.node().shutdown().await.unwrap();
 
     assert_eq!(length(&start(3).await.unwrap()).await, 20);
+}
+
+#[tokio::test]
+async fn a_cluster_moves_from_a_secret_to_tls_node_by_node() {
+    let secret = Secret::new("known to every node of the test");
+    let tls = self_signed();
+    let at_stage = |config: Config, stage| match stage {
+        0 => config.secret(secret.clone()),
+        1 => config
+            .also_accept(AcceptedCredentials::new().no_secret().tls(tls.clone()))
+            .secret(secret.clone()),
+        2 => config
+            .tls(tls.clone())
+            .also_accept(AcceptedCredentials::new().secret(secret.clone()).no_tls()),
+        _ => config.tls(tls.clone()),
+    };
+
+    // With two nodes, every commit needs both.
+    let cluster = Cluster::new(2);
+    let start = async |id, stage| {
+        let config = cluster
+            .config(id)
+            .election_timeout(Duration::from_millis(50));
+        let started = Replica::<Journal>::start(at_stage(config, stage)).await;
+        started.unwrap()
+    };
+    let mut replicas = vec![start(1, 0).await, start(2, 0).await];
+    append(&replicas[0], 1).await;
+    for stage in 1..=3 {
+        for id in 1..=2 {
+            replicas.remove(0).node().shutdown().await.unwrap();
+            replicas.push(start(id, stage).await);
+            append(&replicas[1], 1).await;
+        }
+    }
+    assert_eq!(length(&replicas[0]).await, 7);
 }

@@ -354,7 +354,7 @@ impl NodeCore {
         resources.connection_waits.push(wait(DrainGoal::HandedOver));
     }
 
-    /// Returns `None` if the cluster has neither a secret nor TLS.
+    /// Returns `None` if the node neither uses nor accepts a secret or TLS.
     fn heartbeat_authentication(&self) -> Option<HeartbeatAuthentication> {
         let settings = &self.cluster.settings;
 
@@ -363,7 +363,8 @@ impl NodeCore {
             || settings.accept_other_versions
             || !settings.mailboxes.compatible.is_empty();
         settings
-            .is_protected()
+            .mailboxes
+            .has_credentials()
             .then(|| HeartbeatAuthentication::new(settings.mailboxes.clone(), may_have_old_peers))
     }
 
@@ -388,10 +389,11 @@ impl NodeCore {
         let name = format!("the failure detector {}", self.unsharded(name));
         self.root().shared(&name, || {
             let peers = self.peers(HEARTBEATS, self.positions(ids));
+            let authenticates = self.cluster.settings.mailboxes.connects_with_credentials();
             Ok(FailureDetector::watch_with(
                 &peers,
                 self.cluster.settings.failure_detector,
-                self.heartbeat_authentication(),
+                self.heartbeat_authentication().filter(|_| authenticates),
             ))
         })
     }

@@ -244,6 +244,15 @@ impl AsyncWrite for Stream {
         self.inner().poll_write(cx, bytes)
     }
 
+    // TLS gives up a failed handshake after one write, which must include the alert that tells the peer the cause.
+    fn poll_write_vectored(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        buffers: &[io::IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        self.inner().poll_write_vectored(cx, buffers)
+    }
+
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         self.inner().poll_flush(cx)
     }

@@ -14,7 +14,7 @@ use super::options::{boolean, Options};
 use super::{secret, MAX_COUNT};
 use crate::settings::{
     is_loopback, ApiSettings, AutoCompaction, ClientListener, ClientTls, ConsensusSettings,
-    InitialMember, Settings, StorageSettings,
+    CredentialChange, InitialMember, PeerTls, Settings, StorageSettings,
 };
 
 const CLIENT_URL: &str = "http://localhost:2379";
@@ -108,7 +108,7 @@ impl Options {
             .map(|(name, url)| InitialMember::new(name, url.address))
             .collect();
         settings.initial_cluster_error = initial_cluster_error;
-        settings.tls = self.peer_tls(listen.is_secure)?;
+        settings.tls = self.peer_tls(listen.is_secure || self.text("peer-tls").is_some())?;
         settings.secret = self
             .path("secret-file")
             .map(|path| secret(&path))
@@ -195,7 +195,7 @@ impl Options {
                 }))
             }
             _ => bail!(
-                "https peer URLs need --peer-cert-file, --peer-key-file and --peer-trusted-ca-file"
+                "https peer URLs and --peer-tls need --peer-cert-file, --peer-key-file and --peer-trusted-ca-file"
             ),
         }
     }
@@ -208,6 +208,7 @@ impl Options {
         advertise: &[Url],
     ) -> Result<()> {
         self.apply_to_consensus(&mut settings.consensus)?;
+        settings.consensus.credential_change = self.credential_change(&settings.consensus)?;
         self.apply_to_storage(&mut settings.storage)?;
         self.apply_to_api(&mut settings.api)?;
         let advertised = self
@@ -264,6 +265,32 @@ impl Options {
             settings.election_timeout
         );
         Ok(())
+    }
+
+    fn credential_change(&self, settings: &ConsensusSettings) -> Result<CredentialChange> {
+        let file = self.path("also-accept-secret-file");
+        let accepts_no_secret = self.is_on("also-accept-no-secret")?;
+        ensure!(
+            file.is_none() || !accepts_no_secret,
+            "--also-accept-secret-file contradicts --also-accept-no-secret: remove one"
+        );
+
+        let peer_tls = self.parse("peer-tls", |text| match text {
+            "accept" => Ok(PeerTls::Accept),
+            "prefer" => Ok(PeerTls::Prefer),
+            "require" => Ok(PeerTls::Require),
+            _ => bail!("write `accept`, `prefer` or `require`"),
+        })?;
+        ensure!(
+            peer_tls.is_none() || settings.tls.is_some(),
+            "--peer-tls needs a certificate: add the table [tls] to the cluster file"
+        );
+
+        Ok(CredentialChange {
+            secret: file.map(|path| secret(&path)).transpose()?,
+            accepts_no_secret,
+            peer_tls: peer_tls.unwrap_or_default(),
+        })
     }
 
     fn apply_to_storage(&self, settings: &mut StorageSettings) -> Result<()> {

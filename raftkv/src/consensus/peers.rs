@@ -71,14 +71,10 @@ impl PeerPort {
         channels: &Arc<Channels>,
         model: Identity,
     ) -> Self {
-        let secret = settings.secret.clone();
-        let tls = settings.tls.clone();
         let config = MailboxConfig {
             delivery: Delivery::Relaxed,
             model,
-            secret,
-            tls,
-            ..MailboxConfig::default()
+            ..settings.peer_credentials()
         };
         let listed = settings
             .initial_cluster

@@ -337,19 +337,15 @@ impl EtcdService {
         }
     }
 
-    /// Returns the cluster's secret if it keeps anonymous clients out while authentication is disabled.
-    fn bootstrap_secret(&self) -> Option<&Secret> {
-        self.settings
-            .consensus
-            .secret
-            .as_ref()
-            .filter(|_| !self.settings.api.allow_anonymous)
+    /// Returns `true` if the cluster's secret keeps anonymous clients out while authentication is disabled.
+    fn requires_bootstrap_login(&self) -> bool {
+        self.settings.consensus.requires_secret() && !self.settings.api.allow_anonymous
     }
 
     /// Checks `needs` against this server's store, which is not copied if the server admits everyone.
     fn check_locally(&self, caller: &Caller, needs: &[Need]) -> Result<i64, EtcdError> {
         let (version, policy) = self.state.inspect(|store| self.auth.policy(store));
-        match policy.is_enabled || self.bootstrap_secret().is_some() {
+        match policy.is_enabled || self.requires_bootstrap_login() {
             true => self.check(&self.state.now(), caller, needs),
             false => Ok(version),
         }
@@ -366,11 +362,9 @@ impl EtcdService {
             if !user.is_root() && !needs.iter().all(|need| need.is_met(name, user, store)) {
                 return Err(PERMISSION_DENIED);
             }
-        } else if let Some(secret) = self
-            .bootstrap_secret()
-            .filter(|_| !caller.certificate.is_verified)
-        {
-            self.claims(caller, secret)?.ok_or(USER_EMPTY)?;
+        } else if self.requires_bootstrap_login() && !caller.certificate.is_verified {
+            let secrets = self.settings.consensus.client_secrets();
+            self.claims(caller, secrets)?.ok_or(USER_EMPTY)?;
         }
         Ok(version)
     }
@@ -381,7 +375,7 @@ impl EtcdService {
         policy: &'p Policy,
         caller: &Caller,
     ) -> Result<(&'p str, &'p User), EtcdError> {
-        let claims = self.claims(caller, &Secret::new(policy.token_key))?;
+        let claims = self.claims(caller, [&Secret::new(policy.token_key)])?;
         let (name, denial) = match &claims {
             Some(claims) => (claims.user.as_str(), INVALID_TOKEN),
             None => (
@@ -406,13 +400,20 @@ impl EtcdService {
         Ok((name.as_str(), user))
     }
 
-    /// Verifies the caller's token, if it has one.
-    fn claims(&self, caller: &Caller, key: &Secret) -> Result<Option<Claims>, EtcdError> {
+    /// Verifies the caller's token, if it has one. Any of `keys` may have signed it.
+    fn claims<'k>(
+        &self,
+        caller: &Caller,
+        keys: impl IntoIterator<Item = &'k Secret>,
+    ) -> Result<Option<Claims>, EtcdError> {
         let Some(token) = &caller.token else {
             return Ok(None);
         };
         let token = token.as_bytes();
-        let (claims, id) = Claims::verify(token.strip_prefix(b"Bearer ").unwrap_or(token), key)
+        let token = token.strip_prefix(b"Bearer ").unwrap_or(token);
+        let (claims, id) = keys
+            .into_iter()
+            .find_map(|key| Claims::verify(token, key))
             .ok_or(INVALID_TOKEN)?;
         if !self
             .auth
@@ -440,7 +441,7 @@ impl EtcdService {
             !listener.monitoring_only && !listener.verifies_clients()
         };
         if !is_enabled
-            && self.bootstrap_secret().is_some()
+            && self.requires_bootstrap_login()
             && self.settings.api.listeners.iter().any(is_open)
         {
             tracing::info!(

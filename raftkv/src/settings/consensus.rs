@@ -6,6 +6,8 @@ use std::time::Duration;
 use mpcal_runtime::host::Address;
 use mpcal_runtime::resource::{Secret, Tls};
 
+use super::CredentialChange;
+
 /// A server's identity, peers, data directory and timeouts.
 #[derive(Clone)]
 #[non_exhaustive]
@@ -35,6 +37,8 @@ pub struct ConsensusSettings {
     pub secret: Option<Secret>,
     /// The settings for mutual TLS between servers.
     pub tls: Option<Tls>,
+    /// The credentials that the server also accepts while the cluster changes them.
+    pub(crate) credential_change: CredentialChange,
     /// The interval between the leader's heartbeats.
     pub heartbeat_interval: Duration,
     /// The shortest election timeout. The longest is twice as long.
@@ -96,6 +100,7 @@ impl ConsensusSettings {
             listen_clients: None,
             secret: None,
             tls: None,
+            credential_change: CredentialChange::default(),
             heartbeat_interval: Duration::from_millis(50),
             election_timeout: Duration::from_millis(200),
             lease_reads: false,

@@ -18,7 +18,7 @@ impl Settings {
                 ));
             }
         };
-        let has_secret = consensus.secret.is_some();
+        let has_secret = consensus.requires_secret();
         let risk = "read, change and delete all data";
         if !has_users && (!has_secret || self.api.allow_anonymous) {
             for listener in self
@@ -41,7 +41,7 @@ impl Settings {
         {
             warn(address, risk, "set `secret_file`");
         }
-        if !has_secret && consensus.tls.is_none() {
+        if !consensus.peer_credentials().is_protected() {
             let remedy = "use TLS between the servers, or give them a shared secret";
             warn(
                 &consensus.listen_peers,
@@ -56,7 +56,7 @@ impl Settings {
     /// clients that know the cluster's secret.
     pub(crate) fn guards_clients(&self, has_users: bool) -> bool {
         has_users
-            || self.consensus.secret.is_some()
+            || self.consensus.requires_secret()
             || self
                 .api
                 .listeners

@@ -9,6 +9,7 @@ mod api;
 mod auth;
 mod catching_up;
 mod certificates;
+mod credentials;
 mod node;
 mod operating;
 mod options;

@@ -13,10 +13,10 @@ use tokio_rustls::TlsConnector;
 
 use crate::node::{base64, connect, exchange, json_request, settings, Node};
 
-struct Authority(CertifiedIssuer<'static, KeyPair>);
+pub struct Authority(pub CertifiedIssuer<'static, KeyPair>);
 
 impl Authority {
-    fn new() -> Self {
+    pub fn new() -> Self {
         let mut params = CertificateParams::default();
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         // The issuer's name precedes the subject's in a certificate, and must not be taken for it.
@@ -27,7 +27,7 @@ impl Authority {
         Self(CertifiedIssuer::self_signed(params, KeyPair::generate().unwrap()).unwrap())
     }
 
-    fn issue(&self, name: &str) -> (Certificate, KeyPair) {
+    pub fn issue(&self, name: &str) -> (Certificate, KeyPair) {
         let mut params = CertificateParams::new(["127.0.0.1".to_owned()]).unwrap();
         let key = KeyPair::generate().unwrap();
         params.distinguished_name.push(DnType::CommonName, name);

@@ -302,7 +302,13 @@ fn each_environment_variable_is_documented() {
 #[test]
 fn each_key_of_the_node_configuration_is_documented() {
     let text = Document::read(page("node-config.md")).text;
-    for table in ["", "[[mailbox]]", "[mailboxes]", "[mailboxes.tls]"] {
+    for table in [
+        "",
+        "[[mailbox]]",
+        "[mailboxes]",
+        "[mailboxes.tls]",
+        "[mailboxes.also_accept]",
+    ] {
         // serde rejects an unknown key with a message that lists all valid keys of the table.
         let parsed = NodeConfig::<i64>::parse(&format!("{table}\nno_such_key = 1\n"), "node.toml");
         let message = parsed.expect_err("an unknown key is an error").message;

@@ -185,9 +185,9 @@ fn secret(bytes: &[u8]) -> MailboxConfig {
     }
 }
 
-/// Only peers that know the secret are admitted. An unauthenticated peer receives nothing but a nonce.
+/// Only peers that know the secret are admitted. An unauthenticated peer receives nothing but a nonce and a refusal.
 #[tokio::test]
-async fn unauthenticated_peers_receive_only_a_nonce() {
+async fn unauthenticated_peers_receive_only_a_nonce_and_a_refusal() {
     let receiver = receiver(&secret(b"sesame")).await;
     let strangers = [secret(b"simsim"), MailboxConfig::default()]
         .map(|c| sender(receiver.address, 100, 103, &c));
@@ -206,10 +206,11 @@ async fn unauthenticated_peers_receive_only_a_nonce() {
     let _ = timeout(LIMIT, stream.read_to_end(&mut response))
         .await
         .expect("the receiver closes the connection");
+    let (challenge, refusal) = response.split_at(21);
+    assert_eq!(challenge[..5], [0, 0, 0, 17, 1]);
     assert_eq!(
-        (response.len(), &response[..5]),
-        (21, &[0, 0, 0, 17, 1][..]),
-        "expected only a challenge"
+        String::from_utf8_lossy(&refusal[6..]),
+        "the nodes have different secrets: give all nodes the same secret"
     );
     let (_links, _node) = sender(receiver.address, 1, 5, &secret(b"sesame"));
     receiver.expect(1..=5).await;
@@ -217,7 +218,7 @@ async fn unauthenticated_peers_receive_only_a_nonce() {
     drop(strangers);
 }
 
-/// A peer that has the secret with a different epoch is rejected at the start of the handshake.
+/// A peer that has the secret with a different epoch is rejected.
 #[tokio::test]
 async fn secret_with_another_epoch_is_rejected() {
     let of_epoch = |epoch| MailboxConfig {

@@ -18,6 +18,7 @@
 //! heartbeat = "2s"
 //! ```
 
+mod credentials;
 mod log;
 mod names;
 
@@ -34,11 +35,10 @@ use serde::de::DeserializeOwned;
 use serde::Deserialize;
 use toml::Spanned;
 
+use self::credentials::{read_secret, read_tls, AlsoAccept, TlsFiles};
 use crate::base::identity::Identity;
 use crate::host::{Address, Listener};
-use crate::resource::{
-    Delivery, MailboxConfig, Mailboxes, MailboxesBuilder, Message, Peers, Secret,
-};
+use crate::resource::{Delivery, MailboxConfig, Mailboxes, MailboxesBuilder, Message, Peers};
 use crate::value::Data;
 use crate::wal::{Wal, WalConfig};
 
@@ -142,20 +142,8 @@ pub(crate) struct Settings {
     secret_file: Option<Spanned<PathBuf>>,
     secret_epoch: Option<Spanned<u64>>,
     allow_wire_5: bool,
-    #[cfg(feature = "tls")]
     tls: Option<Spanned<TlsFiles>>,
-    #[cfg(not(feature = "tls"))]
-    tls: Option<Spanned<serde::de::IgnoredAny>>,
-}
-
-#[cfg(feature = "tls")]
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct TlsFiles {
-    authority: PathBuf,
-    certificate: PathBuf,
-    key: PathBuf,
-    name: Option<String>,
+    also_accept: Option<Spanned<AlsoAccept>>,
 }
 
 /// A configuration file's path and text, for locating errors and resolving relative paths.
@@ -411,6 +399,7 @@ impl Settings {
             self.secret_epoch = None;
         }
         self.tls = None;
+        self.also_accept = None;
     }
 
     pub(crate) fn apply(self, source: &ConfigSource<'_>) -> Result<MailboxConfig, ConfigError> {
@@ -420,63 +409,15 @@ impl Settings {
         } else {
             default
         };
-        let secret = match self.secret_file {
-            None => match self.secret_epoch {
-                None => None,
-                Some(epoch) => {
-                    let message = "`secret_epoch` requires a secret: add `secret_file`";
-                    return Err(source.error(Some(epoch.span()), message));
-                }
-            },
-            Some(path) => {
-                let span = path.span();
-                let path = source.path(path.get_ref());
-                let bytes = fs::read(&path).map_err(|e| {
-                    source.error(Some(span.clone()), format!("{}: {e}", path.display()))
-                })?;
-                // Ignore the trailing newline that editors add.
-                let bytes = bytes.trim_ascii().to_vec();
-                if bytes.len() < 16 {
-                    let message = format!(
-                        "a secret must have at least 16 bytes, found {}",
-                        bytes.len()
-                    );
-                    return Err(source.error(Some(span), message));
-                }
-                let epoch = self.secret_epoch.map_or(0, Spanned::into_inner);
-                Some(Secret::new(bytes).with_epoch(epoch))
-            }
-        };
+
+        let secret = read_secret(self.secret_file, self.secret_epoch, source)?;
+        let has_tls = self.tls.is_some();
         #[cfg(not(feature = "tls"))]
-        if let Some(table) = self.tls {
-            return Err(source.error(
-                Some(table.span()),
-                "`tls` requires the Cargo feature `tls` of mpcal-runtime",
-            ));
-        }
+        read_tls(self.tls, source)?;
         #[cfg(feature = "tls")]
-        let tls = match self.tls {
-            None => None,
-            Some(files) => {
-                let span = files.span();
-                let TlsFiles {
-                    authority,
-                    certificate,
-                    key,
-                    name,
-                } = files.into_inner();
-                let [authority, certificate, key] =
-                    [authority, certificate, key].map(|path| source.path(&path));
-                let tls = match name {
-                    Some(name) => {
-                        crate::resource::Tls::from_files(authority, certificate, key, &name)
-                    }
-                    None => crate::resource::Tls::per_host(authority, certificate, key),
-                };
-                Some(tls.map_err(|e| source.error(Some(span), e.to_string()))?)
-            }
-        };
-        Ok(MailboxConfig {
+        let tls = read_tls(self.tls, source)?;
+
+        let config = MailboxConfig {
             delivery: self.delivery.unwrap_or(default.delivery),
             inbox_capacity: self.inbox_capacity.unwrap_or(default.inbox_capacity),
             outbox_capacity: self.outbox_capacity.unwrap_or(default.outbox_capacity),
@@ -490,6 +431,11 @@ impl Settings {
             #[cfg(feature = "tls")]
             tls,
             ..default
-        })
+        };
+
+        match self.also_accept {
+            Some(table) => Ok(config.also_accept(AlsoAccept::read(table, has_tls, source)?)),
+            None => Ok(config),
+        }
     }
 }

@@ -34,7 +34,20 @@ struct Warning {
     at: Instant,
 }
 
+/// The text of an error that has been logged where it first occurred.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+struct LoggedError(String);
+
 impl Warnings {
+    /// Returns an error of the given `kind` that has the text of the logged `error`, and that is not logged again.
+    pub(crate) fn copy_of_logged(kind: io::ErrorKind, error: &io::Error) -> io::Error {
+        match error.get_ref() {
+            Some(cause) => io::Error::new(kind, LoggedError(cause.to_string())),
+            None => kind.into(),
+        }
+    }
+
     /// Logs that a connection with `peer` has failed, unless a rate limit applies.
     pub(crate) fn warn(
         &self,
@@ -43,6 +56,12 @@ impl Warnings {
         is_member: bool,
         error: &io::Error,
     ) {
+        if error
+            .get_ref()
+            .is_some_and(|cause| cause.is::<LoggedError>())
+        {
+            return;
+        }
         if self.admit(Warning {
             peer: peer.to_string(),
             is_member,

@@ -87,6 +87,7 @@ mod inflow;
 mod kinds;
 mod link;
 mod meter;
+mod mismatch;
 mod notify;
 mod opening;
 mod outbox;
@@ -218,6 +219,8 @@ pub struct MailboxConfig {
     /// whatever the values of its constants. It suffices that one of two nodes lists the other.
     pub compatible: Vec<u64>,
     /// The shared secret that authenticates peers and frames. Default: `None`, which lets any peer connect.
+    ///
+    /// Use [`also_accept`](Self::also_accept) to change the secret of a running cluster.
     pub secret: Option<Secret>,
     /// The mutual TLS settings, which encrypt connections and admit only peers with a valid certificate. Default:
     /// `None`.

@@ -5,12 +5,15 @@ pub(super) mod datagrams;
 mod records;
 
 use std::fmt;
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
 
 use hkdf::HkdfExtract;
 use hmac::{Hmac, KeyInit, Mac};
 use sha2::{Digest, Sha256};
 
 pub use self::records::FrameKey;
+use super::credentials::AcceptedCredentials;
 
 /// A secret shared by the members of a cluster, which they use to authenticate each other.
 ///
@@ -29,6 +32,11 @@ pub use self::records::FrameKey;
 pub struct Secret {
     key: Vec<u8>,
     epoch: u64,
+    /// `true` if the node has no secret, and this value only carries `accepted`.
+    is_placeholder: bool,
+    /// The credentials that the node also accepts. They are here because `MailboxConfig` cannot gain a field. The
+    /// wrapper keeps `Secret` unwind safe, which holds because a reload replaces a certificate in one assignment.
+    accepted: Option<Arc<AssertUnwindSafe<AcceptedCredentials>>>,
 }
 
 impl Secret {
@@ -37,12 +45,34 @@ impl Secret {
         Self {
             key: bytes.into(),
             epoch: 0,
+            is_placeholder: false,
+            accepted: None,
         }
+    }
+
+    /// Returns the setting of a node that has the secret `own`, and also accepts the credentials `accepted`.
+    pub(super) fn carrying(own: Option<Self>, accepted: AcceptedCredentials) -> Self {
+        let own = own.unwrap_or_else(|| Self {
+            is_placeholder: true,
+            ..Self::new([])
+        });
+        Self {
+            accepted: Some(Arc::new(AssertUnwindSafe(accepted))),
+            ..own
+        }
+    }
+
+    pub(super) fn is_placeholder(&self) -> bool {
+        self.is_placeholder
+    }
+
+    pub(super) fn accepted(&self) -> Option<&AcceptedCredentials> {
+        self.accepted.as_deref().map(|accepted| &accepted.0)
     }
 
     /// Sets the epoch, a number to increase whenever the cluster's secret is rotated. Default: 0.
     ///
-    /// Nodes with different epochs refuse to connect and report the mismatch. The epoch itself is not secret.
+    /// A node refuses a peer with an epoch that it does not accept, and both report the mismatch. The epoch itself is not secret.
     #[must_use]
     pub fn with_epoch(self, epoch: u64) -> Self {
         Self { epoch, ..self }
@@ -68,7 +98,7 @@ impl Secret {
     /// Returns `true` if `tag` is the MAC of the concatenation of `parts`. The comparison takes constant time.
     #[must_use]
     pub fn verify(&self, parts: &[&[u8]], tag: &[u8; 32]) -> bool {
-        self.mac(parts).verify_slice(tag).is_ok()
+        !self.is_placeholder && self.mac(parts).verify_slice(tag).is_ok()
     }
 
     /// Derives the keys of one connection with HKDF-SHA-256 (RFC 5869). The first key authenticates the frames of the

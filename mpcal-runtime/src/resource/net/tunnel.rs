@@ -126,7 +126,9 @@ async fn connect(
     // The failure stands for a while, so that each stream's retry does not cause an attempt.
     let refusals = async {
         while let Some(request) = requests.recv().await {
-            let _ = request.reply.send(Err(kind.into()));
+            let _ = request
+                .reply
+                .send(Err(Warnings::copy_of_logged(kind, &error)));
         }
     };
     let _ = host::timeout(config.reconnect_after, refusals).await;
@@ -157,6 +159,10 @@ mod tests {
         let (rotated, _receiver) = start_node(2).await;
         let rejection = sender.dial(rotated, "inbox".into()).await.err().unwrap();
         assert_eq!(rejection.kind(), io::ErrorKind::PermissionDenied);
+        assert!(
+            rejection.to_string().contains("different epochs"),
+            "{rejection}"
+        );
 
         // The socket reserves a port without listening on it.
         let socket = tokio::net::TcpSocket::new_v4().unwrap();

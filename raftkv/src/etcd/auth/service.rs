@@ -143,14 +143,21 @@ impl auth_server::Auth for EtcdService {
             }
             Claims::issue(request.name, user.stamp, &Secret::new(policy.token_key))
         } else {
-            let secret = self.bootstrap_secret().ok_or(NOT_ENABLED)?;
-            if request.name != ROOT || !token::is_bootstrap_password(&request.password, secret) {
-                return Err(refuse(
-                    "only root with the password of `raftkv root-password` can log in",
-                )
-                .into());
+            // The token is signed with the password's secret, so it works on every server that accepts the password.
+            let secret = self
+                .settings
+                .consensus
+                .client_secrets()
+                .find(|secret| token::is_bootstrap_password(&request.password, secret))
+                .filter(|_| request.name == ROOT && !self.settings.api.allow_anonymous);
+            match secret {
+                Some(secret) => Claims::issue(request.name, 0, secret),
+                None if self.requires_bootstrap_login() => {
+                    let reason = "only root with the password of `raftkv root-password` can log in";
+                    return Err(refuse(reason).into());
+                }
+                None => return Err(NOT_ENABLED.into()),
             }
-            Claims::issue(request.name, 0, secret)
         };
         Ok(api::AuthenticateResponse { header, token }.into())
     }

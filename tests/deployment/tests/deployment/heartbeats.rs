@@ -15,6 +15,7 @@ use mpcal_runtime::MappingMacro;
 use crate::clients::{self, desk};
 use crate::durable_replication::warnings_of;
 use crate::losses::depot::{deployment, Constants, WatcherHandle};
+use crate::network::credentials::Files;
 use crate::network::tls::Authority;
 use crate::warnings::LIMIT;
 
@@ -64,6 +65,24 @@ fn a_detector_trusts_only_a_peer_with_its_credentials() {
             }
             Ok(())
         });
+    }
+}
+
+#[test]
+fn no_node_is_suspected_during_a_change_of_credentials() {
+    let files = Files::new();
+    for stages in files.changes() {
+        for pair in stages.windows(2) {
+            for (watching, watched) in [(&pair[0], &pair[1]), (&pair[1], &pair[0])] {
+                let warnings = warnings_of(async {
+                    let _receiver = deployment().start(&cluster(watched)?, "receiver").await?;
+                    let watcher = deployment().start(&cluster(watching)?, "watcher").await?;
+                    assert!(!suspects_receiver(&watcher).await?);
+                    Ok(())
+                });
+                assert!(!warnings.contains("authenticat"), "{warnings}");
+            }
+        }
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod calls;
 mod channels;
+pub(crate) mod credentials;
 mod large;
 mod local;
 mod names;

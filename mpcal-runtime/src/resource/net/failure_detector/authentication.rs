@@ -1,7 +1,8 @@
 //! Authenticated heartbeats, which generated nodes with a secret or TLS exchange over control connections.
 //!
 //! Release 0.1.3 knows only plain heartbeats, so these have a channel of their own. A cluster that may have such a node
-//! also serves the plain channel, and a detector falls back to it if a peer closes the other.
+//! also serves the plain channel, and a detector falls back to it if a peer closes the other. A node that
+//! still admits peers without credentials serves both channels too.
 
 use std::io::{self, ErrorKind};
 use std::sync::Arc;
@@ -46,8 +47,7 @@ impl HeartbeatAuthentication {
         listener.reserve_for(&known);
 
         let state = Arc::<MonitorState>::default();
-        let plain = self
-            .allows_plain
+        let plain = (self.allows_plain || !self.config.is_protected())
             .then(|| serve(port.listener(plain_channel), config, state.clone()));
 
         let slots = Arc::new(Semaphore::new(config.max_connections));

@@ -41,6 +41,9 @@ pub struct SwimConfig {
     /// The cluster's shared secret. Replayed datagrams, and those without a valid MAC under this secret, are dropped.
     ///
     /// The secret does not encrypt datagrams. Default: `None`, which accepts datagrams from any sender.
+    ///
+    /// To change the secret of a running cluster, copy the field `secret` of a `MailboxConfig` after calling
+    /// [`also_accept`](crate::resource::MailboxConfig::also_accept) on it.
     pub secret: Option<Secret>,
 }
 

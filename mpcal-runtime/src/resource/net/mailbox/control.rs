@@ -20,7 +20,7 @@ use tracing::Instrument;
 
 use super::connection::MISSED_HEARTBEATS;
 use super::handshake::{ConnectionRole, Handshake};
-use super::transport::{self, Reader, Writer};
+use super::transport::{self, Reader, Transport, Writer};
 use super::types::MailboxTypes;
 use super::versions::{UpgradeOptions, Versions};
 use super::wire::{self, violation, PeerInfo};
@@ -86,8 +86,7 @@ impl Control {
             let halves = transport::connect(stream, to, config).await?;
             Self::authenticate(halves, to.channel_name(), config, None).await
         });
-        let explain = |error| transport::explain(&error, config).unwrap_or(error);
-        connected.await?.map_err(explain)
+        connected.await?
     }
 
     /// Authenticates each connection to `listener`, and passes it to `handle` in a task of its own.
@@ -153,13 +152,12 @@ impl Control {
             let halves = transport::accept(stream, from, known, config).await?;
             Self::authenticate(halves, Some(channel), config, Some(stage)).await
         });
-        let explain = |error| transport::explain(&error, config).unwrap_or(error);
-        accepted.await?.map_err(explain)
+        accepted.await?
     }
 
     /// Performs the handshake. Only the accepting node has a `stage`.
     async fn authenticate(
-        (reader, writer): (Reader, Writer),
+        transport: Transport,
         channel: Option<&str>,
         config: &MailboxConfig,
         stage: Option<&HandshakeStage>,
@@ -178,8 +176,7 @@ impl Control {
         let own_info = peer_info(&config);
 
         let role = stage.map_or(ConnectionRole::Connects, |_| ConnectionRole::Accepts);
-        let mut handshake =
-            Handshake::begin(reader, writer, role, channel, &config, &versions).await?;
+        let mut handshake = Handshake::begin(transport, role, channel, &config, &versions).await?;
         match stage {
             Some(stage) => stage.mark_hello_received(),
             None => handshake.send_info(&own_info).await?,

@@ -1,11 +1,54 @@
-//! The protection that a node's secret and certificate give it, and their problems.
+//! The secrets and certificates with which a node connects and admits peers, and their problems.
 
 use std::net::SocketAddr;
 
 use super::MailboxConfig;
+#[cfg(feature = "tls")]
+use super::Tls;
 use crate::health::{Problem, ProblemKind};
+use crate::resource::net::credentials::{AcceptedCredentials, Secrets};
+use crate::resource::net::secret::Secret;
+
+/// One way in which a peer can be admitted.
+#[derive(Clone, Copy)]
+pub(super) struct Requirement<'c> {
+    pub(super) secret: Option<&'c Secret>,
+    pub(super) uses_tls: bool,
+}
+
+impl Requirement<'_> {
+    fn authenticates(&self) -> bool {
+        self.secret.is_some() || self.uses_tls
+    }
+}
 
 impl MailboxConfig {
+    /// Also admits peers that have `credentials`. The node still connects with its own.
+    ///
+    /// A running cluster changes its credentials in three rolling restarts: each node first accepts the new ones too,
+    /// then uses the new ones and accepts the old ones too, and finally has only the new ones.
+    ///
+    /// The setting is stored in [`secret`](Self::secret), so assign that field first. If the field was `None`, it then
+    /// holds a placeholder that [verifies](Secret::verify) nothing.
+    ///
+    /// # Examples
+    /// ```
+    /// use mpcal_runtime::resource::{AcceptedCredentials, MailboxConfig, Secret};
+    ///
+    /// let using = |secret: &Secret| MailboxConfig { secret: Some(secret.clone()), ..MailboxConfig::default() };
+    /// let old = Secret::new("the secret of last year");
+    /// let new = Secret::new("the secret of this year");
+    ///
+    /// let first_pass = using(&old).also_accept(AcceptedCredentials::new().secret(new.clone()));
+    /// let second_pass = using(&new).also_accept(AcceptedCredentials::new().secret(old));
+    /// let third_pass = using(&new);
+    /// ```
+    #[must_use]
+    pub fn also_accept(mut self, credentials: AcceptedCredentials) -> Self {
+        self.secret = Some(Secret::carrying(self.secret, credentials));
+        self
+    }
+
     /// Returns the problems with the credentials of a node that listens on `listening`, and publishes the end of its
     /// certificate as a metric.
     #[doc(hidden)]
@@ -13,27 +56,74 @@ impl MailboxConfig {
     pub fn problems(&self, listening: SocketAddr) -> Vec<Problem> {
         let mut problems = Vec::new();
         if !self.is_protected() && !listening.ip().to_canonical().is_loopback() {
+            let remedy = match self.has_credentials() {
+                true => "finish the change of credentials",
+                false => "give all nodes a secret or certificates",
+            };
             let message = format!(
-                "this node admits peers on {listening} without a secret or TLS, so anyone can send it messages: \
-                 require a secret or TLS on all nodes"
+                "this node admits peers on {listening} without a secret or TLS, so anyone can send it messages: {remedy}"
             );
             let subject = listening.to_string();
             problems.push(Problem::new(ProblemKind::NoSecret, subject, message));
         }
 
         #[cfg(feature = "tls")]
-        problems.extend(self.tls.as_ref().and_then(super::Tls::problem));
+        problems.extend(self.accepting_tls().and_then(Tls::problem));
         problems
     }
 
-    /// Returns `true` if peers must authenticate, with a secret or a certificate.
+    /// Returns `true` if every peer must authenticate, with a secret or a certificate.
     #[doc(hidden)]
     #[must_use]
     pub fn is_protected(&self) -> bool {
+        self.requirements().iter().all(Requirement::authenticates)
+    }
+
+    /// Returns the length in bytes of the shortest secret that the node uses or accepts.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn shortest_secret(&self) -> Option<usize> {
+        let secrets = self.requirements().into_iter().filter_map(|way| way.secret);
+        secrets.map(Secret::key_len).min()
+    }
+
+    /// Returns `true` if the node uses or accepts a secret or a certificate.
+    pub(crate) fn has_credentials(&self) -> bool {
+        self.requirements().iter().any(Requirement::authenticates)
+    }
+
+    /// Returns `true` if the node connects with a secret or a certificate.
+    #[cfg(feature = "deploy")]
+    pub(crate) fn connects_with_credentials(&self) -> bool {
+        self.own_credentials().authenticates()
+    }
+
+    pub(super) fn own_credentials(&self) -> Requirement<'_> {
+        self.requirements()[0]
+    }
+
+    /// Returns the node's own credentials, and those that it also accepts. They are equal, except during a change.
+    pub(super) fn requirements(&self) -> [Requirement<'_>; 2] {
         #[cfg(feature = "tls")]
-        if self.tls.is_some() {
-            return true;
-        }
-        self.secret.is_some()
+        let [own_tls, other_tls] = [self.tls.is_some(), self.other_tls().is_some()];
+        #[cfg(not(feature = "tls"))]
+        let [own_tls, other_tls] = [false; 2];
+
+        let Secrets { own, other } = Secrets::of(self.secret.as_ref());
+        [(own, own_tls), (other, other_tls)]
+            .map(|(secret, uses_tls)| Requirement { secret, uses_tls })
+    }
+
+    /// Returns the settings with which the node answers a peer that connects with TLS.
+    #[cfg(feature = "tls")]
+    pub(super) fn accepting_tls(&self) -> Option<&Tls> {
+        self.tls.as_ref().or_else(|| self.other_tls())
+    }
+
+    #[cfg(feature = "tls")]
+    fn other_tls(&self) -> Option<&Tls> {
+        let own = self.tls.as_ref();
+        let accepted = self.secret.as_ref().and_then(Secret::accepted);
+        accepted.map_or(own, |accepted| accepted.tls_beside(own))
     }
 }

@@ -153,12 +153,11 @@ impl Endpoint {
         let served = async {
             let connection = timeout(limit.saturating_sub(host::now() - start), async {
                 let halves = transport::connect(stream, &peer.address, &self.config).await?;
-                let (reader, writer) = traffic.observe(halves);
+                let halves = traffic.observe(halves);
                 let role = ConnectionRole::Connects;
                 let channel = peer.address.channel_name();
                 let mut handshake =
-                    Handshake::begin(reader, writer, role, channel, &self.config, &self.versions)
-                        .await?;
+                    Handshake::begin(halves, role, channel, &self.config, &self.versions).await?;
                 handshake.send_info(&self.info(true)).await?;
                 let remote = handshake.authenticate().await?;
                 // A stale name may lead to another node, whose traffic would hide from `moved_from` that it is wrong.
@@ -369,10 +368,8 @@ impl Endpoint {
         let traffic = Arc::new(Traffic::default());
         let authenticated = timeout(limit, async {
             let halves = transport::accept(stream, from.ip(), &self.members, &self.config).await?;
-            let (reader, writer) = traffic.observe(halves);
             let mut handshake = Handshake::begin(
-                reader,
-                writer,
+                traffic.observe(halves),
                 ConnectionRole::Accepts,
                 channel,
                 &self.config,

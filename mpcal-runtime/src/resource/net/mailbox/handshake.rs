@@ -1,34 +1,33 @@
 //! The mailbox handshake: mutual challenge-response authentication, followed by a compatibility check.
 //!
-//! The nodes first exchange nonces and compare the epochs (rotation numbers) of their secrets. Each node then sends its
+//! The nodes first exchange nonces, and the epoch (rotation number) of the connecting node's secret. Each then sends its
 //! [`PeerInfo`] with an HMAC, keyed with the cluster's secret. The HMAC covers the node's role (connecting or
 //! accepting), both nonces and the `PeerInfo`. It also covers the name of the connection's channel, if there is one, so
 //! that the network cannot redirect the connection to another channel.
 //!
 //! The keys that authenticate all later frames are derived from the secret, both nonces and both `PeerInfo`s.
 //!
-//! An unauthenticated peer receives only a nonce, or an error that says that the epochs differ. If no secret is
-//! configured, the key is empty and any peer can authenticate.
+//! The connecting node proves its secret first, and the accepting node continues with whichever of its secrets fits. An
+//! unauthenticated peer receives only a nonce and the kind of [`Mismatch`]. If no secret is configured, the key is empty
+//! and any peer can authenticate.
 
 use std::io;
 
 use bytes::BytesMut;
 use futures_util::StreamExt;
 use tokio::io::{AsyncWrite, AsyncWriteExt};
-use tokio_util::codec::{FramedRead, LengthDelimitedCodec};
+use tokio_util::codec::{FramedRead, LengthDelimitedCodec, LengthDelimitedCodecError};
 
+use super::mismatch::{key_of, select_key, Mismatch};
 use super::schema::{MessageSchema, Translator, MAX_SCHEMA};
-use super::transport::{Reader, Writer};
+use super::transport::{self, Reader, Transport, Writer};
 use super::versions::{VersionInfo, Versions, WIRE_5_REFUSED};
 use super::wire::{self, violation, Frame, Nonce, PeerInfo, ResumePoint};
 use super::{MailboxConfig, Secret};
 use crate::host::{log_warning, Admission};
 
-/// The error message for refusing a peer whose cluster secret has a different epoch (rotation number).
-///
-/// The message omits both epochs, because the peer is not authenticated yet.
-const OTHER_EPOCH: &str =
-    "the nodes have secrets of different epochs: give all nodes the latest secret, with the same `secret_epoch`";
+const OTHER_PROTOCOL: &str =
+    "handshake failed: peer does not use the mailbox protocol: check its address";
 
 /// A node's role in a connection: the side that connects, or the side that accepts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,6 +43,11 @@ pub(super) struct Handshake<'c> {
     pub(super) role: ConnectionRole,
     config: &'c MailboxConfig,
     versions: &'c Versions,
+    uses_tls: bool,
+    /// The key of this connection. The accepting node selects it when it authenticates the peer.
+    secret: Secret,
+    /// The epoch of the connecting node's secret.
+    epoch: u64,
     /// The encoded name of the connection's channel. It is empty if there is no channel.
     channel: Vec<u8>,
     /// The wire version of this connection.
@@ -57,18 +61,17 @@ pub(super) struct Handshake<'c> {
 }
 
 impl<'c> Handshake<'c> {
-    /// Starts a handshake. The nodes exchange nonces, and check that their cluster secrets have the same epoch
-    /// (rotation number). `channel` is the name of the channel that this node has selected or listens on.
+    /// Starts a handshake, in which the nodes exchange nonces. `channel` is the name of the channel that this node has
+    /// selected or listens on.
     pub(super) async fn begin(
-        reader: Reader,
-        writer: Writer,
+        transport: Transport,
         role: ConnectionRole,
         channel: Option<&str>,
         config: &'c MailboxConfig,
         versions: &'c Versions,
     ) -> io::Result<Self> {
         let reader = FramedRead::new(
-            reader,
+            transport.reader,
             wire::codec(config.max_frame.min(wire::MAX_HANDSHAKE_FRAME)),
         );
         let mut nonce: Nonce = crate::host::random_bytes()?;
@@ -76,9 +79,13 @@ impl<'c> Handshake<'c> {
         let version = wire::VERSION;
         let nonces = [nonce; 2];
         let channel = channel.map(encode_channel).unwrap_or_default();
+        let secret = key_of(config.own_credentials().secret);
         let mut this = Self {
             reader,
-            writer,
+            writer: transport.writer,
+            uses_tls: transport.uses_tls,
+            epoch: secret.epoch(),
+            secret,
             role,
             config,
             versions,
@@ -88,37 +95,36 @@ impl<'c> Handshake<'c> {
             sent_info: None,
             received_info: None,
         };
+
+        let mut sent = Ok(());
         if role == ConnectionRole::Connects {
-            let epoch = this.secret().epoch();
-            this.send(&Frame::Hello {
+            let hello = Frame::Hello {
                 magic: wire::MAGIC,
                 nonce,
-                epoch,
-            })
-            .await?;
-        }
-        let answer = this.receive().await?;
-        this.nonces[1] =
-            match (wire::read(&answer), role) {
-                (Some(Frame::Challenge { nonce }), ConnectionRole::Connects) => nonce,
-                (
-                    Some(Frame::Hello {
-                        magic: wire::MAGIC,
-                        nonce,
-                        epoch,
-                    }),
-                    ConnectionRole::Accepts,
-                ) => {
-                    if epoch != this.secret().epoch() {
-                        return Err(this.refuse(OTHER_EPOCH).await);
-                    }
-                    nonce
-                }
-                (Some(Frame::Refused { reason }), _) => return Err(refused(reason)),
-                _ => return Err(violation(
-                    "handshake failed: peer does not use the mailbox protocol: check its address",
-                )),
+                epoch: this.epoch,
             };
+            sent = this.send(&hello).await;
+        }
+
+        // In TLS 1.3, a peer rejects a certificate after the client has finished. Its alert says more than a failed write.
+        let answer = this.receive_first().await?;
+        sent?;
+        this.nonces[1] = match (wire::read(&answer), role) {
+            (Some(Frame::Challenge { nonce }), ConnectionRole::Connects) => nonce,
+            (
+                Some(Frame::Hello {
+                    magic: wire::MAGIC,
+                    nonce,
+                    epoch,
+                }),
+                ConnectionRole::Accepts,
+            ) => {
+                this.epoch = epoch;
+                nonce
+            }
+            (Some(Frame::Refused { reason }), _) => return Err(refused(reason)),
+            _ => return Err(violation(OTHER_PROTOCOL)),
+        };
         if !this.nonces[1].starts_with(&wire::NONCE_MARKER) {
             this.version = wire::VERSION_5;
         }
@@ -132,7 +138,7 @@ impl<'c> Handshake<'c> {
     /// Sends this node's [`PeerInfo`] with its MAC.
     pub(super) async fn send_info(&mut self, info: &PeerInfo) -> io::Result<()> {
         let info = self.versions.write_info(info, self.version);
-        let mac = self.secret().sign(&self.mac_input(self.role, &info));
+        let mac = self.secret.sign(&self.mac_input(self.role, &info));
         self.send(&Frame::PeerInfo { info: &info, mac }).await?;
         self.sent_info = Some(info);
         self.authenticate_frames();
@@ -147,15 +153,10 @@ impl<'c> Handshake<'c> {
             Some(Frame::Refused { reason }) => return Err(refused(reason)),
             _ => return Err(violation("handshake failed: expected a PeerInfo frame")),
         };
-        let other = if self.role == ConnectionRole::Connects {
-            ConnectionRole::Accepts
-        } else {
-            ConnectionRole::Connects
+        self.secret = match self.peer_key(info, &mac) {
+            Ok(key) => key,
+            Err(mismatch) => return Err(self.deny(mismatch).await),
         };
-        if !self.secret().verify(&self.mac_input(other, info), &mac) {
-            let message = "peer failed authentication with this cluster's secret: give all nodes the same secret";
-            return Err(io::Error::new(io::ErrorKind::PermissionDenied, message));
-        }
         let (remote, versions) = match self.versions.read_info(info, self.version) {
             Ok(read) => read,
             Err(reason) => return Err(self.refuse(&reason).await),
@@ -168,6 +169,29 @@ impl<'c> Handshake<'c> {
             Some(reason) => Err(self.refuse(&reason).await),
             None => Ok(remote),
         }
+    }
+
+    /// Returns the key with which the peer has computed the `mac` of its `info`, if this node accepts that key.
+    fn peer_key(&self, info: &[u8], mac: &[u8; 32]) -> Result<Secret, Mismatch> {
+        match self.role {
+            ConnectionRole::Accepts => {
+                let input = self.mac_input(ConnectionRole::Connects, info);
+                let has_signed = |key: &Secret| key.verify(&input, mac);
+                select_key(self.config, self.uses_tls, self.epoch, has_signed)
+            }
+            ConnectionRole::Connects => {
+                let input = self.mac_input(ConnectionRole::Accepts, info);
+                let key = self.secret.verify(&input, mac).then(|| self.secret.clone());
+                key.ok_or(Mismatch::OtherSecret)
+            }
+        }
+    }
+
+    /// Tells the peer why its credentials are refused, and returns this node's error.
+    async fn deny(&mut self, mismatch: Mismatch) -> io::Error {
+        let refusal = self.refuse(mismatch.reason()).await;
+        let message = format!("peer failed authentication: {refusal}");
+        io::Error::new(io::ErrorKind::PermissionDenied, message)
     }
 
     /// Asks the node's gate, if it has one, to admit the authenticated peer.
@@ -225,7 +249,7 @@ impl<'c> Handshake<'c> {
         }
         let [first_nonce, second_nonce] = self.by_role([&self.nonces[0], &self.nonces[1]]);
         let [first_info, second_info] = self.by_role([ours, theirs]);
-        let keys = self.secret().frame_keys(
+        let keys = self.secret.frame_keys(
             "mpcal mailboxes 6",
             &[first_nonce, second_nonce, first_info, second_info],
         );
@@ -350,24 +374,40 @@ impl<'c> Handshake<'c> {
         [self.channel.as_slice(), role, first, second, info]
     }
 
-    fn secret(&self) -> Secret {
-        self.config
-            .secret
-            .clone()
-            .unwrap_or_else(|| Secret::new([]))
-    }
-
     async fn send(&mut self, frame: &Frame<'_>) -> io::Result<()> {
         let mut bytes = BytesMut::new();
         wire::put(&mut bytes, frame);
         write(&mut self.writer, &bytes).await
     }
 
+    /// Receives the peer's first frame, and recognizes a peer that speaks another protocol.
+    async fn receive_first(&mut self) -> io::Result<BytesMut> {
+        let is_oversized = |error: &io::Error| {
+            let cause = error.get_ref();
+            cause.is_some_and(|cause| cause.is::<LengthDelimitedCodecError>())
+        };
+        match self.receive().await {
+            Err(error) if is_oversized(&error) => {}
+            received => return received,
+        }
+
+        if !transport::is_tls_record(self.reader.read_buffer()) {
+            return Err(violation(OTHER_PROTOCOL));
+        }
+        let mismatch = match self.role {
+            ConnectionRole::Accepts => Mismatch::UnexpectedTls,
+            ConnectionRole::Connects => Mismatch::MissingTls,
+        };
+        Err(self.deny(mismatch).await)
+    }
+
     async fn receive(&mut self) -> io::Result<BytesMut> {
         let frame = match self.reader.next().await {
             // TLS reports a connection that the peer has dropped as an error.
             Some(Err(error)) if error.kind() == io::ErrorKind::UnexpectedEof => None,
-            frame => frame.transpose()?,
+            frame => frame
+                .transpose()
+                .map_err(|error| transport::explained(error, self.config))?,
         };
         frame.ok_or_else(|| match self.sent_info.is_some() {
             true => io::Error::new(
@@ -402,60 +442,4 @@ fn refused(reason: &str) -> io::Error {
         io::ErrorKind::ConnectionRefused,
         format!("peer refused the connection: {reason}"),
     )
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::host::Stream;
-
-    /// Runs the start of a handshake between two nodes over an in-memory stream. `connects` is the connecting node's
-    /// secret, and `accepts` is the accepting node's secret. Returns the two nodes' results in that order.
-    async fn begin_both(connects: Secret, accepts: Secret) -> [io::Result<()>; 2] {
-        let (near, far) = tokio::io::duplex(1 << 16);
-        let side = |end, role, secret| async move {
-            let config = MailboxConfig {
-                secret: Some(secret),
-                ..MailboxConfig::default()
-            };
-            let (reader, writer) = Stream::new(end).into_split();
-            let versions = Versions::new(
-                super::super::MailboxTypes::of::<i64, i64>(),
-                &config,
-                Default::default(),
-            );
-            Handshake::begin(reader, writer, role, None, &config, &versions)
-                .await
-                .map(|_| ())
-        };
-        let near = side(near, ConnectionRole::Connects, connects);
-        let far = side(far, ConnectionRole::Accepts, accepts);
-        let (near, far) = tokio::join!(near, far);
-        [near, far]
-    }
-
-    #[tokio::test]
-    async fn secret_epoch_mismatch_is_reported_on_both_sides() {
-        let secret = |epoch| Secret::new("sesame").with_epoch(epoch);
-        for (ours, theirs) in [(1, 2), (2, 1), (0, 7)] {
-            for result in begin_both(secret(ours), secret(theirs)).await {
-                let error = result.expect_err("the epochs differ");
-                assert_eq!(
-                    error.kind(),
-                    io::ErrorKind::ConnectionRefused,
-                    "errors of this kind are logged as warnings"
-                );
-                assert!(
-                    error
-                        .to_string()
-                        .contains("give all nodes the latest secret"),
-                    "{error}"
-                );
-            }
-        }
-        assert!(begin_both(secret(2), secret(2))
-            .await
-            .iter()
-            .all(Result::is_ok));
-    }
 }

@@ -15,7 +15,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::Notify;
 
 use super::peer::Peer;
-use super::transport::{Reader, Writer};
+use super::transport::{Reader, Transport, Writer};
 use crate::host::{sleep, Members, RESOLVE_INTERVAL};
 use crate::resource::local::waiters::Waiters;
 
@@ -80,14 +80,12 @@ pub(super) struct Traffic {
 
 impl Traffic {
     /// Wraps the halves of a connection, so that they record their traffic here.
-    pub(super) fn observe(
-        self: &Arc<Self>,
-        (reader, writer): (Reader, Writer),
-    ) -> (Reader, Writer) {
-        (
-            Box::new(Observed(reader, self.clone())),
-            Box::new(Observed(writer, self.clone())),
-        )
+    pub(super) fn observe(self: &Arc<Self>, transport: Transport) -> Transport {
+        Transport {
+            reader: Box::new(Observed(transport.reader, self.clone())),
+            writer: Box::new(Observed(transport.writer, self.clone())),
+            uses_tls: transport.uses_tls,
+        }
     }
 }
 

@@ -26,7 +26,7 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::server::danger::ClientCertVerifier;
 use rustls::server::{NoServerSessionStorage, ParsedCertificate};
-use rustls::{CertificateError, ClientConfig, ServerConfig};
+use rustls::{AlertDescription, CertificateError, ClientConfig, InvalidMessage, ServerConfig};
 use tokio::time::Instant;
 use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 
@@ -367,10 +367,14 @@ impl Tls {
                 let fault = describe(fault, &authority, self.0.name.as_ref());
                 format!("the peer's TLS certificate is invalid: {fault} (this node uses the {certificate})")
             }
-            rustls::Error::AlertReceived(alert) => format!(
-                "the peer ended the TLS handshake with {alert:?}: check this node's {certificate}, and that the peer \
-                 trusts its authority"
-            ),
+            rustls::Error::AlertReceived(alert) => {
+                let cause = describe_alert(*alert, &certificate);
+                format!("the peer ended the TLS handshake with {alert:?}: {cause}")
+            }
+            rustls::Error::InvalidMessage(InvalidMessage::InvalidContentType) => {
+                "this node uses TLS, but the peer does not: use TLS on all nodes or on none, and check the peer's address"
+                    .to_owned()
+            }
             other => format!("TLS failed: {other}: check that the peer uses TLS (this node uses the {certificate})"),
         };
         Some(io::Error::new(error.kind(), message))
@@ -567,6 +571,20 @@ fn describe(fault: &CertificateError, authority: &str, name: Option<&ServerName<
             )
         }
         other => other.to_string(),
+    }
+}
+
+/// Says why a peer has sent `alert` to the node that uses `certificate`, and what to do about it.
+fn describe_alert(alert: AlertDescription, certificate: &str) -> String {
+    match alert {
+        AlertDescription::CertificateExpired => {
+            format!("this node's {certificate} has expired or is not valid yet: renew it, or correct the clocks")
+        }
+        // A bad signature means another authority of the same name.
+        AlertDescription::UnknownCA | AlertDescription::DecryptError => {
+            format!("the peer does not trust the authority of this node's {certificate}: give all nodes the same authority")
+        }
+        _ => format!("check this node's {certificate}, and that the peer trusts its authority"),
     }
 }
 

@@ -87,14 +87,11 @@ impl Versions {
             .ok()
             .flatten()
             .map(MessageSchema::new);
-        #[cfg(feature = "tls")]
-        let has_tls = config.tls.is_some();
-        #[cfg(not(feature = "tls"))]
-        let has_tls = false;
+        let credentials = config.own_credentials();
         Self {
             own: VersionInfo {
                 fingerprint: schema.as_ref().map(|schema| schema.fingerprint),
-                wants_macs: config.secret.is_some() && !has_tls,
+                wants_macs: credentials.secret.is_some() && !credentials.uses_tls,
                 model_name: options.model_name,
                 accepts_other_versions: options.accepts_other_versions,
                 compatible: config

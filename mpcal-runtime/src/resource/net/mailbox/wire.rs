@@ -2,8 +2,7 @@
 //!
 //! A connection carries messages in both directions, and has these phases:
 //!
-//! 1. [`Frame::Hello`] and [`Frame::Challenge`] exchange nonces, unless the secrets have different epochs. The nonces
-//!    also select the wire version.
+//! 1. [`Frame::Hello`] and [`Frame::Challenge`] exchange nonces, which also select the wire version.
 //! 2. Each side sends a [`Frame::PeerInfo`], authenticated with the cluster's secret. An unauthenticated peer gets no
 //!    further. With a secret and without TLS, all later frames travel in authenticated records.
 //! 3. If the fingerprints of their message types differ, each side sends a [`Frame::Schema`].

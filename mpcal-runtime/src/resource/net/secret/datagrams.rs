@@ -10,13 +10,15 @@
 //! A datagram of wire version 5 has only the data and a MAC.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use tokio::time::Instant;
 
 use super::Secret;
-use crate::host::{log_warning, now};
+use crate::host::{log_warning, now, Warnings};
+use crate::resource::net::credentials::Secrets;
 use crate::resource::net::wire5::is_wire_5_allowed;
 
 /// The prefixes of the MACs' inputs. Neither is a prefix of the other.
@@ -43,6 +45,7 @@ pub(crate) struct DatagramGuard {
     upgraded: BTreeMap<SocketAddr, (Instant, ())>,
     /// The time until which there is no further warning about each address.
     warned: BTreeMap<SocketAddr, (Instant, ())>,
+    warnings: Warnings,
 }
 
 /// The sequence numbers that were received from one sender. Bit `n` of `seen` stands for `highest - n`.
@@ -85,12 +88,13 @@ impl DatagramGuard {
             windows,
             upgraded,
             warned,
+            warnings: Warnings::default(),
         }
     }
 
     /// Returns the datagrams that carry `data`: one of the current version, and one of version 5 if that is allowed.
     pub(crate) fn seal(&mut self, data: Vec<u8>) -> Vec<Vec<u8>> {
-        let Some(secret) = &self.secret else {
+        let Some(secret) = Secrets::of(self.secret.as_ref()).own else {
             return vec![data];
         };
         self.sent_count += 1;
@@ -109,12 +113,17 @@ impl DatagramGuard {
 
     /// Returns the data of a datagram, or `None` if it is forged, replayed or of a version that is not allowed.
     pub(crate) fn open<'d>(&mut self, datagram: &'d [u8], from: SocketAddr) -> Option<&'d [u8]> {
-        let Some(secret) = &self.secret else {
-            return Some(datagram);
+        let Secrets { own, other } = Secrets::of(self.secret.as_ref());
+        let signed_body = |purpose: &[u8]| {
+            let (body, mac) = datagram.split_last_chunk()?;
+            let mut secrets = own.into_iter().chain(other);
+            secrets
+                .any(|secret| secret.verify(&[purpose, body], mac))
+                .then_some(body)
         };
-        let (body, mac) = datagram.split_last_chunk()?;
+
         let now = now();
-        if secret.verify(&[PURPOSE, body], mac) {
+        if let Some(body) = signed_body(PURPOSE) {
             let (rest, sequence) = body.split_last_chunk()?;
             let (data, sender) = rest.split_last_chunk()?;
             let window = touch(&mut self.windows, u64::from_be_bytes(*sender), now);
@@ -122,10 +131,21 @@ impl DatagramGuard {
             touch(&mut self.upgraded, from, now + COPY_DELAY);
             return Some(data);
         }
+
+        let Some(body) = signed_body(PURPOSE_5) else {
+            if own.is_none() || other.is_none() {
+                return Some(datagram);
+            }
+            let reason =
+                "its datagrams have another secret or none: give all nodes the same secret";
+            self.warnings
+                .warn("SWIM", &from, false, &io::Error::other(reason));
+            return None;
+        };
         let is_pending = |table: &BTreeMap<_, (Instant, ())>| {
             table.get(&from).is_some_and(|(until, ())| now < *until)
         };
-        if !secret.verify(&[PURPOSE_5, body], mac) || is_pending(&self.upgraded) {
+        if is_pending(&self.upgraded) {
             return None;
         }
         if !is_pending(&self.warned) {
@@ -192,6 +212,33 @@ mod tests {
         modified[0] ^= 1;
         assert_eq!(receiver.open(&modified, address(1)), None);
         assert_eq!(receiver.open(&sent[150], address(1)), Some(&[150][..]));
+    }
+
+    #[test]
+    fn datagrams_pass_between_the_stages_of_a_change() {
+        use crate::resource::AcceptedCredentials;
+
+        let new = Some(Secret::new("barley"));
+        for old in [Some(Secret::new("sesame")), None] {
+            let both = |own: &Option<Secret>, other: &Option<Secret>| {
+                let accepted = match other.clone() {
+                    Some(secret) => AcceptedCredentials::new().secret(secret),
+                    None => AcceptedCredentials::new().no_secret(),
+                };
+                Some(Secret::carrying(own.clone(), accepted))
+            };
+            let stages = [old.clone(), both(&old, &new), both(&new, &old), new.clone()];
+            let passes = |from: usize, to: usize| {
+                let sent = DatagramGuard::new(stages[from].clone(), 1).seal(b"ping".to_vec());
+                let mut receiver = DatagramGuard::new(stages[to].clone(), 2);
+                receiver.open(&sent[0], address(1)) == Some(&b"ping"[..])
+            };
+
+            for stage in 0..3 {
+                assert!(passes(stage, stage + 1) && passes(stage + 1, stage));
+            }
+            assert!(!passes(1, 3) && !passes(2, 0));
+        }
     }
 
     #[test]

@@ -1,0 +1,191 @@
+//! Tests of changing the cluster's secret and certificates while it runs.
+
+use std::fs;
+use std::sync::Arc;
+
+use mpcal_runtime::resource::Secret;
+use raftkv::cluster::Server;
+use raftkv::etcd::bootstrap_password;
+use rustls::pki_types::PrivateKeyDer;
+use rustls::{ClientConfig, HandshakeKind, RootCertStore};
+use serde_json::json;
+use tempfile::TempDir;
+use tokio_rustls::TlsConnector;
+
+use crate::cluster::{free_port, TIMEOUT};
+use crate::node::{base64, connect, exchange, json_request, settings, Gateway, Node};
+use crate::tls::Authority;
+
+const OLD: &str = "the secret of last year";
+const NEW: &str = "the secret of this year";
+
+/// Writes a file, and returns its path.
+fn write(directory: &TempDir, name: &str, text: &str) -> String {
+    let path = directory.path().join(name);
+    fs::write(&path, text).unwrap();
+    path.to_str().unwrap().to_owned()
+}
+
+/// Writes the files of an authority, a certificate and its key, and returns their paths.
+fn write_certificate(directory: &TempDir, authority: &Authority) -> [String; 3] {
+    let (certificate, key) = authority.issue("server");
+    [
+        write(directory, "authority.pem", &authority.0.pem()),
+        write(directory, "server.pem", &certificate.pem()),
+        write(directory, "server.key", &key.serialize_pem()),
+    ]
+}
+
+/// Returns whether a client with `secret` is served, in raftkv's own protocol and in etcd's.
+async fn is_served(node: &Node, secret: Option<&str>) -> [bool; 2] {
+    let secret = secret.map(Secret::new);
+    let native = raftkv::wire::connect(node.native, secret.as_ref()).await;
+
+    let mut gateway = Ok(Gateway::new(node.port));
+    if let Some(secret) = &secret {
+        let password = bootstrap_password(secret);
+        gateway = Gateway::new(node.port).login("root", &password).await;
+    }
+    let range = json!({ "key": base64("key") });
+    let etcd = match gateway {
+        Ok(gateway) => gateway.call("kv/range", range).await,
+        Err(error) => Err(error),
+    };
+    [native.is_ok(), etcd.is_ok()]
+}
+
+#[tokio::test]
+async fn clients_may_use_either_secret_during_a_change() {
+    let directory = TempDir::new().unwrap();
+    let old = write(&directory, "old", OLD);
+    let new = write(&directory, "new", NEW);
+    let own_new = ("secret-file", &*new);
+    for (flags, expected) in [
+        (
+            &[("also-accept-secret-file", &*new)][..],
+            [true, false, true],
+        ),
+        (
+            &[own_new, ("also-accept-no-secret", "true")],
+            [true, false, true],
+        ),
+        (
+            &[own_new, ("also-accept-secret-file", &*old)],
+            [false, true, true],
+        ),
+    ] {
+        let node = Node::start(flags).await;
+        for (secret, expected) in [None, Some(OLD), Some(NEW)].into_iter().zip(expected) {
+            let served = is_served(&node, secret).await;
+            assert_eq!(served, [expected; 2], "{secret:?} with {flags:?}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn users_keep_anonymous_clients_out_during_a_change() {
+    let directory = TempDir::new().unwrap();
+    let new = write(&directory, "new", NEW);
+    let node = Node::start(&[("secret-file", &new), ("also-accept-no-secret", "true")]).await;
+    Gateway::new(node.port).enable_auth().await;
+
+    assert_eq!(is_served(&node, None).await, [false; 2]);
+    assert_eq!(is_served(&node, Some(NEW)).await, [true, false]);
+}
+
+#[tokio::test]
+async fn members_in_adjacent_stages_elect_a_leader() {
+    let directory = TempDir::new().unwrap();
+    let old = write(&directory, "old", OLD);
+    let new = write(&directory, "new", NEW);
+    let [authority, certificate, key] = write_certificate(&directory, &Authority::new());
+    let moving = |stage| {
+        vec![
+            ("secret-file", &*old),
+            ("peer-trusted-ca-file", &*authority),
+            ("peer-cert-file", &*certificate),
+            ("peer-key-file", &*key),
+            ("peer-tls", stage),
+        ]
+    };
+    let rotating = |own, other| vec![("secret-file", own), ("also-accept-secret-file", other)];
+
+    for pair in [
+        [vec![("secret-file", &*old)], moving("accept")],
+        [moving("accept"), moving("prefer")],
+        [moving("prefer"), moving("require")],
+        [rotating(&*old, &*new), rotating(&*new, &*old)],
+    ] {
+        let data = TempDir::new().unwrap();
+        let url = || format!("http://127.0.0.1:{}", free_port());
+        let peers = [url(), url()];
+        let members = format!("a={},b={}", peers[0], peers[1]);
+
+        let mut servers = Vec::new();
+        for ((name, peer), credentials) in ["a", "b"].into_iter().zip(&peers).zip(&pair) {
+            let path = data.path().join(name);
+            let clients = url();
+            let flags = [
+                ("name", name),
+                ("data-dir", path.to_str().unwrap()),
+                ("listen-client-urls", &*clients),
+                ("listen-peer-urls", &**peer),
+                ("initial-cluster", &*members),
+            ];
+            let settings = settings(&[&flags[..], &credentials[..]].concat()).unwrap();
+            servers.push(async move { Server::start(&settings).await.unwrap() });
+        }
+
+        let elected = async {
+            for server in &futures_util::future::join_all(servers).await {
+                let mut leadership = server.handle.leadership();
+                leadership
+                    .wait_for(|now| now.leader.is_some())
+                    .await
+                    .unwrap();
+            }
+        };
+        let elected = tokio::time::timeout(TIMEOUT, elected).await;
+        assert!(elected.is_ok(), "{pair:?}");
+    }
+}
+
+#[tokio::test]
+async fn every_connection_of_a_client_verifies_its_certificate() {
+    let directory = TempDir::new().unwrap();
+    let authority = Authority::new();
+    let [trusted, certificate, key] = write_certificate(&directory, &authority);
+    let flags = [
+        ("trusted-ca-file", &*trusted),
+        ("cert-file", &*certificate),
+        ("key-file", &*key),
+    ];
+    let node = Node::launch("https", &flags).await;
+    node.wait_for_leader().await;
+
+    for version in rustls::ALL_VERSIONS {
+        let mut roots = RootCertStore::empty();
+        roots.add(authority.0.der().clone()).unwrap();
+        let (certificate, key) = authority.issue("client");
+        let key = PrivateKeyDer::Pkcs8(key.serialize_der().into());
+        let config = ClientConfig::builder_with_protocol_versions(&[version])
+            .with_root_certificates(roots)
+            .with_client_auth_cert(vec![certificate.der().clone()], key);
+
+        // The connector resumes the first session if the server allows that.
+        let connector = TlsConnector::from(Arc::new(config.unwrap()));
+        for _ in 0..2 {
+            let name = "127.0.0.1".try_into().unwrap();
+            let stream = connector
+                .connect(name, connect(node.port).await)
+                .await
+                .unwrap();
+            assert_eq!(
+                stream.get_ref().1.handshake_kind(),
+                Some(HandshakeKind::Full)
+            );
+            let request = json_request("kv/range", "", r#"{"key":"aw=="}"#);
+            assert_eq!(exchange(stream, &request).await.0, 200);
+        }
+    }
+}
