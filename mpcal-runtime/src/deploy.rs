@@ -40,7 +40,7 @@ mod identity;
 #[cfg(feature = "deploy")]
 mod inquiry;
 #[cfg(feature = "deploy")]
-mod json;
+pub mod json;
 mod library;
 mod links;
 mod membership;

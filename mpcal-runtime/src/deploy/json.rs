@@ -1,31 +1,127 @@
-//! The JSON form of a model's values, for requests and replies on the console and for constants in a cluster file.
+//! The JSON form of a model's values, which a node's console and the constants of a cluster file also have.
 //!
-//! Names are spelled as in the model. A set, sequence or tuple is an array, a model value is a string, and a record or
-//! function is an object. A value's [`Schema`] tells these apart when it is read. An opaque value has the
-//! serde form of its Rust type.
+//! Unlike the serde form of a generated type, it does not depend on Rust's names or on how the type is represented.
+//!
+//! | in the model | in JSON |
+//! | --- | --- |
+//! | a string or a model value | a string |
+//! | a set, a tuple, or a function whose domain is `1..n` | an array |
+//! | a record | an object, with the model's spelling of the fields |
+//! | any other function | an object, in which a key that is not a string is its JSON text |
+//! | an opaque value | the serde form of its Rust type |
+//!
+//! The Rust type decides what a string or an array is read as. A value therefore does not read back if its type allows
+//! two meanings. In particular, the dynamic type [`Value`] reads strings and sequences, but no model values, opaque
+//! values or sets.
+//!
+//! # Examples
+//!
+//! ```
+//! use mpcal_runtime::deploy::json;
+//! use mpcal_runtime::value::Function;
+//!
+//! let cells: Function<(i64, i64), bool> = [((1, 2), true)].into_iter().collect();
+//! let text = json::to_string(&cells);
+//! assert_eq!(text, r#"{"[1,2]":true}"#);
+//! assert_eq!(json::from_str(&text), Ok(cells));
+//! ```
 
-use serde_json::{Map, Value as Json};
+mod contents;
+mod reader;
 
-use super::error::{list, Error, Result};
+use serde::{de, Deserialize, Deserializer, Serialize, Serializer};
+
+use self::reader::Reader;
+use super::error::{Error, Result};
 use crate::value::opaque::readable;
-use crate::value::{Data, Function, Schema, Value};
+use crate::value::{Data, Value};
+
+/// A wrapper that gives a value this module's form in any self-describing serde format.
+///
+/// Use it as the type of a field, or inside a web framework's own wrapper, as in `axum::Json(Json(reply))`.
+///
+/// # Examples
+///
+/// ```
+/// use mpcal_runtime::deploy::json::Json;
+/// use mpcal_runtime::value::Function;
+///
+/// #[derive(serde::Serialize, serde::Deserialize)]
+/// struct Board {
+///     cells: Json<Function<(i64, i64), bool>>,
+/// }
+///
+/// let board: Board = serde_json::from_str(r#"{"cells": {"[1, 2]": true}}"#)?;
+/// assert_eq!(board.cells.0.get(&(1, 2)), Some(&true));
+/// # Ok::<(), serde_json::Error>(())
+/// ```
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Json<T>(pub T);
+
+impl<T: Data> Serialize for Json<T> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        to_value(&self.0).serialize(serializer)
+    }
+}
+
+impl<'de, T: Data> Deserialize<'de> for Json<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let json = serde_json::Value::deserialize(deserializer)?;
+        read(&json).map(Self).map_err(de::Error::custom)
+    }
+}
+
+/// Converts `value` to JSON.
+#[must_use]
+pub fn to_value<T: Data>(value: &T) -> serde_json::Value {
+    write(&readable::with(|| value.to_value()))
+}
+
+/// Converts `value` to JSON text on one line.
+#[must_use]
+pub fn to_string<T: Data>(value: &T) -> String {
+    to_value(value).to_string()
+}
 
 /// Converts `json` to a value of the type `T`.
-pub(super) fn read<T: Data>(json: &Json) -> Result<T> {
-    let value =
-        to_value(json, &readable::with(T::schema).unwrap_or(Schema::Value)).map_err(Error::new)?;
-    Ok(T::from_value(&value)?)
+///
+/// # Errors
+/// Fails if `json` is not the form of any `T`. The message says what was expected, and in which field.
+pub fn from_value<T: Data>(json: &serde_json::Value) -> Result<T> {
+    read(json)
+}
+
+/// Converts JSON text to a value of the type `T`.
+///
+/// # Errors
+/// Fails if `text` is not JSON, or if [`from_value`] fails.
+pub fn from_str<T: Data>(text: &str) -> Result<T> {
+    read(&parse(text)?)
+}
+
+fn parse(text: &str) -> Result<serde_json::Value> {
+    serde_json::from_str(text).map_err(|error| Error::new(format!("invalid JSON: {error}")))
+}
+
+/// Converts `json` to a value of the type `T`.
+pub(super) fn read<T: Data>(json: &serde_json::Value) -> Result<T> {
+    let mut typed = None;
+    Reader::read(json, readable::with(T::schema), &mut |value| {
+        typed = Some(T::from_value(value)?);
+        Ok(())
+    })?;
+    Ok(typed.expect("the reader succeeds only after a conversion"))
 }
 
 /// Converts `value` to JSON. A key that is not a string is written as its JSON text.
 ///
 /// Opaque values must be in their [`readable`] form.
-pub(super) fn write(value: &Value) -> Json {
+pub(super) fn write(value: &Value) -> serde_json::Value {
     match value {
         Value::Bool(truth) => (*truth).into(),
         Value::Int(number) => (*number).into(),
-        Value::Str(text) => Json::from(&**text),
-        Value::Model(name) => readable::unwrap(value).unwrap_or_else(|| Json::from(&**name)),
+        Value::Str(text) => text.as_str().into(),
+        Value::Model(name) => contents::of(value).unwrap_or_else(|| name.as_str().into()),
         Value::Set(items) => items.iter().map(write).collect(),
         Value::Seq(items) => items.iter().map(write).collect(),
         Value::Function(entries) => entries
@@ -37,128 +133,131 @@ pub(super) fn write(value: &Value) -> Json {
 
 /// Returns the text of a string or model value, and the JSON text of any other value.
 pub(super) fn key_text(key: &Value) -> String {
+    let is_opaque = matches!(key, Value::Model(_));
     match write(key) {
-        Json::String(text) => text,
+        serde_json::Value::String(text) if !(is_opaque && contents::is_reserved_key(&text)) => text,
         other => other.to_string(),
     }
 }
 
-/// Converts `json` to a value that `schema` describes, or returns the reason why it is none.
-fn to_value(json: &Json, schema: &Schema) -> Result<Value, String> {
-    let items = |items: &[Json], schema| {
-        items
-            .iter()
-            .map(|item| to_value(item, schema))
-            .collect::<Result<Vec<_>, _>>()
-    };
-    Ok(match (schema, json) {
-        (schema, json) if readable::is_opaque(schema) => {
-            readable::wrap(json).map_err(|error| error.to_string())?
-        }
-        (Schema::Bool | Schema::Value, Json::Bool(truth)) => Value::Bool(*truth),
-        (Schema::Int | Schema::Value, Json::Number(number)) => Value::Int(
-            number
-                .as_i64()
-                .ok_or_else(|| format!("expected a 64-bit integer, found {number}"))?,
-        ),
-        (Schema::Str | Schema::Value, Json::String(text)) => Value::Str(text.as_str().into()),
-        (Schema::Model, Json::String(name)) => Value::Model(name.as_str().into()),
-        (Schema::Constant(value), json) if write(value) == *json => value.clone(),
-        (Schema::Set(item), Json::Array(array)) => {
-            Value::Set(items(array, item)?.into_iter().collect())
-        }
-        (Schema::Seq(item), Json::Array(array)) => {
-            Value::Seq(items(array, item)?.into_iter().collect())
-        }
-        (Schema::Value, Json::Array(array)) => {
-            Value::Seq(items(array, schema)?.into_iter().collect())
-        }
-        (Schema::Function(types), Json::Array(array)) => {
-            Value::Seq(items(array, &types.1)?.into_iter().collect())
-        }
-        (Schema::Tuple(parts), Json::Array(array)) if parts.len() == array.len() => Value::Seq(
-            array
-                .iter()
-                .zip(parts)
-                .map(|(item, part)| to_value(item, part))
-                .collect::<Result<_, _>>()?,
-        ),
-        (Schema::Function(types), Json::Object(object)) => function(object, &types.0, &types.1)?,
-        (Schema::Value, Json::Object(object)) => function(object, &Schema::Str, schema)?,
-        (Schema::Record(fields, _), Json::Object(object)) if has_keys(object, fields) => {
-            let field = |(name, schema): &(String, Schema)| {
-                let value = to_value(&object[name], schema)
-                    .map_err(|reason| format!("in `{name}`: {reason}"))?;
-                Ok((Value::Str(name.as_str().into()), value))
-            };
-            Value::function(fields.iter().map(field).collect::<Result<_, String>>()?)
-        }
-        (Schema::OneOf(variants), json) => {
-            // A named constant, such as `Nil`, takes precedence over the string that is spelled like it.
-            let is_named = |variant: &&Schema| {
-                matches!(variant, Schema::Constant(_)) && !readable::is_opaque(variant)
-            };
-            let (named, others): (Vec<_>, Vec<_>) = variants.iter().partition(is_named);
-            let found = named
-                .into_iter()
-                .chain(others)
-                .find_map(|variant| to_value(json, variant).ok());
-            found.ok_or_else(|| format!("expected {}, found {json}", describe(schema)))?
-        }
-        _ => return Err(format!("expected {}, found {json}", describe(schema))),
-    })
-}
-
-fn has_keys(object: &Map<String, Json>, fields: &[(String, Schema)]) -> bool {
-    object.len() == fields.len() && fields.iter().all(|(name, _)| object.contains_key(name))
-}
-
-fn function(object: &Map<String, Json>, keys: &Schema, values: &Schema) -> Result<Value, String> {
-    let entry = |(key, value): (&String, &Json)| {
-        let parsed = |reason| to_value(&serde_json::from_str(key).map_err(|_| reason)?, keys);
-        Ok((
-            to_value(&key.as_str().into(), keys).or_else(parsed)?,
-            to_value(value, values)?,
-        ))
-    };
-    object
-        .iter()
-        .map(entry)
-        .collect::<Result<Function<_, _>, String>>()
-        .map(Value::function)
-}
-
-/// Describes the JSON values that `schema` accepts.
-fn describe(schema: &Schema) -> String {
-    match schema {
-        Schema::Value => "a value".to_owned(),
-        Schema::Bool => "true or false".to_owned(),
-        Schema::Int => "an integer".to_owned(),
-        Schema::Str | Schema::Model => "a string".to_owned(),
-        Schema::Seq(_) | Schema::Set(_) => "an array".to_owned(),
-        Schema::Tuple(parts) => format!("an array of {} items", parts.len()),
-        Schema::Function(_) => "an object".to_owned(),
-        Schema::Record(fields, _) => {
-            let field = |(name, schema): &(String, Schema)| format!("{name}: {}", describe(schema));
-            format!("an object with {}", list(fields.iter().map(field)))
-        }
-        Schema::OneOf(variants) => variants
-            .iter()
-            .map(describe)
-            .collect::<Vec<_>>()
-            .join(" or "),
-        Schema::Constant(_) if readable::is_opaque(schema) => "a value of its Rust type".to_owned(),
-        Schema::Constant(value) => write(value).to_string(),
-    }
-}
-
 #[cfg(test)]
+#[allow(dead_code, unreachable_pub, reason = "`kinds!` defines accessors")]
 mod tests {
+    use std::collections::BTreeMap;
+
+    use serde::de::DeserializeOwned;
     use serde_json::json;
 
     use super::*;
-    use crate::value::opaque::{Bytes, Opaque, OpaqueSet, Raw};
-    use crate::value::{Atom, Seq, Set, Str};
+    use crate::value::generated::kinds;
+    use crate::value::opaque::{Bytes, MessagePack, Opaque, OpaqueSet, Raw};
+    use crate::value::{Atom, Function, Seq, Set, Str};
+
+    enum Payloads {}
+    impl OpaqueSet<Bytes> for Payloads {
+        const NAME: &'static str = "Payloads";
+        type Codec = Raw;
+    }
+
+    enum Things {}
+    impl<T: Serialize + DeserializeOwned> OpaqueSet<T> for Things {
+        const NAME: &'static str = "Things";
+        type Codec = MessagePack;
+    }
+    type Thing<T> = Opaque<T, Things>;
+
+    #[derive(Debug, Serialize, Deserialize)]
+    struct Order {
+        counts: BTreeMap<u32, u8>,
+        name: String,
+    }
+
+    #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+    enum NameOrInt {
+        Name(Thing<String>),
+        Int(i64),
+    }
+    kinds!(NameOrInt { Name(Thing<String>) = as_name, as_name_mut, Int(i64) = as_int, as_int_mut });
+
+    fn keyed<K: Data>(keys: impl IntoIterator<Item = K>) -> Function<K, bool> {
+        keys.into_iter().map(|key| (key, true)).collect()
+    }
+
+    /// Checks that `value` has the form `expected`, and reads back from it.
+    #[track_caller]
+    fn check<T: Data>(value: T, expected: serde_json::Value) {
+        assert_eq!(to_value(&value), expected);
+        assert_eq!(from_str(&to_string(&value)).as_ref(), Ok(&value));
+
+        let wrapped = Json(value);
+        assert_eq!(serde_json::to_value(&wrapped).unwrap(), expected);
+        assert_eq!(
+            serde_json::from_value::<Json<T>>(expected).unwrap(),
+            wrapped
+        );
+    }
+
+    #[test]
+    fn any_value_can_be_a_key() {
+        check(
+            keyed([(1_i64, Str::from("a"))]),
+            json!({r#"[1,"a"]"#: true}),
+        );
+        check(keyed([Set::from([1_i64])]), json!({"[1]": true}));
+        check(keyed([Str::from("1")]), json!({"1": true}));
+        check(keyed([None, Some(3_i64)]), json!({"Nil": true, "3": true}));
+        check(keyed([keyed([0_i64])]), json!({r#"{"0":true}"#: true}));
+        check(keyed([1_i64, 2]), json!([true, true]));
+        check(keyed::<(i64, i64)>([]), json!([]));
+    }
+
+    #[test]
+    fn an_opaque_value_can_be_a_key() {
+        check(keyed([Thing::new(7_u64)]), json!({"7": true}));
+        check(keyed([Thing::new("7".to_owned())]), json!({"7": true}));
+        check(keyed([Thing::new((1_u8, 2_u8))]), json!({"[1,2]": true}));
+        check(
+            keyed([None, Some(Thing::new(7_u64))]),
+            json!({"Nil": true, "7": true}),
+        );
+
+        let payloads = [&b"\xff"[..], b"[255]", b"[1]"];
+        check(
+            keyed(payloads.map(|bytes| Opaque::<Bytes, Payloads>::new(bytes.into()))),
+            json!({"[255]": true, r#""[255]""#: true, "[1]": true}),
+        );
+    }
+
+    #[test]
+    fn an_opaque_value_can_have_integer_keys_or_be_one_of_several_kinds() {
+        let order = Order {
+            counts: [(3, 1)].into(),
+            name: "tea".to_owned(),
+        };
+        check(
+            Thing::new(order),
+            json!({"counts": {"3": 1}, "name": "tea"}),
+        );
+
+        let name = NameOrInt::Name(Thing::new("a".to_owned()));
+        check(Seq::from([name, NameOrInt::Int(3)]), json!(["a", 3]));
+    }
+
+    #[test]
+    fn the_serde_form_has_pairs_only_where_json_refuses_the_keys() {
+        let value = (
+            keyed([(1_i64, 2_i64)]),
+            keyed([5_i64]),
+            keyed::<(i64, i64)>([]),
+        );
+        let text = serde_json::to_string(&value).unwrap();
+        assert_eq!(text, r#"[[[[1,2],true]],{"5":true},{}]"#);
+        assert_eq!(serde_json::from_str(&text).ok(), Some(value));
+
+        let dynamic = Value::record([("id", Value::Int(1))]);
+        let json = serde_json::to_value(&dynamic).unwrap();
+        assert_eq!(serde_json::from_value(json).ok(), Some(dynamic));
+    }
 
     #[test]
     fn the_type_decides_what_an_array_or_a_string_is() {
@@ -175,17 +274,9 @@ mod tests {
 
     #[test]
     fn an_opaque_value_has_the_form_of_its_rust_type() {
-        enum Payloads {}
-        impl OpaqueSet<Bytes> for Payloads {
-            const NAME: &'static str = "Payloads";
-            type Codec = Raw;
-        }
         let payloads: Seq<Opaque<Bytes, Payloads>> = read(&json!(["hi"])).unwrap();
         assert_eq!(**payloads.at(1).unwrap(), "hi");
-        assert_eq!(
-            write(&readable::with(|| payloads.to_value())),
-            json!(["hi"])
-        );
+        assert_eq!(to_value(&payloads), json!(["hi"]));
     }
 
     #[test]
