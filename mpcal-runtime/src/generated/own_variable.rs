@@ -28,10 +28,12 @@ impl<I: Data, T: Data> OwnVariable<I, T> {
     /// # Errors
     /// Fails if there is no process with that id.
     pub fn of(&self, id: &I) -> Eval<Shared<T>> {
-        self.0
-            .get(id)
-            .cloned()
-            .ok_or_else(|| EvalError(format!("there is no process {}", id.to_value())))
+        self.0.get(id).cloned().ok_or_else(|| {
+            EvalError(format!(
+                "there is no process {}",
+                crate::value::abridged(id)
+            ))
+        })
     }
 
     /// Returns the committed values as a function from process ids to values.

@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use super::ClientHandle;
 use crate::resource::{AnswerError, InputSender, SizeLimit};
-use crate::value::opaque::readable;
-use crate::value::{Data, Eval, EvalError};
+use crate::value::{abridged, Data, Eval, EvalError};
 
 /// The reason why a [`CheckedClient`] or a [`CheckedSender`] failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -78,7 +77,7 @@ impl<T: Data> RequestFilter<T> {
         let Some(AcceptedSet { text, contains }) = &self.accepted else {
             return Ok(());
         };
-        let describe = || readable::with(|| request.to_value()).to_string();
+        let describe = || abridged(request);
         match contains(request) {
             Ok(true) => Ok(()),
             Ok(false) => Err(RequestError::Refused {

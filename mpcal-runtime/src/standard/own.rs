@@ -42,8 +42,8 @@ impl<K: Data, R> Own<K, R> {
         if *index == self.id {
             return Ok(&mut self.resource);
         }
-        let id = self.id.to_value();
-        let index = index.to_value();
+        let id = crate::value::abridged(&self.id);
+        let index = crate::value::abridged(index);
         let message = format!(
             "index {index} was accessed, but the resource holds only the entry of process {id}: \
              access it at `self`, or bind a `Family`"

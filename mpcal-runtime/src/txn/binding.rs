@@ -156,7 +156,7 @@ impl<I: Data, R: Data, W: Data> Resource<I, R, W> {
         if TypeId::of::<I>() == TypeId::of::<()>() {
             return self.parameter.to_owned();
         }
-        format!("{}[{}]", self.parameter, index.to_value())
+        format!("{}[{}]", self.parameter, crate::value::abridged(index))
     }
 
     /// Adds an access to those that the host observes.

@@ -53,7 +53,11 @@ impl fmt::Display for BlockedPath {
 
         for (position, (resource, value)) in self.reads.iter().enumerate() {
             let separator = if position == 0 { " after reading" } else { "," };
-            write!(f, "{separator} {resource} = {value}")?;
+            write!(
+                f,
+                "{separator} {resource} = {}",
+                crate::value::abridged(value)
+            )?;
         }
         Ok(())
     }

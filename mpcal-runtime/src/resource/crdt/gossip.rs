@@ -194,7 +194,7 @@ impl<K: Data, C: Crdt> Gossip<K, C> {
                     ?index,
                     "cannot send CRDT update to {}: message too large or send queue full; if this persists, raise \
                      `max_frame` or `outbox_capacity`",
-                    index.to_value()
+                    crate::value::abridged(index)
                 );
             }
             if peer.sent < state.version {

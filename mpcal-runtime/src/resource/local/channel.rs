@@ -205,7 +205,7 @@ impl<T: Data> MappingMacro for Input<T> {
     fn write(&mut self, _: &mut Section, (): &(), value: T) -> StepResult<()> {
         let message = format!(
             "cannot write {} to an input channel: bind an `Output` instead",
-            value.to_value()
+            crate::value::abridged(&value)
         );
         Err(Error::Resource(message).into())
     }

@@ -49,7 +49,7 @@ impl<K: Data, R> Family<K, R> {
         let missing = || {
             EvalError(format!(
                 "`Family` has no resource at index {}: add a member for it",
-                index.to_value()
+                crate::value::abridged(index)
             ))
         };
         Ok(self.0.get_mut(index).ok_or_else(missing)?)

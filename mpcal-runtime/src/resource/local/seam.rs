@@ -83,7 +83,7 @@ impl<const SEAM: u64, S: Data, H: Data> MappingMacro for Hears<SEAM, S, H> {
     fn write(&mut self, _: &mut Section, (): &(), value: H) -> StepResult<()> {
         let message = format!(
             "cannot write {} to the receiving end of a seam: it is read-only",
-            value.to_value()
+            crate::value::abridged(&value)
         );
         Err(Error::Resource(message).into())
     }

@@ -508,7 +508,7 @@ impl<K: Data> MappingMacro for FailureDetector<K> {
                 Ok(false)
             }
             None => {
-                let process = index.to_value();
+                let process = crate::value::abridged(index);
                 let message =
                     format!("failure detector does not watch process {process}: add its address");
                 Err(Error::Resource(message).into())
@@ -519,7 +519,7 @@ impl<K: Data> MappingMacro for FailureDetector<K> {
     fn write(&mut self, _: &mut Section, index: &K, _: bool) -> StepResult<()> {
         let message = format!(
             "cannot write to the failure detector at index {}: it is read-only",
-            index.to_value()
+            crate::value::abridged(index)
         );
         Err(Error::Resource(message).into())
     }

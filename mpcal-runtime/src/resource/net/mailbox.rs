@@ -567,7 +567,7 @@ impl<K: Data, M: Data> MappingMacro for MailboxLengths<K, M> {
     fn write(&mut self, _: &mut Section, index: &K, _: i64) -> StepResult<()> {
         let message = format!(
             "cannot write the length of mailbox {}: it is read-only",
-            index.to_value()
+            crate::value::abridged(index)
         );
         Err(Error::Resource(message).into())
     }

@@ -142,7 +142,7 @@ impl<K: Data, Q: Message, R: Message> Rpc<K, Q, R> {
         ) {
             let message = format!(
                 "cannot call {}: the request exceeds `max_frame`, or the outbox is full",
-                to.to_value()
+                crate::value::abridged(to)
             );
             return Err(io::Error::other(message));
         }

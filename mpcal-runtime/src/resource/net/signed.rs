@@ -299,7 +299,7 @@ impl<K: Data, T: Data, V: Data> Signed<K, T, V> {
         let missing = || {
             Error::Resource(format!(
                 "unknown topic {}: list it when opening `Signed`",
-                topic.to_value()
+                crate::value::abridged(topic)
             ))
         };
         Ok(self.table.get(topic).ok_or_else(missing)?)
@@ -420,8 +420,8 @@ impl<K: Data, T: Data, V: Data> MappingMacro for Signed<K, T, V> {
     fn write(&mut self, section: &mut Section, topic: &T, value: V) -> StepResult<()> {
         let table = self.table_for(topic)?.get_mut(section);
         let Some(changed) = with_first_value(table, &self.own, &value) else {
-            let signer = self.own.to_value();
-            let topic = topic.to_value();
+            let signer = crate::value::abridged(&self.own);
+            let topic = crate::value::abridged(topic);
             let message =
                 format!("process {signer} has already signed a statement on topic {topic}: write each topic once");
             return Err(Error::Resource(message).into());

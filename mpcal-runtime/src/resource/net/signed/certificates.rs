@@ -200,7 +200,7 @@ impl<G: Data, T: Data, V: Data> MappingMacro for Certificates<G, T, V> {
         let missing = || {
             Error::Resource(format!(
                 "no topic has the kind {}: list one in `Signed::certified`",
-                kind.to_value()
+                crate::value::abridged(kind)
             ))
         };
         Ok(self.0.get(kind).ok_or_else(missing)?.get(section).clone())
@@ -209,7 +209,7 @@ impl<G: Data, T: Data, V: Data> MappingMacro for Certificates<G, T, V> {
     fn write(&mut self, _: &mut Section, kind: &G, _: Function<T, V>) -> StepResult<()> {
         let message = format!(
             "cannot write certificates of kind {}: they are read-only",
-            kind.to_value()
+            crate::value::abridged(kind)
         );
         Err(Error::Resource(message).into())
     }
