@@ -36,6 +36,27 @@ pub(crate) fn find(lock_file: &Path, package: &str) -> Option<PathBuf> {
     single(candidates.filter(|path| path.is_file()))
 }
 
+/// Returns the manifest of the workspace into which the package of `manifest` is vendored, or `None` if it is not.
+pub(crate) fn vendoring_workspace(manifest: &Path) -> Option<PathBuf> {
+    if !manifest.with_file_name(".cargo-checksum.json").is_file() {
+        return None;
+    }
+
+    let package = package_name(manifest)?;
+    let locks_package = |directory: &&Path| {
+        let locked = fs::read_to_string(directory.join("Cargo.lock")).unwrap_or_default();
+        let mut entries = locked.split("[[package]]");
+        entries.any(|entry| value(entry, "name") == Some(&package))
+    };
+    let workspace = manifest.ancestors().skip(2).find(locks_package)?;
+    Some(workspace.join("Cargo.toml"))
+}
+
+fn package_name(manifest: &Path) -> Option<String> {
+    let text = fs::read_to_string(manifest).ok()?;
+    value(text.split_once("[package]")?.1, "name").map(str::to_owned)
+}
+
 /// Returns `true` if `package` is in `directory` or below it.
 pub(crate) fn contains(directory: &Path, package: &str) -> bool {
     search(directory.to_owned(), package, MAX_DEPTH).is_some()
@@ -43,9 +64,7 @@ pub(crate) fn contains(directory: &Path, package: &str) -> bool {
 
 fn search(directory: PathBuf, package: &str, depth: usize) -> Option<PathBuf> {
     let manifest = directory.join("Cargo.toml");
-    let text = fs::read_to_string(&manifest).unwrap_or_default();
-    let table = text.split_once("[package]").unwrap_or_default().1;
-    if value(table, "name") == Some(package) {
+    if package_name(&manifest).as_deref() == Some(package) {
         return Some(manifest);
     }
 

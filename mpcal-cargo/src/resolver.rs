@@ -13,6 +13,7 @@ use crate::{downloads, identifier};
 
 /// The known part of the dependency graph of a model's crate.
 pub(crate) struct Resolver {
+    /// The manifest beside which Cargo resolves the graph.
     root: PathBuf,
     lock_file: PathBuf,
     overrides: PathOverrides,
@@ -27,6 +28,10 @@ pub(crate) struct Resolver {
 impl Resolver {
     /// Creates the resolver for the crate whose manifest is `root`.
     pub(crate) fn new(root: &Path) -> Result<Self, String> {
+        // Cargo refuses to run inside a vendored package, which is in a workspace but is no member.
+        let vendoring = downloads::vendoring_workspace(root);
+        let root = vendoring.as_deref().unwrap_or(root);
+
         let workspace = Metadata::declared(root)?;
         let overrides = PathOverrides::of(root);
         let manifest = workspace.root().join("Cargo.toml");
@@ -63,20 +68,18 @@ impl Resolver {
     /// Returns the manifest of the dependency that the crate at `user` calls `name`.
     pub(crate) fn dependency(&mut self, user: &Path, name: &str) -> Result<PathBuf, String> {
         self.watch(user.to_owned());
-        let dependency = self.declaration(user, name)?;
+        let dependency = match self.description(user) {
+            Ok(metadata) => metadata.dependency(user, name)?,
+            // An announcement needs no description, unless `user` renames the dependency.
+            Err(error) => return announced_manifest(name).ok_or(error),
+        };
         let is_itself = dependency.path.as_deref() == user.parent();
         let is_overridden = !is_itself && self.overrides.may_replace(&dependency.package);
 
-        // A build script learns the directory from a dependency with a `links` key. That is exact even if the
-        // importer is itself a dependency, and is not built with its own lock file.
-        let variable = format!(
-            "DEP_{}_MODELS",
-            identifier(&dependency.package).to_uppercase()
-        );
-        let announced = std::env::var_os(variable).map(PathBuf::from);
-        let declared = dependency.path.clone().filter(|_| !is_overridden);
-        if let Some(directory) = declared.or(announced) {
-            return Ok(directory.join("Cargo.toml"));
+        let declared = dependency.path.as_ref().filter(|_| !is_overridden);
+        let declared = declared.map(|directory| directory.join("Cargo.toml"));
+        if let Some(manifest) = declared.or_else(|| announced_manifest(&dependency.package)) {
+            return Ok(manifest);
         }
 
         self.watch(self.lock_file.clone());
@@ -106,30 +109,54 @@ impl Resolver {
         downloads::find(&self.lock_file, &dependency.package).ok_or(problem)
     }
 
-    fn declaration(&mut self, user: &Path, name: &str) -> Result<Dependency, String> {
-        // Cargo cannot run inside a vendored package, but the graph that led there describes it.
-        let graphs = self.graphs.iter().filter_map(OnceCell::get).flatten();
-        let mut known = self.workspaces.iter().chain(graphs);
-        if let Some(metadata) = known.find(|metadata| metadata.has_package(user)) {
-            return metadata.dependency(user, name);
+    /// Returns metadata that has the package of the manifest `user`.
+    fn description(&mut self, user: &Path) -> Result<&Metadata, String> {
+        let has_user = |metadata: &&Metadata| metadata.has_package(user);
+        if !self.known().any(|metadata| metadata.has_package(user)) {
+            match Metadata::declared(user) {
+                Ok(workspace) => self.workspaces.push(workspace),
+                // Cargo cannot run inside a vendored package, but the graph that leads there describes it.
+                Err(error) => {
+                    let found = self.graphs().flatten().find(has_user);
+                    return found.ok_or(error);
+                }
+            }
         }
+        let found = self.known().find(has_user);
+        found.ok_or_else(|| format!("{} declares no package", user.display()))
+    }
 
-        let workspace = Metadata::declared(user)?;
-        let dependency = workspace.dependency(user, name);
-        self.workspaces.push(workspace);
-        dependency
+    /// Iterates over the answers that Cargo has given so far.
+    fn known(&self) -> impl Iterator<Item = &Metadata> {
+        let graphs = self.graphs.iter().filter_map(OnceCell::get).flatten();
+        self.workspaces.iter().chain(graphs)
+    }
+
+    /// Iterates over the resolved graphs, and computes each on first use.
+    fn graphs(&self) -> impl Iterator<Item = &Result<Metadata, String>> {
+        let graphs = self.graphs.iter().zip([false, true]);
+        graphs.map(|(graph, has_all_features)| {
+            graph.get_or_init(|| Metadata::resolved(&self.root, has_all_features))
+        })
     }
 
     /// Looks `dependency` up in the resolved graph. Returns `None` if no feature enables it on this platform.
     fn resolve(&self, user: &Path, dependency: &Dependency) -> Result<Option<PathBuf>, String> {
-        for (graph, has_all_features) in self.graphs.iter().zip([false, true]) {
-            let graph = graph.get_or_init(|| Metadata::resolved(&self.root, has_all_features));
+        for graph in self.graphs() {
             if let Some(manifest) = graph.as_ref()?.manifest_of(user, dependency) {
                 return Ok(Some(manifest));
             }
         }
         Ok(None)
     }
+}
+
+/// Returns the manifest beside the models of `package`, if it has a `links` key and has told this build script.
+///
+/// That is exact even if the importer is itself a dependency, and is not built with its own lock file.
+fn announced_manifest(package: &str) -> Option<PathBuf> {
+    let variable = format!("DEP_{}_MODELS", identifier(package).to_uppercase());
+    std::env::var_os(variable).map(|directory| Path::new(&directory).join("Cargo.toml"))
 }
 
 fn is_build_script() -> bool {

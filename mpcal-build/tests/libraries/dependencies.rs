@@ -92,6 +92,38 @@ fn a_build_script_imports_from_paths_and_registries() {
 }
 
 #[test]
+fn a_vendored_crate_imports_from_its_own_dependency() {
+    let workspace = scratch("vendored-importer");
+    write_library(&workspace.join("vendor/the-lib"), 7006);
+
+    let package = |name: &str, dependency: &str| {
+        format!("[package]\nname = \"{name}\"\nversion = \"1.0.0\"\n[dependencies]\n{dependency}\n")
+    };
+    let renamed = "renamed = { package = \"the-lib\", version = \"1\" }";
+    let source = "source.crates-io.replace-with = \"local\"\nsource.local.directory = \"vendor\"\n";
+    let importing =
+        model("", "a: Set(x);").replace("archetype", "import Set from renamed::L; archetype");
+    for (file, text) in [
+        ("Cargo.toml", "[workspace]\nmembers = [\"app\"]\n"),
+        (".cargo/config.toml", source),
+        ("app/Cargo.toml", &package("app", "gate = \"1\"")),
+        ("app/src/lib.rs", ""),
+        ("vendor/gate/Cargo.toml", &package("gate", renamed)),
+        ("vendor/gate/src/lib.rs", ""),
+        ("vendor/gate/.cargo-checksum.json", r#"{"files":{}}"#),
+        ("vendor/gate/M.tla", &importing),
+    ] {
+        let path = workspace.join(file);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, text).unwrap();
+    }
+    run(env!("CARGO"), "generate-lockfile --offline", &workspace);
+
+    let compiled = mpcal_build::Config::new().compile_file(workspace.join("vendor/gate/M.tla"));
+    assert!(compiled.unwrap().rust.contains("7006"));
+}
+
+#[test]
 #[ignore = "needs git: cargo xtask test --all"]
 fn a_build_script_imports_from_git() {
     let (krate, depend) = importer("git_importer");
