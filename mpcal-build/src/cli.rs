@@ -7,6 +7,9 @@
 //! | 2 | invalid usage, a file cannot be read or written, or memory ran out |
 //! | 130 | interrupted by Ctrl-C |
 
+// These macros panic if the reader has closed the pipe, as after `| head`.
+#![warn(clippy::print_stderr, clippy::print_stdout)]
+
 mod as_tlc;
 mod cargo;
 mod check;

@@ -165,11 +165,53 @@ fn replace(temporary: &Path, output: &Path) -> io::Result<()> {
     check(output)?;
 
     // Renaming alone would also replace a write-protected file.
-    let permissions = fs::OpenOptions::new()
-        .write(true)
-        .open(output)?
-        .metadata()?
-        .permissions();
-    fs::set_permissions(temporary, permissions)?;
-    fs::rename(temporary, output)
+    fs::OpenOptions::new().write(true).open(output)?;
+    move_over(temporary, output)
+}
+
+/// Gives `output` the content of the file `temporary` in the same directory, which then no longer exists.
+///
+/// An existing `output` keeps its owner, group, permissions and hard links. The replacement is atomic if a new file can
+/// have all of these, and otherwise overwrites the file in place. `output` must not be a symbolic link.
+pub(crate) fn move_over(temporary: &Path, output: &Path) -> io::Result<()> {
+    let old = match fs::metadata(output) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {
+            return fs::rename(temporary, output)
+        }
+        old => old?,
+    };
+
+    // A change of the owner clears some permissions, so it comes first.
+    let mut content = fs::File::open(temporary)?;
+    if adopt_identity(&content, &old) {
+        fs::set_permissions(temporary, old.permissions())?;
+        match fs::rename(temporary, output) {
+            // The file is a mount point, as when a container receives it alone.
+            Err(error) if error.kind() == io::ErrorKind::ResourceBusy => {}
+            renamed => return renamed,
+        }
+    }
+
+    // Truncating first would free blocks that a full disk may not give back.
+    let mut file = fs::OpenOptions::new().write(true).open(output)?;
+    let length = io::copy(&mut content, &mut file)?;
+    file.set_len(length)?;
+    file.sync_all()?;
+    fs::remove_file(temporary)
+}
+
+/// Gives `new` the owner and group of `old`. Returns `false` if that is not permitted, or if `old` has other names.
+#[cfg(unix)]
+fn adopt_identity(new: &fs::File, old: &fs::Metadata) -> bool {
+    use std::os::unix::fs::{fchown, MetadataExt};
+
+    let is_alike = |new: fs::Metadata| (new.uid(), new.gid()) == (old.uid(), old.gid());
+    old.nlink() <= 1
+        && (new.metadata().is_ok_and(is_alike)
+            || fchown(new, Some(old.uid()), Some(old.gid())).is_ok())
+}
+
+#[cfg(not(unix))]
+fn adopt_identity(_new: &fs::File, _old: &fs::Metadata) -> bool {
+    true
 }

@@ -498,3 +498,65 @@ fn the_language_server_exits_with_1_without_shutdown() {
         assert_eq!(output.status.code(), Some(code), "{messages:?}");
     }
 }
+
+/// A model that `fmt`, `pluscal` and `tla` all change.
+const UNFORMATTED: &str = "---- MODULE m ----\n(* --mpcal M { variables x = 0; process (p = 1) { a: x := 1; } } *)\n====\n";
+
+#[cfg(unix)]
+#[test]
+fn rewriting_keeps_the_owner_the_permissions_and_all_links() {
+    use std::os::unix::fs::{chown, symlink, MetadataExt, PermissionsExt};
+
+    for (command, has_hard_link) in [("fmt", false), ("fmt", true), ("pluscal", false)] {
+        let directory = tempfile::tempdir().unwrap();
+        let [model, file, twin] = ["m.tla", "file", "twin"].map(|name| directory.path().join(name));
+        fs::write(&file, UNFORMATTED).unwrap();
+        fs::set_permissions(&file, fs::Permissions::from_mode(0o640)).unwrap();
+        symlink(&file, &model).unwrap();
+        if has_hard_link {
+            fs::hard_link(&file, &twin).unwrap();
+        }
+        // Only root can give a file away. Any other user checks the rest.
+        let _ = chown(&file, Some(1234), Some(5678));
+
+        let identity = || {
+            let found = fs::metadata(&file).unwrap();
+            let entry_count = fs::read_dir(directory.path()).unwrap().count();
+            (
+                found.uid(),
+                found.gid(),
+                found.mode(),
+                found.nlink(),
+                entry_count,
+            )
+        };
+        let before = identity();
+        let output = mpcal_build(&format!("{command} m.tla")).run_in(directory.path());
+
+        assert!(output.status.success(), "{output:?}");
+        assert_ne!(fs::read_to_string(&file).unwrap(), UNFORMATTED);
+        assert_eq!(identity(), before, "{command}");
+        assert!(model.is_symlink());
+    }
+}
+
+#[test]
+fn a_closed_standard_error_does_not_change_the_exit_code() {
+    let directory = tempfile::tempdir().unwrap();
+    let model = UNFORMATTED.replace("x := 1", "x := missing");
+    fs::write(directory.path().join("m.tla"), model).unwrap();
+
+    for (arguments, code) in [
+        ("check m.tla", 1),
+        ("check --message-format json m.tla", 1),
+        ("check absent.tla", 2),
+        ("check --message-format json absent.tla", 2),
+    ] {
+        let (reader, writer) = std::io::pipe().unwrap();
+        drop(reader);
+
+        let mut command = mpcal_build(arguments);
+        let status = command.current_dir(&directory).stderr(writer).status();
+        assert_eq!(status.unwrap().code(), Some(code), "{arguments}");
+    }
+}

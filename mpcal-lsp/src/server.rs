@@ -250,7 +250,9 @@ impl Server {
 fn parse_params<T: for<'de> serde::Deserialize<'de>>(params: Value) -> Option<T> {
     serde_json::from_value(params)
         .map_err(|error| {
-            eprintln!("error: ignoring a notification with invalid parameters: {error}")
+            crate::transport::log(format_args!(
+                "error: ignoring a notification with invalid parameters: {error}"
+            ))
         })
         .ok()
 }

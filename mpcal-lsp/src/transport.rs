@@ -19,6 +19,11 @@ const MAX_BODY_BYTES: u64 = 256 << 20;
 /// A thread-safe callback that sends a message to the editor.
 pub(crate) type Outgoing = Arc<dyn Fn(Message) + Send + Sync>;
 
+/// Prints a line to standard error. Unlike `eprintln!`, this does not panic if the editor has closed the pipe.
+pub(crate) fn log(line: std::fmt::Arguments<'_>) {
+    let _ = writeln!(io::stderr(), "{line}");
+}
+
 /// Returns a callback that writes whole messages to `out`, from any thread.
 ///
 /// Write errors are only logged: the reading thread detects that the editor has disconnected.
@@ -27,7 +32,9 @@ pub(crate) fn writer(out: impl Write + Send + 'static) -> Outgoing {
     Arc::new(move |message| {
         let mut out = out.lock().unwrap_or_else(PoisonError::into_inner);
         if let Err(error) = message.write(&mut *out) {
-            eprintln!("error: cannot send a message to the editor: {error}");
+            log(format_args!(
+                "error: cannot send a message to the editor: {error}"
+            ));
         }
     })
 }
@@ -46,7 +53,9 @@ pub(crate) fn read_in_background(mut input: impl BufRead + Send + 'static) -> Re
             }
             Ok(None) => return,
             Err(error) => {
-                return eprintln!("error: cannot read a message from the editor: {error}")
+                return log(format_args!(
+                    "error: cannot read a message from the editor: {error}"
+                ))
             }
         }
     });
@@ -61,10 +70,10 @@ fn read(input: &mut impl BufRead) -> io::Result<Option<Message>> {
         match Message::read(&mut header.as_bytes().chain(&mut body)) {
             // The whole body was consumed, so the next message starts here. The error quotes the body, so shorten it.
             Err(error) if body.limit() == 0 => {
-                eprintln!(
+                log(format_args!(
                     "error: ignoring an invalid message from the editor: {:.200}",
                     error.to_string()
-                );
+                ));
             }
             result => return result,
         }

@@ -128,7 +128,8 @@ impl AsTlc {
         };
 
         // The output that has failed may be the standard output.
-        let finished = destinations::finish().inspect_err(|message| eprintln!("Error: {message}"));
+        let finished = destinations::finish()
+            .inspect_err(|message| report::print(format_args!("Error: {message}")));
         let status = if finished.is_err() && status == Status::Success {
             Status::Error
         } else {

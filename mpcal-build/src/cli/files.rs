@@ -1,7 +1,7 @@
 //! Output of the commands: atomic file writes, `--check` diffs and standard output.
 //!
 //! A file is written to a temporary file in the same directory, fsynced and then renamed, so an interrupted command
-//! never leaves a partly written model.
+//! never leaves a partly written model. [`destinations::move_over`] has the exceptions.
 
 use std::fs::{self, File, Metadata, OpenOptions};
 use std::io::{self, Write};
@@ -209,13 +209,12 @@ fn is_read_only(path: &Path, old: &Metadata) -> io::Result<bool> {
     }
 }
 
-/// Replaces an existing file atomically and keeps its permissions. A device or a pipe is written in place instead.
+/// Replaces an existing file atomically and keeps its owner and permissions. A device or a pipe is written in place instead.
 fn replace(path: &Path, old: &Metadata, text: &[u8]) -> io::Result<()> {
     if !old.is_file() {
         return OpenOptions::new().write(true).open(path)?.write_all(text);
     }
     let file = tempfile::NamedTempFile::new_in(directory(path))?;
-    file.as_file().set_permissions(old.permissions())?;
     write_and_persist(file, path, text)
 }
 
@@ -237,8 +236,7 @@ fn write_and_persist(
 ) -> io::Result<()> {
     file.write_all(text)?;
     file.as_file().sync_all()?;
-    file.persist(path).map_err(|e| e.error)?;
-    Ok(())
+    destinations::move_over(&file.into_temp_path(), path)
 }
 
 /// Returns the directory that contains `path`, which is `.` for a bare file name.

@@ -1,5 +1,6 @@
 //! Error reporting on standard error, as text or JSON: compiler diagnostics, and usage and IO errors.
 
+use std::fmt::Display;
 use std::io::{IsTerminal, Write};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -108,15 +109,12 @@ pub(super) fn error(
             let help = help
                 .map(|h| format!("\n  = help: {}", h.replace('\n', "\n          ")))
                 .unwrap_or_default();
-            eprintln!("error: {prefix}{message}{help}");
+            print(format_args!("error: {prefix}{message}{help}"));
         }
-        MessageFormat::Json => eprintln!(
-            "{}",
-            json!({
-                "code": null, "severity": "error", "message": message, "path": path.map(|p| p.display().to_string()),
-                "primary": null, "further": [], "help": help,
-            })
-        ),
+        MessageFormat::Json => print(json!({
+            "code": null, "severity": "error", "message": message, "path": path.map(|p| p.display().to_string()),
+            "primary": null, "further": [], "help": help,
+        })),
     }
     Exit::Usage
 }
@@ -149,11 +147,9 @@ pub(super) fn show(sources: &Sources, diagnostics: &[Diagnostic], format: Messag
     match format {
         MessageFormat::Human => {
             let styled = std::io::stderr().is_terminal() && std::env::var_os("NO_COLOR").is_none();
-            eprintln!("{}", render(sources, diagnostics, styled));
+            print(render(sources, diagnostics, styled));
         }
-        MessageFormat::Json => diagnostics
-            .iter()
-            .for_each(|d| eprintln!("{}", as_json(sources, d))),
+        MessageFormat::Json => diagnostics.iter().for_each(|d| print(as_json(sources, d))),
     }
 }
 
@@ -183,11 +179,15 @@ pub(super) fn note(format: MessageFormat, notice: &str) {
     if IS_MUTED.load(Ordering::Relaxed) {
         return;
     }
-    // A closed standard error must not stop a search.
-    let _ = match format {
-        MessageFormat::Human => writeln!(std::io::stderr(), "note: {notice}"),
-        MessageFormat::Json => writeln!(std::io::stderr(), "{}", json!({ "notice": notice })),
-    };
+    match format {
+        MessageFormat::Human => print(format_args!("note: {notice}")),
+        MessageFormat::Json => print(json!({ "notice": notice })),
+    }
+}
+
+/// Prints a line to standard error. Unlike `eprintln!`, this does not panic if the reader has closed the pipe.
+pub(super) fn print(line: impl Display) {
+    let _ = writeln!(std::io::stderr(), "{line}");
 }
 
 /// Describes a step: the process and its label, or the action of a plain specification, which has no process.

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use std::process::{Command, ExitCode};
 
 use super::flags::{Flags, MAIN_CLASS};
+use crate::cli::report;
 
 /// Runs a Java command line and returns its exit code, or returns `None` if the built-in checker should run it.
 pub(super) fn delegate(arguments: &[String]) -> Option<ExitCode> {
@@ -18,18 +19,21 @@ pub(super) fn delegate(arguments: &[String]) -> Option<ExitCode> {
     match real_java() {
         Some(java) => Some(
             run(Command::new(&java).args(env::args_os().skip(1))).unwrap_or_else(|error| {
-                eprintln!("error: cannot run {}: {error}", java.display());
+                report::print(format_args!(
+                    "error: cannot run {}: {error}",
+                    java.display()
+                ));
                 ExitCode::FAILURE
             }),
         ),
         None if is_tlc => None,
         None if arguments == ["-version"] => {
             // An editor asks for the version before each check.
-            eprintln!("mpcal-build in the place of Java version \"11\" (this is not Java)");
+            report::print("mpcal-build in the place of Java version \"11\" (this is not Java)");
             Some(ExitCode::SUCCESS)
         }
         None => {
-            eprintln!("error: mpcal-build replaces only {MAIN_CLASS}; this command needs Java in JAVA_HOME or PATH");
+            report::print(format_args!("error: mpcal-build replaces only {MAIN_CLASS}; this command needs Java in JAVA_HOME or PATH"));
             Some(ExitCode::FAILURE)
         }
     }

@@ -73,12 +73,14 @@ impl Snapshots {
     fn replace(&self, system: &Specification, extent: Extent) -> io::Result<()> {
         destinations::check(&self.path)?;
 
-        let temporary = self
+        let output = self
             .path
-            .with_added_extension(format!("{}.partial", std::process::id()));
+            .canonicalize()
+            .unwrap_or_else(|_| self.path.clone());
+        let temporary = output.with_added_extension(format!("{}.partial", std::process::id()));
         let written = dump::graph(system, extent, &temporary, self.style).map_err(io::Error::other);
         written
-            .and_then(|()| fs::rename(&temporary, &self.path))
+            .and_then(|()| destinations::move_over(&temporary, &output))
             .inspect_err(|_| _ = fs::remove_file(&temporary))
     }
 }
