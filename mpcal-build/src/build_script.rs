@@ -20,7 +20,9 @@ use std::path::{Path, PathBuf};
 
 #[cfg(feature = "interpret")]
 use mpcal_compiler::eval::{self, Coverage, ExplorationSummary};
-use mpcal_compiler::{render, Compilation, Options, Rules, Scenario, Source, Sources};
+use mpcal_compiler::{
+    render, Compilation, Options, Rules, RustAttributes, Scenario, Source, Sources,
+};
 #[cfg(feature = "interpret")]
 use mpcal_values::Value;
 
@@ -101,6 +103,7 @@ pub struct Config {
     no_multiple_writes: bool,
     in_macro: bool,
     separate_tla: Option<String>,
+    attributes: RustAttributes,
     pub(crate) scenario: Scenario,
     /// The processes that the cluster file of `verify --cluster` puts on no node.
     #[cfg(feature = "cli")]
@@ -224,6 +227,57 @@ impl Config {
         self
     }
 
+    /// Adds attributes, such as a `derive`, to generated types.
+    ///
+    /// `path` is a type's path in the generated module, such as `Request` or `server::State`. The path of a module
+    /// selects the types in it, and `.` selects all. Only types that hold the model's values can be selected: records,
+    /// enums, labels, states and `Constants`.
+    ///
+    /// Compiling fails if `path` selects nothing or `attribute` does not parse. It also fails for a `serde` attribute
+    /// that could change the encoding of messages and stored data, such as `skip` or `tag`.
+    ///
+    /// # Examples
+    ///
+    /// ```
+    /// let model = "--mpcal M { variables job = [id |-> 1]; process (p = 1) { a: job.id := 2; } }";
+    /// let compiled = mpcal_build::Config::new()
+    ///     .type_attribute("Job", "#[derive(Default)]")
+    ///     .field_attribute("Job::id", r#"#[serde(rename = "jobId")]"#)
+    ///     .compile_text("M.tla", model, None)?;
+    /// assert!(compiled.rust.contains("#[derive(Default)]"));
+    /// # Ok::<(), mpcal_build::Error>(())
+    /// ```
+    pub fn type_attribute(
+        &mut self,
+        path: impl Into<String>,
+        attribute: impl Into<String>,
+    ) -> &mut Self {
+        self.attributes.types.push((path.into(), attribute.into()));
+        self
+    }
+
+    /// Adds attributes to a field or a variant, like [`type_attribute`](Self::type_attribute).
+    ///
+    /// `path` has the Rust names, as in `Request::key`, `Message::Vote` or `Message::Vote::term`.
+    pub fn field_attribute(
+        &mut self,
+        path: impl Into<String>,
+        attribute: impl Into<String>,
+    ) -> &mut Self {
+        self.attributes.fields.push((path.into(), attribute.into()));
+        self
+    }
+
+    /// Sets whether the generated module allows, by name, the lints that a translation can trigger. The default is
+    /// `true`.
+    ///
+    /// Pass `false` if the crate forbids one of those lints, which makes its `allow` the error E0453. The module then
+    /// allows only `warnings`, so every lint that the crate denies or forbids applies to it.
+    pub fn allow_lints(&mut self, on: bool) -> &mut Self {
+        self.attributes.names_no_lints = !on;
+        self
+    }
+
     /// Sets the directory to which the generated module is written. The default is `OUT_DIR`.
     pub fn out_dir(&mut self, directory: impl Into<PathBuf>) -> &mut Self {
         self.out_dir = Some(directory.into());
@@ -281,6 +335,7 @@ impl Config {
             Compilation::with_reader(model, &reader, self.options(configuration))
                 .with_scenario(self.scenario.clone())
                 .with_deployment(self.deployment)
+                .with_rust_attributes(self.attributes.clone())
                 .with_specialized_operators(self.specialize_operators),
         )
     }
@@ -298,6 +353,7 @@ impl Config {
         Ok(Compilation::with_reader(model, &reader, options)
             .with_scenario(self.scenario.clone())
             .with_deployment(self.deployment)
+            .with_rust_attributes(self.attributes.clone())
             .with_specialized_operators(self.specialize_operators))
     }
 
@@ -617,7 +673,9 @@ impl Config {
     ) -> Result<Compiled, Error> {
         let rust = compilation.rust_for_nodes().map(str::to_owned);
         let report = deny::warn_unknown(&self.deny) + &compilation.report(false);
+        let attribute_errors = compilation.attribute_errors().concat();
         match rust.filter(|_| !compilation.has_errors()) {
+            Some(_) if !attribute_errors.is_empty() => Err(Error::text(attribute_errors)),
             Some(rust) => Ok(Compiled {
                 rust,
                 warnings: report,
@@ -636,7 +694,7 @@ impl Config {
             })?,
         };
         let stem = path.file_stem().unwrap_or(path.as_os_str());
-        Ok(directory.join(stem).with_extension("rs"))
+        Ok(directory.join(stem).with_added_extension("rs"))
     }
 }
 

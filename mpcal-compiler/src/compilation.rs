@@ -34,6 +34,7 @@ use std::collections::HashMap;
 use std::sync::OnceLock;
 
 use crate::back::pluscal;
+use crate::back::rust::RustAttributes;
 use crate::base::diagnostic::{Diagnostic, Diagnostics, Severity};
 use crate::base::edition::{self, Edition};
 use crate::base::source::{MappedText, Source, Sources, Span};
@@ -124,6 +125,7 @@ pub struct Compilation {
     options: Options,
     /// `true` if the Rust module has a deployment even if the model does not imply one.
     deployment: bool,
+    rust_attributes: RustAttributes,
     specializes_operators: bool,
     scenario: crate::ir::scenario::Scenario,
     #[cfg(feature = "interpret")]
@@ -264,6 +266,7 @@ impl Compilation {
             checkable: OnceLock::new(),
             rust: OnceLock::new(),
             deployment: false,
+            rust_attributes: RustAttributes::default(),
             specializes_operators: false,
             scenario: Default::default(),
         }
@@ -594,6 +597,25 @@ impl Compilation {
         }
     }
 
+    /// Changes the attributes in the generated Rust module.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_rust_attributes(self, rust_attributes: RustAttributes) -> Self {
+        Self {
+            rust_attributes,
+            rust: OnceLock::new(),
+            ..self
+        }
+    }
+
+    /// Returns a rendered error for each attribute that could not be added to the generated Rust module.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn attribute_errors(&self) -> &[String] {
+        self.rust_module()
+            .map_or(&[], |module| &module.attribute_errors)
+    }
+
     /// Returns the source code of the generated Rust module.
     #[must_use]
     pub fn rust(&self) -> Option<&str> {
@@ -633,7 +655,14 @@ impl Compilation {
                 has_crashes: self.crash_count().is_some_and(|count| count > 0),
                 has_environment_steps: self.has_environment_steps() || self.has_guarded_reads(),
             };
-            let rust = crate::back::rust::emit(&self.sources, typed, hash, flags, out)?;
+            let rust = crate::back::rust::emit(
+                &self.sources,
+                typed,
+                hash,
+                flags,
+                &self.rust_attributes,
+                out,
+            )?;
             let is_reported = self
                 .typed
                 .get()

@@ -35,6 +35,8 @@ pub mod trees;
 
 #[allow(deprecated, reason = "earlier releases had these names here")]
 pub use self::compat::{problems, Touched};
+#[doc(hidden)]
+pub use back::rust::RustAttributes;
 pub use base::render::render;
 pub use base::source::{DecodeError, Source, Sources, Span, MAX_BYTES};
 pub use base::stack::with_stack;

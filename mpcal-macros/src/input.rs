@@ -38,11 +38,14 @@ fn parse_option(input: ParseStream<'_>, config: &mut Config) -> syn::Result<()> 
                 config.deny(code.value());
             }
         }
+        "allow_lints" if has_value => {
+            config.allow_lints(input.parse::<LitBool>()?.value);
+        }
         "specialize_operators" => {
             config.specialize_operators(!has_value || input.parse::<LitBool>()?.value);
         }
         _ => {
-            let message = r#"expected `deny = "CODE"`, `deny = ["CODE", …]` or `specialize_operators = true`"#;
+            let message = r#"expected `deny = "CODE"`, `deny = ["CODE", …]`, `allow_lints = false` or `specialize_operators = true`"#;
             return Err(syn::Error::new(name.span(), message));
         }
     }

@@ -35,6 +35,8 @@ use crate::input::MacroInput;
 ///
 /// * `deny = "strict"` or `deny = ["always-fails", "untyped"]` turns warnings into errors, like
 ///   [`Config::deny`](mpcal_build::Config::deny);
+/// * `allow_lints = false` is for a crate that forbids a lint that the generated code allows, like
+///   [`Config::allow_lints`](mpcal_build::Config::allow_lints);
 /// * `specialize_operators = true` infers the types of each use of an operator separately, like
 ///   [`Config::specialize_operators`](mpcal_build::Config::specialize_operators).
 ///

@@ -15,6 +15,13 @@ mod inline {
     "# }
 }
 
+/// This compiles only if neither the module nor the runtime's macros allow these lints.
+#[forbid(dead_code, unreachable_patterns, unused_imports, unused_variables)]
+mod forbidding {
+    mpcal_macros::mpcal!("tests/models/legacy.tla", allow_lints = false);
+}
+
+#[forbid(unused_must_use)]
 mod legacy {
     mpcal_macros::mpcal!("tests/models/legacy.tla");
 }
@@ -28,4 +35,5 @@ fn a_built_in_module_needs_no_file() {
 #[test]
 fn a_model_and_its_configuration_are_decoded() {
     assert_eq!(legacy::Constants::checked().n, 3);
+    assert_eq!(forbidding::MODEL_HASH, legacy::MODEL_HASH);
 }

@@ -3,6 +3,9 @@
 //! A module is named after its model's file stem. If a build script compiles several models with one stem, each also
 //! gets a file that is named after its whole path, such as `v1/lock.rs`. The ambiguous file holds the last of them,
 //! because existing programs may include it, unless its name is the whole path of another.
+//!
+//! Releases up to 0.1.4 dropped the last part of a stem with a dot. `grid.v1.tla` is therefore also written to
+//! `grid.rs`, unless the script compiles a `grid.tla`.
 
 use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
@@ -24,6 +27,8 @@ struct Module {
     /// The unambiguous argument of `include_model!`.
     name: String,
     rust: String,
+    /// `true` if the file has the shortened stem of the model.
+    is_alias: bool,
 }
 
 /// Writes the module of `model` to `target`. Returns a message if another model has the same target.
@@ -31,6 +36,19 @@ pub(super) fn write_module(
     target: &Path,
     model: &Path,
     rust: &str,
+) -> Result<Option<String>, Error> {
+    let alias = target.with_extension("").with_extension("rs");
+    if alias != target {
+        write_file(&alias, model, rust, true)?;
+    }
+    write_file(target, model, rust, false)
+}
+
+fn write_file(
+    target: &Path,
+    model: &Path,
+    rust: &str,
+    is_alias: bool,
 ) -> Result<Option<String>, Error> {
     let mut all = MODULES.lock().unwrap_or_else(PoisonError::into_inner);
     let modules = all.entry(target.to_owned()).or_default();
@@ -43,8 +61,10 @@ pub(super) fn write_module(
         model: canonical,
         name: qualified_name(model),
         rust: rust.to_owned(),
+        is_alias,
     });
-    write_if_changed(target, rust)?;
+    let last_owner = modules.iter().rfind(|module| !module.is_alias);
+    write_if_changed(target, last_owner.map_or(rust, |module| &module.rust))?;
 
     let is_ambiguous = modules.len() > 1;
     for module in modules.iter() {
@@ -58,10 +78,11 @@ pub(super) fn write_module(
         }
     }
 
-    Ok(is_ambiguous.then(|| describe_ambiguity(target, modules)))
+    let owners: Vec<_> = modules.iter().filter(|module| !module.is_alias).collect();
+    Ok((owners.len() > 1).then(|| describe_ambiguity(target, &owners)))
 }
 
-fn describe_ambiguity(target: &Path, modules: &[Module]) -> String {
+fn describe_ambiguity(target: &Path, modules: &[&Module]) -> String {
     let stem = target.file_stem().unwrap_or_default().to_string_lossy();
     let includes: Vec<_> = modules
         .iter()

@@ -197,39 +197,89 @@ fn a_misspelt_denied_code_is_reported() {
     assert!(compiled.warnings.contains("did you mean `untyped`?"));
 }
 
+/// Returns a model whose only variable is `name`.
+fn model_with(name: &str) -> String {
+    format!("--mpcal M {{ variables {name} = 0; process (p = 1) {{ a: {name} := 1; }} }}")
+}
+
 #[cfg(unix)]
 #[test]
 fn models_with_one_file_stem_get_separate_modules() {
-    let model = |name: &str| {
-        format!("--mpcal M {{ variables {name} = 0; process (p = 1) {{ a: {name} := 1; }} }}")
+    let [first, second] = ["v1/m.tla", "v2/m.tla"];
+    let project = Project::new(&[
+        (first, &model_with("apples")),
+        (second, &model_with("pears")),
+        ("out/empty", ""),
+    ]);
+    let module = |file: &str| {
+        let path = project.path(file).with_extension("rs");
+        fs::read_to_string(project.path("out").join(path.strip_prefix("/").unwrap())).unwrap()
     };
-    for [first, second] in [["v1/m.tla", "v2/m.tla"], ["m.v1.tla", "m.v2.tla"]] {
-        let project = Project::new(&[
-            (first, &model("apples")),
-            (second, &model("pears")),
-            ("out/empty", ""),
-        ]);
-        let module = |file: &str| {
-            let path = project.path(file).with_extension("rs");
-            fs::read_to_string(project.path("out").join(path.strip_prefix("/").unwrap())).unwrap()
-        };
 
-        let mut config = Config::new();
-        config.out_dir(project.path("out"));
-        config.compile(project.path(first)).unwrap();
-        config.compile(project.path(second)).unwrap();
-        assert!(module(first).contains("apples") && module(second).contains("pears"));
+    let mut config = Config::new();
+    config.out_dir(project.path("out"));
+    config.compile(project.path(first)).unwrap();
+    config.compile(project.path(second)).unwrap();
+    assert!(module(first).contains("apples") && module(second).contains("pears"));
 
-        let error = config
-            .deny("strict")
-            .compile(project.path(second))
-            .unwrap_err();
-        assert!(
-            error
-                .to_string()
-                .contains("several models have the file stem `m`"),
-            "{error}"
+    let error = config
+        .deny("strict")
+        .compile(project.path(second))
+        .unwrap_err();
+    assert!(
+        error
+            .to_string()
+            .contains("several models have the file stem `m`"),
+        "{error}"
+    );
+    assert!(module(first).contains("apples") && module(second).contains("compile_error!"));
+}
+
+#[test]
+fn a_file_stem_keeps_its_dots() {
+    let project = Project::new(&[
+        ("m.v1.tla", &model_with("apples")),
+        ("m.v2.tla", &model_with("pears")),
+        ("m.tla", &model_with("plums")),
+        ("out/empty", ""),
+    ]);
+    let module = |name: &str| fs::read_to_string(project.path("out").join(name)).unwrap();
+    let mut config = Config::new();
+    config.out_dir(project.path("out")).deny("strict");
+
+    // Programs may include the name that earlier releases wrote.
+    config.compile(project.path("m.v1.tla")).unwrap();
+    assert!(module("m.v1.rs").contains("apples") && module("m.rs").contains("apples"));
+
+    config.compile(project.path("m.tla")).unwrap();
+    config.compile(project.path("m.v2.tla")).unwrap();
+    assert!(module("m.v1.rs").contains("apples") && module("m.v2.rs").contains("pears"));
+    assert!(module("m.rs").contains("plums"));
+}
+
+#[test]
+fn an_attribute_for_a_missing_type_fails_the_build() {
+    let error = Config::new()
+        .type_attribute("Pears", "#[derive(Default)]")
+        .compile_text("m.tla", &model_with("apples"), None)
+        .unwrap_err();
+    assert!(error
+        .to_string()
+        .contains("no generated type has this path"));
+}
+
+#[test]
+fn a_module_can_leave_all_lint_levels_to_the_crate() {
+    let allowed = |allow_lints| {
+        let compiled = Config::new().allow_lints(allow_lints).compile_text(
+            "m.tla",
+            &model_with("apples"),
+            None,
         );
-        assert!(module(first).contains("apples") && module(second).contains("compile_error!"));
-    }
+        let rust = compiled.unwrap().rust;
+        let lines = rust.lines().filter(|line| line.contains("#[allow("));
+        lines.map(str::to_owned).collect::<Vec<_>>()
+    };
+    assert!(allowed(true).concat().contains("unused_variables"));
+    assert_eq!(allowed(false), ["#[allow(warnings)]"; 2]);
 }

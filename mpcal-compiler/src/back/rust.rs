@@ -22,6 +22,7 @@
 
 mod accesses;
 mod archetype;
+mod attributes;
 mod choices;
 mod code;
 mod comparison;
@@ -99,6 +100,7 @@ use crate::middle::cost::{self, LabelCost};
 use crate::middle::infer::{TypedModel, Types};
 use crate::middle::plan::{self, Plan};
 
+pub use attributes::RustAttributes;
 pub(crate) use deployment::summary::ParameterUse;
 pub(crate) use dynamic_values::find_dynamic_value;
 pub(crate) use layouts::Layouts;
@@ -128,6 +130,8 @@ pub(crate) struct Module {
     pub(crate) source: String,
     /// The cost of each label. The list is empty for an unoptimized module.
     pub(crate) costs: Vec<LabelCost>,
+    /// The rendered errors in the build script's [`RustAttributes`], which have no place in the model.
+    pub(crate) attribute_errors: Vec<String>,
 }
 
 /// Returns the Rust module for a model, or `None` if `out` contains errors afterwards.
@@ -138,6 +142,7 @@ pub(crate) fn emit(
     written: &TypedModel,
     hash: u64,
     flags: Flags,
+    attributes: &RustAttributes,
     out: &mut Diagnostics,
 ) -> Option<Module> {
     let TypedModel {
@@ -158,11 +163,7 @@ pub(crate) fn emit(
     };
     literal.reject_enumerated_opaque_sets();
     if flags.unoptimized {
-        let source = module_source(&literal, hash, is_deployed, out)?;
-        return Some(Module {
-            source,
-            costs: Vec::new(),
-        });
+        return module(&literal, hash, is_deployed, attributes, out);
     }
     literal
         .problems
@@ -180,18 +181,19 @@ pub(crate) fn emit(
         has_environment_steps: flags.has_environment_steps,
         ..literal.for_plan(&plan)
     };
-    Some(Module {
-        source: module_source(&planned, hash, is_deployed, out)?,
-        costs: cost::analyze(source, &plan.typed, &planned.conversions.take(), out),
-    })
+    let module = module(&planned, hash, is_deployed, attributes, out)?;
+    let costs = cost::analyze(source, &plan.typed, &planned.conversions.take(), out);
+    Some(Module { costs, ..module })
 }
 
-fn module_source(
+/// Generates the module, without its costs.
+fn module(
     cx: &Emitter<'_>,
     hash: u64,
     is_deployed: bool,
+    attributes: &RustAttributes,
     out: &mut Diagnostics,
-) -> Option<String> {
+) -> Option<Module> {
     let Emitter {
         source,
         model,
@@ -238,6 +240,7 @@ fn module_source(
             use rt::Optional as _;
         )
     });
+    let reexport_lints = lints::of_reexport(attributes.names_no_lints);
     let tokens = quote! {
         #[doc = #doc]
         mod model {
@@ -259,31 +262,39 @@ fn module_source(
             #(#markers)*
             #processes
         }
-        #[allow(unused_imports)]
+        #reexport_lints
         pub use model::*;
     };
     cx.warn_dynamic_values(&tokens, out);
     let mut arguments = Vec::new();
-    let file = match syn::parse2::<syn::File>(text::extract_macro_arguments(tokens, &mut arguments))
-    {
-        Ok(file) => file,
-        Err(e) => {
-            let span = Span::default();
-            out.push(Diagnostic::error(
-                "internal-error",
-                span,
-                format!("the emitted Rust does not parse: {e}"),
-            ));
-            return None;
-        }
-    };
+    let mut file =
+        match syn::parse2::<syn::File>(text::extract_macro_arguments(tokens, &mut arguments)) {
+            Ok(file) => file,
+            Err(e) => {
+                let span = Span::default();
+                out.push(Diagnostic::error(
+                    "internal-error",
+                    span,
+                    format!("the emitted Rust does not parse: {e}"),
+                ));
+                return None;
+            }
+        };
+    let attribute_errors = attributes.apply(&mut file);
     let module = text::finish(
         &docs::escape_controls(&prettyplease::unparse(&file)),
         &arguments,
     );
-    let allowed = lints::allowed(model.edition, cx.names.has_unstable_variants());
+    let allowed = match attributes.names_no_lints {
+        true => lints::ALL_WARNINGS.to_owned(),
+        false => lints::allowed(model.edition, cx.names.has_unstable_variants()),
+    };
     let module = module.replacen("\nmod model {", &format!("\n{allowed}mod model {{"), 1);
-    Some(format!("{NOTICE}\n\n{}", docs::escape_controls(&module)))
+    Some(Module {
+        source: format!("{NOTICE}\n\n{}", docs::escape_controls(&module)),
+        costs: Vec::new(),
+        attribute_errors,
+    })
 }
 
 /// Returns a function that prints an inferred type as the Rust type that the generated code uses for it. The `rt::`

@@ -88,7 +88,6 @@ macro_rules! __archetype {
                 all
             }
 
-            #[allow(unreachable_patterns, reason = "there may be one procedure")]
             fn state_schema() -> ::std::option::Option<$crate::generated::Schema> {
                 let variables = ::std::vec![$($((
                     $crate::__archetype!(@spelt $variable $($variable_text)?),

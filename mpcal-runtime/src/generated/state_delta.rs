@@ -14,7 +14,6 @@ use crate::value::delta::{Delta, DeltaSink, DeltaSource};
 #[macro_export]
 macro_rules! __state_deltas {
     (($($variable:ident),*) $({ $($frame:ident { $($local:ident),* }),* })?) => {
-        #[allow(unused, irrefutable_let_patterns, reason = "there may be one procedure, or none")]
         fn write_state_delta(state: &State, earlier: &State, sink: &mut impl $crate::value::delta::DeltaSink) {
             let stack_index = $crate::__state_deltas!(@write sink, state, earlier, label $($variable)*);
             $(sink.within(stack_index, |sink| {
@@ -36,7 +35,6 @@ macro_rules! __state_deltas {
             $($crate::generated::Data::apply_deferred_edits(&mut _state.$variable);)*
         }
 
-        #[allow(unused, reason = "there may be no variable")]
         fn apply_state_delta(
             state: &mut State,
             index: usize,

@@ -1,9 +1,9 @@
 //! Tests of nested deltas: generated edits are logged, and replayed with the type, with the schema, and flattened.
 
 #![allow(
-    dead_code,
+    unused,
     unreachable_pub,
-    reason = "the macros define accessors for generated code"
+    reason = "the macros are written for generated code"
 )]
 
 use std::cell::Cell;

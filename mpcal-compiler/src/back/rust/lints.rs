@@ -1,9 +1,23 @@
 //! The lints that the generated module allows. All others apply to it, so that it passes `clippy::all`.
+//!
+//! An `allow` is an error in a crate that forbids the same lint, and allowing a group allows each member. The lists
+//! therefore have only lints that a translation can trigger.
+
+use proc_macro2::TokenStream;
+use quote::quote;
 
 use crate::base::edition::Edition;
 
 /// The width of a line of the attributes.
 const WIDTH: usize = 110;
+
+/// The attribute that replaces all others for a crate that forbids one of their lints. It changes the level of no lint
+/// that is denied or forbidden.
+pub(super) const ALL_WARNINGS: &str = "#[allow(warnings)]\n";
+
+/// The members of rustc's group `unused` that the module allows.
+const UNUSED: &str = "#[allow(dead_code, unreachable_code, unreachable_patterns, unused_assignments, unused_braces)]\n\
+                      #[allow(unused_imports, unused_labels, unused_mut, unused_parens, unused_variables)]\n";
 
 /// Clippy's lints that the module allows, in groups with their reason.
 const GROUPS: [(&str, &str); 3] = [
@@ -34,9 +48,10 @@ const MATCH_GROUP: (&str, &str) = ("options, structs and enums are matched alike
 
 /// Returns the `allow` attributes of the module. They are text, because the pretty-printer gives each lint a line.
 pub(super) fn allowed(edition: Edition, has_deprecated_items: bool) -> String {
-    let mut text = "#[allow(unused, unused_qualifications, non_camel_case_types, missing_docs, unknown_lints)]\n\
-                    #[allow(renamed_and_removed_lints, rustdoc::bare_urls, clippy::pedantic)]\n"
-        .to_owned();
+    let mut text = format!(
+        "{UNUSED}#[allow(unused_qualifications, non_camel_case_types, missing_docs, unknown_lints)]\n\
+         #[allow(renamed_and_removed_lints, rustdoc::bare_urls, clippy::pedantic)]\n"
+    );
     if has_deprecated_items {
         text.push_str("#[allow(deprecated, reason = \"the warning is for the program\")]\n");
     }
@@ -57,4 +72,12 @@ pub(super) fn allowed(edition: Edition, has_deprecated_items: bool) -> String {
         text.push_str(&format!("{}\n", line.trim_end()));
     }
     text
+}
+
+/// Returns the attribute of the `pub use` that follows the module.
+pub(super) fn of_reexport(names_no_lints: bool) -> TokenStream {
+    match names_no_lints {
+        true => quote!(#[allow(warnings)]),
+        false => quote!(#[allow(unused_imports)]),
+    }
 }
