@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use mpcal_raft::{Batch, DiskStateMachine, StoreResult};
 use parking_lot::Mutex;
-use rusqlite::Connection;
+use rusqlite::{Connection, Row};
 
 pub struct Notes {
     pub db: Mutex<Connection>,
@@ -57,16 +57,20 @@ impl DiskStateMachine for Notes {
     }
 
     fn sync(&self) -> StoreResult<()> {
-        // This moves SQLite's own log into the main file, and syncs that.
-        let flush = "PRAGMA wal_checkpoint(FULL)";
-        match self.db.lock().query_row(flush, (), |row| row.get(0))? {
-            0 => Ok(()),
-            _ => Err("the database is busy".into()),
-        }
+        // This commit syncs SQLite's own log, with all earlier commits. Unlike a full checkpoint, it waits for no reader.
+        let commit =
+            "PRAGMA synchronous = FULL; PRAGMA user_version = 0; PRAGMA synchronous = NORMAL";
+        Ok(self.db.lock().execute_batch(commit)?)
     }
 
     fn checkpoint(&self) -> StoreResult<Self::Checkpoint> {
-        self.sync()?;
+        // This moves the log into the main file. It stops at the pages that a reader of an older state still needs.
+        let flush = "PRAGMA wal_checkpoint(PASSIVE)";
+        let counts = |row: &Row<'_>| <(bool, i64, i64)>::try_from(row);
+        let (is_busy, logged, moved) = self.db.lock().query_row(flush, (), counts)?;
+        if is_busy || moved < logged {
+            return Err("another connection is reading the database: end its transaction".into());
+        }
 
         // While this transaction is open, SQLite keeps later writes out of the main file.
         let reader = Connection::open(self.directory.join("db"))?;

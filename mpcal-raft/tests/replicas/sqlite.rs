@@ -11,7 +11,7 @@ use std::process::{self, Child, Command, Stdio};
 use std::time::{Duration, Instant};
 use std::{env, thread};
 
-use mpcal_raft::{Config, OnDisk, Replica};
+use mpcal_raft::{Config, DiskStateMachine, OnDisk, Replica};
 use mpcal_test_support::free_address;
 
 use self::notes::Notes;
@@ -162,4 +162,34 @@ async fn no_acknowledged_note_is_lost_or_doubled() {
         "{} acknowledgements survived {kill_count} kills",
         acks.len()
     );
+}
+
+#[test]
+fn a_reader_delays_neither_a_sync_nor_a_checkpoint() {
+    let directory = tempfile::tempdir().unwrap();
+    let notes = Notes::open(&directory.path().to_owned()).unwrap();
+    let reader = rusqlite::Connection::open(directory.path().join("db")).unwrap();
+    reader
+        .execute_batch("BEGIN; SELECT count(*) FROM notes")
+        .unwrap();
+
+    let insert = "INSERT INTO notes (body) VALUES ('unseen')";
+    notes.db.lock().execute_batch(insert).unwrap();
+    let start = Instant::now();
+
+    // Only a commit that writes to the log syncs it.
+    let log_size = || fs::metadata(directory.path().join("db-wal")).unwrap().len();
+    let before = log_size();
+    notes.sync().unwrap();
+    assert!(log_size() > before);
+
+    // The main file still lacks the new note.
+    assert!(notes.checkpoint().is_err());
+    assert!(
+        start.elapsed() < Duration::from_secs(5),
+        "SQLite has waited for its busy timeout"
+    );
+
+    drop(reader);
+    notes.checkpoint().unwrap();
 }
