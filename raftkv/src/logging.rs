@@ -1,4 +1,6 @@
 //! A server's log, as etcd's logging options describe it.
+//!
+//! Each output has a bounded queue and a thread, so an unread pipe or a stalled disk never blocks the server.
 
 mod json;
 mod rotation;
@@ -6,9 +8,11 @@ mod rotation;
 use std::env;
 use std::fs::OpenOptions;
 use std::io::{self, Write};
-use std::sync::{Mutex, OnceLock};
+use std::sync::OnceLock;
+use std::time::Duration;
 
 use anyhow::{Context, Result};
+use mpcal_runtime::logging::{self, NonBlocking};
 use raftkv::config::Options;
 use tracing::Level;
 use tracing_subscriber::filter::Targets;
@@ -23,15 +27,41 @@ const STATUS: &str = "raftkv::status";
 /// The outputs that mean standard error, which systemd connects to the journal.
 const STDERR: [&str; 3] = ["default", "stderr", "systemd/journal"];
 
-/// The destinations of the status messages, once a server's log is set up.
-static STATUS_ROUTE: OnceLock<StatusRoute> = OnceLock::new();
+/// The time for which the program waits for each output when it exits.
+const FLUSH_TIME: Duration = Duration::from_secs(1);
 
+/// The outputs of a server's log, once it is set up.
+static OUTPUTS: OnceLock<Outputs> = OnceLock::new();
+
+struct Outputs {
+    /// The queue of standard error, which the log shares with the plain status lines.
+    stderr: NonBlocking,
+    /// The queues of the log's other outputs.
+    others: Vec<NonBlocking>,
+    status_route: StatusRoute,
+}
+
+/// The destinations of the status messages.
 #[derive(Clone, Copy, PartialEq)]
 enum StatusRoute {
     /// A plain line on standard error.
     Stderr,
     Log,
     Both,
+}
+
+/// A guard that writes the queued lines when the program ends, also by a panic.
+pub(crate) struct FlushOnExit;
+
+impl Drop for FlushOnExit {
+    fn drop(&mut self) {
+        let Some(outputs) = OUTPUTS.get() else {
+            return logging::flush();
+        };
+        for queue in outputs.others.iter().chain([&outputs.stderr]) {
+            queue.flush_within(FLUSH_TIME);
+        }
+    }
 }
 
 /// Installs the global subscriber. The options must have been validated by their conversion to settings.
@@ -44,14 +74,21 @@ pub(crate) fn init(options: &Options) -> Result<()> {
     let outputs: Vec<_> = outputs.split(',').map(str::trim).collect();
     let rotation = Rotation::from_options(options)?;
 
+    let stderr = logging::non_blocking(io::stderr());
+    let mut others = Vec::new();
     let mut layers = Vec::new();
     for output in &outputs {
-        let writer = open(output, rotation.as_ref())
-            .with_context(|| format!("cannot open `{output}` in --log-outputs"))?;
-        // The layer would report a failed write with `eprintln!`, which panics if standard error is closed.
-        let layer = tracing_subscriber::fmt::layer()
-            .with_writer(Mutex::new(writer))
-            .log_internal_errors(false);
+        let queue = if STDERR.contains(output) {
+            stderr.clone()
+        } else {
+            let writer = open(output, rotation.as_ref())
+                .with_context(|| format!("cannot open `{output}` in --log-outputs"))?;
+            let queue = logging::non_blocking(writer);
+            others.push(queue.clone());
+            queue
+        };
+
+        let layer = tracing_subscriber::fmt::layer().with_writer(queue);
         layers.push(if is_json {
             layer.event_format(JsonFormat).boxed()
         } else {
@@ -71,13 +108,16 @@ pub(crate) fn init(options: &Options) -> Result<()> {
         tracing::warn!("{error:#}; write a level, or `target=level` pairs with commas");
     }
 
-    STATUS_ROUTE.get_or_init(
-        || match outputs.iter().any(|output| STDERR.contains(output)) {
-            true if outputs.len() == 1 && !is_json => StatusRoute::Stderr,
-            true => StatusRoute::Log,
-            false => StatusRoute::Both,
-        },
-    );
+    let status_route = match outputs.iter().any(|output| STDERR.contains(output)) {
+        true if outputs.len() == 1 && !is_json => StatusRoute::Stderr,
+        true => StatusRoute::Log,
+        false => StatusRoute::Both,
+    };
+    OUTPUTS.get_or_init(|| Outputs {
+        stderr,
+        others,
+        status_route,
+    });
     Ok(())
 }
 
@@ -105,9 +145,6 @@ fn filter(options: &Options) -> Result<Targets> {
 }
 
 fn open(output: &str, rotation: Option<&Rotation>) -> io::Result<Box<dyn Write + Send>> {
-    if STDERR.contains(&output) {
-        return Ok(Box::new(io::stderr()));
-    }
     if output == "stdout" {
         return Ok(Box::new(io::stdout()));
     }
@@ -133,11 +170,18 @@ pub(crate) fn fatal(error: &anyhow::Error) {
 }
 
 fn report(line: &str, log: impl FnOnce()) {
-    let route = STATUS_ROUTE.get().copied().unwrap_or(StatusRoute::Stderr);
-    if route != StatusRoute::Stderr {
+    let line = format!("{line}\n");
+    let Some(outputs) = OUTPUTS.get() else {
+        // The line must follow the warnings that led to it.
+        logging::flush();
+        let _ = io::stderr().write_all(line.as_bytes());
+        return;
+    };
+
+    if outputs.status_route != StatusRoute::Stderr {
         log();
     }
-    if route != StatusRoute::Log {
-        let _ = writeln!(io::stderr(), "{line}");
+    if outputs.status_route != StatusRoute::Log {
+        let _ = outputs.stderr.clone().write_all(line.as_bytes());
     }
 }

@@ -5,6 +5,7 @@
 macro_rules! say {
     ($($line:tt)*) => {
         if let Err(error) = writeln!(std::io::stdout(), $($line)*) {
+            mpcal_runtime::logging::flush();
             if error.kind() == std::io::ErrorKind::BrokenPipe {
                 std::process::exit(0);
             }
@@ -63,6 +64,8 @@ fn main() -> ExitCode {
         return ExitCode::SUCCESS;
     }
     let arguments = Arguments::parse_from(words);
+
+    let _guard = logging::FlushOnExit;
     // A server sets up its log once it has read its options.
     if !matches!(arguments.command, Some(Command::Server(_))) {
         mpcal_runtime::logging::init();
