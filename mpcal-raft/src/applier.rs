@@ -43,22 +43,18 @@ struct Core {
     backend: Box<dyn Backend>,
     interpreter: Interpreter,
     divergence: Option<Arc<str>>,
-    command_count: metrics::Counter,
-    applied_index: metrics::Gauge,
 }
 
 impl Applier {
     /// Opens the state machine at the group's snapshot, if it has one.
     pub(crate) async fn open(group: &Arc<Group>, backend: impl Backend) -> Result<Self> {
         let header = *group.snapshots.header.get_or_init(|| backend.header());
-        let labels = group.labels();
+        group.metrics.diverged.set(0);
         let core = Core {
             group: group.clone(),
             backend: Box::new(backend),
             interpreter: Interpreter::new(header.version),
             divergence: None,
-            command_count: metrics::counter!("mpcal_raft_commands_total", &labels),
-            applied_index: metrics::gauge!("mpcal_raft_applied_index", &labels),
         };
         let applier = Self {
             group: group.clone(),
@@ -180,7 +176,10 @@ impl Core {
             .apply(&self.group, &mut self.interpreter, entries)?;
 
         let tally = std::mem::take(&mut self.interpreter.tally);
-        self.command_count.increment(tally.command_count as u64);
+        self.group
+            .metrics
+            .commands
+            .increment(tally.command_count as u64);
         self.group
             .apply_cost
             .record(tally.command_count, tally.elapsed);
@@ -225,7 +224,7 @@ impl Core {
         };
 
         // Stop before the core is released, so that no snapshot preserves this state.
-        metrics::gauge!("mpcal_raft_diverged", &self.group.labels()).set(1);
+        self.group.metrics.diverged.set(1);
         let error = Error::Diverged(finding);
         self.group.stop(&error);
         Err(error)
@@ -254,7 +253,7 @@ impl Core {
         let message = format!("{finding}: {DIVERGENCE_CAUSES}");
         tracing::error!(group = self.group.name, "{message}");
         self.group.print_unless_logged(&message);
-        metrics::gauge!("mpcal_raft_diverged", &self.group.labels()).set(1);
+        self.group.metrics.diverged.set(1);
         self.divergence.get_or_insert(message.into());
     }
 
@@ -267,7 +266,7 @@ impl Core {
         } = &self.interpreter;
         let receipt = ledger.receipts.get(&self.group.settings.id);
 
-        self.applied_index.set(*index as f64);
+        self.group.metrics.applied_index.set(*index as f64);
         self.group.publish(Progress {
             applied: *index,
             receipt: receipt.cloned().unwrap_or_default(),

@@ -7,6 +7,7 @@
 //! Because of it, no peer tells the node of its removal, and any member completes the demotion if its caller is gone.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::Once;
 
 use tokio::sync::mpsc;
@@ -31,6 +32,7 @@ pub(crate) struct Control {
     /// The warning that a leader still counts on a replica that this node has deleted or recovered.
     pub former_replica_warning: Once,
     sender: mpsc::Sender<(i64, Message)>,
+    dropped_count: AtomicUsize,
     /// The messages to be sent, with their recipients.
     pub outgoing: tokio::sync::Mutex<mpsc::Receiver<(i64, Message)>>,
 }
@@ -43,6 +45,7 @@ impl Control {
             notices: signal::Sender::default(),
             former_replica_warning: Once::new(),
             sender,
+            dropped_count: AtomicUsize::new(0),
             outgoing: outgoing.into(),
         }
     }
@@ -70,6 +73,13 @@ impl Control {
 
     /// Queues a message for the node `to`. It may be lost.
     pub(crate) fn send(&self, to: i64, message: Message) {
-        let _ = self.sender.try_send((to, message));
+        if self.sender.try_send((to, message)).is_err() {
+            self.dropped_count.fetch_add(1, Ordering::Relaxed);
+        }
+    }
+
+    /// Returns the number of messages that have found the queue full since the last call.
+    pub(crate) fn take_dropped_count(&self) -> usize {
+        self.dropped_count.swap(0, Ordering::Relaxed)
     }
 }

@@ -20,8 +20,10 @@ use crate::config::Settings;
 use crate::control::Control;
 use crate::error::{Error, Result};
 use crate::ledger::{Membership, Receipt};
+use crate::measure::GroupMetrics;
 use crate::model::{self, Configuration, Constants, Machine, NOBODY};
 use crate::parts::followers::Followers;
+use crate::parts::inspection::Responders;
 use crate::parts::signal;
 use crate::pool::BlockingPool;
 use crate::snapshots::{SnapshotFiles, SnapshotState};
@@ -51,6 +53,8 @@ pub(crate) struct Group {
     pub machine: Shared<Machine>,
     pub snapshots: SnapshotState,
     pub followers: Followers,
+    pub responders: Responders,
+    pub metrics: GroupMetrics,
     pub apply_cost: ApplyCost,
     pub control: Control,
     pub progress: signal::Sender<Progress>,
@@ -84,6 +88,8 @@ impl Group {
             machine: Shared::new(snapshot.machine),
             snapshots: SnapshotState::default(),
             followers: Followers::default(),
+            responders: Responders::default(),
+            metrics: GroupMetrics::register(name, settings.id),
             apply_cost: ApplyCost::default(),
             control: Control::new(),
             progress: signal::Sender::default(),
@@ -140,14 +146,6 @@ impl Group {
                 job(&files)
             })
             .await
-    }
-
-    /// Returns the labels of the group's metrics.
-    pub(crate) fn labels(&self) -> [(&'static str, String); 2] {
-        [
-            ("group", self.name.clone()),
-            ("node", self.settings.id.to_string()),
-        ]
     }
 
     /// Logs a warning that the operator has to act on.

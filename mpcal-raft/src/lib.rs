@@ -17,6 +17,7 @@ mod disk_state_machine;
 mod error;
 mod group;
 mod ledger;
+mod measure;
 mod model;
 mod node;
 #[doc(hidden)]
@@ -37,6 +38,7 @@ mod transport;
 mod upgrade;
 mod versions;
 
+pub use mpcal_runtime::health::{Problem, ProblemKind};
 #[cfg(feature = "tls")]
 pub use mpcal_runtime::resource::Tls;
 pub use mpcal_runtime::resource::{AcceptedCredentials, Secret};

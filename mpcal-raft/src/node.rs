@@ -6,6 +6,7 @@ mod leadership;
 mod lifecycle;
 mod membership;
 mod on_disk;
+mod problems;
 mod recovery;
 mod replica;
 mod restored;
@@ -16,7 +17,7 @@ mod status;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::future::Future;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use mpcal_runtime::host;
@@ -28,6 +29,7 @@ use tokio::task::JoinSet;
 
 pub use self::leadership::Follower;
 use self::lifecycle::StartedGroup;
+use self::problems::Findings;
 pub use self::replica::Replica;
 pub use self::status::Status;
 use crate::applier::{Applier, Backend, MemoryBackend};
@@ -55,6 +57,8 @@ pub struct Node {
     settings: Arc<Settings>,
     /// The node's resources, or `None` after its shutdown.
     running: Arc<Mutex<Option<RunningNode>>>,
+    /// The problems, which belong to the task that finds them.
+    findings: Weak<Findings>,
 }
 
 struct RunningNode {
@@ -78,6 +82,7 @@ impl Node {
         if host::is_os() {
             host::raise_open_file_limit();
         }
+        mpcal_runtime::measure::describe();
 
         let transport = Transport::open(config, &settings).await?;
         let pool = BlockingPool::new();
@@ -98,6 +103,14 @@ impl Node {
             tasks.spawn(host::task(transfer::serve(transport.clone())));
         }
 
+        let findings = Arc::<Findings>::default();
+        tasks.spawn(host::task(problems::report(
+            settings.clone(),
+            wal.clone(),
+            transport.clone(),
+            findings.clone(),
+        )));
+
         let running = RunningNode {
             settings: settings.clone(),
             wal,
@@ -109,6 +122,7 @@ impl Node {
         Ok(Self {
             settings,
             running: Arc::new(Mutex::new(Some(running))),
+            findings: Arc::downgrade(&findings),
         })
     }
 

@@ -10,6 +10,7 @@ pub mod followers;
 pub mod founding;
 pub mod heartbeat;
 pub mod inquiry;
+pub mod inspection;
 pub mod keepalive;
 pub mod link;
 pub mod recovery;
@@ -17,6 +18,7 @@ pub mod screen;
 pub mod signal;
 pub mod term_ids;
 pub mod timer;
+pub mod traffic;
 
 use mpcal_runtime::{Error, StepResult};
 

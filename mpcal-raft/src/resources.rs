@@ -6,6 +6,7 @@ pub(crate) mod inbox;
 use std::marker::PhantomData;
 use std::sync::Arc;
 
+use mpcal_runtime::health::DropCause;
 use mpcal_runtime::resource::{Dummy, Input, Output};
 use mpcal_runtime::value::{Data, Function, Seq, Set, Str};
 use mpcal_runtime::{Abort, Durability, MappingMacro, Section, StepResult};
@@ -77,11 +78,14 @@ impl MappingMacro for ScreenedOutbox {
             .iter()
             .any(|(to, envelope)| group.withholds(to, envelope))
         {
+            let total = envelopes.len();
             envelopes = envelopes
                 .iter()
                 .filter(|(to, envelope)| !group.withholds(*to, envelope))
                 .map(|(to, envelope)| (to, envelope.clone()))
                 .collect();
+            self.outbox
+                .count_drops(DropCause::Screened, total - envelopes.len());
         }
         self.outbox.write(section, &(), envelopes)
     }

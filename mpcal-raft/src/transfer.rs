@@ -8,6 +8,7 @@ use std::sync::atomic::Ordering;
 use std::sync::Arc;
 use std::time::Duration;
 
+use mpcal_runtime::health::DropCause;
 use mpcal_runtime::host;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
@@ -107,6 +108,7 @@ pub(crate) async fn receive(
     mut offers: mpsc::Receiver<Envelope>,
 ) -> Result<()> {
     let group = &route.group;
+    let count_drop = || transport.mailboxes.count_drop(DropCause::UnusedSnapshot);
     let mut downloaded = None;
     let mut declined = None;
     while let Some(envelope) = offers.recv().await {
@@ -125,6 +127,7 @@ pub(crate) async fn receive(
             .await
             .is_err()
         {
+            count_drop();
             continue;
         }
 
@@ -136,12 +139,15 @@ pub(crate) async fn receive(
             {
                 let failure = format!("cannot download the snapshot of node {from}: {error}");
                 group.report_snapshot(&Err(Error::Failed(failure)));
+                count_drop();
 
                 let _ = group.with_files(|files| files.discard_download()).await;
                 host::sleep(group.settings.election_timeout).await;
 
                 // Under heavy load, an offer that has waited this long names a snapshot that has been replaced.
-                let _ = offers.try_recv();
+                if offers.try_recv().is_ok() {
+                    count_drop();
+                }
                 continue;
             }
             downloaded = offer;

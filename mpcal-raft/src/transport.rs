@@ -1,11 +1,14 @@
 //! The links that all groups of a node share: for Raft's messages, keepalives, inquiries, and the chunks of snapshots.
 
+mod strays;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use mpcal_runtime::health::{DropCause, Problem};
 use mpcal_runtime::host::{self, Address, Channels, Listener};
 use mpcal_runtime::resource::{Delivery, Durable, MailboxConfig, Mailboxes, Peers, Rpc};
 use mpcal_runtime::value::{Function, Str};
@@ -13,6 +16,7 @@ use mpcal_runtime::{atomically, Identity, MappingMacro};
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
 
+use self::strays::Strays;
 use crate::address_book::AddressBook;
 use crate::codec::Encoded;
 use crate::config::{Config, Port, Settings};
@@ -24,6 +28,7 @@ use crate::parts::keepalive::{GroupView, Keepalive};
 use crate::parts::link::{Link, RaftEnvelope};
 use crate::parts::screen::Screen;
 use crate::parts::timer::{ElectionTimer, HEARTBEATS_PER_TIMEOUT};
+use crate::parts::traffic::Traffic;
 use crate::resources::inbox::InboxSender;
 
 /// The version of the protocol, which nodes compare when they connect. Raise it after an incompatible change.
@@ -42,6 +47,7 @@ type ChunkRequest = (String, i64, u64);
 /// The destinations of one group's messages.
 pub(crate) struct Route {
     pub group: Arc<Group>,
+    pub link: Link<Envelope>,
     pub inbox: InboxSender,
     /// The queue for `InstallSnapshot`, which reaches the inbox after its file has been downloaded.
     pub downloads: mpsc::Sender<Envelope>,
@@ -54,6 +60,8 @@ pub(crate) struct Transport {
     pub address: Str,
     /// The address of the listener that the user has supplied, if any.
     pub listening: Option<SocketAddr>,
+    /// The settings of the node's own port, or `None` if another service owns the port and reports its problems.
+    port_config: Option<MailboxConfig>,
     pub inquiries: Arc<Inquiries>,
     pub mailboxes: Mailboxes<i64, Packet>,
     pub chunks: Rpc<i64, ChunkRequest, Result<Encoded, String>>,
@@ -64,6 +72,8 @@ pub(crate) struct Transport {
     pub routes: Mutex<BTreeMap<String, Arc<Route>>>,
     /// The groups that this run of the node has deleted, and has not started again.
     pub deleted_groups: Mutex<BTreeSet<String>>,
+    strays: Mutex<Strays>,
+    traffic: Traffic,
 }
 
 impl Transport {
@@ -77,6 +87,7 @@ impl Transport {
             Port::Listener(listener) => listener.local_addr().ok(),
             Port::OwnAddress | Port::Channel(..) => None,
         };
+        let owns_port = !matches!(config.port, Port::Channel(..));
         let (port, name) = match config.port {
             Port::OwnAddress => (
                 Channels::new(listen(address).await.map_err(Error::failed)?),
@@ -129,6 +140,7 @@ impl Transport {
             id,
             address,
             listening,
+            port_config: owns_port.then_some(config),
             inquiries: Arc::new(inquiries.map_err(Error::failed)?),
             mailboxes: mailboxes.map_err(Error::failed)?,
             chunks: chunks.map_err(Error::failed)?,
@@ -138,6 +150,8 @@ impl Transport {
             book: Mutex::new(book),
             routes: Mutex::default(),
             deleted_groups: Mutex::default(),
+            strays: Mutex::default(),
+            traffic: Traffic::register(),
         })))
     }
 
@@ -148,7 +162,19 @@ impl Transport {
             peers: self.peers.clone(),
             header: (group.name.as_str().into(), self.address.clone()),
             followers: group.followers.clone(),
+            responders: group.responders.clone(),
+            traffic: self.traffic.clone(),
         }
+    }
+
+    /// Returns the problems with the port's credentials, and with messages for groups that do not run.
+    pub(crate) fn problems(&self) -> Vec<Problem> {
+        let is_running = |name: &str| self.route(name).is_some();
+        let mut problems = self.strays.lock().problems(is_running);
+        if let (Some(config), Some(address)) = (&self.port_config, self.mailboxes.address()) {
+            problems.extend(config.problems(address));
+        }
+        problems
     }
 
     /// Returns the route to the group `name`, if it is running.
@@ -171,7 +197,10 @@ impl Transport {
     }
 
     fn dispatch(&self, (name, address, envelope): Packet) {
+        self.traffic.count_received(envelope.kind());
         let Some(route) = self.route(name.as_str()) else {
+            self.strays.lock().record(name.as_str());
+            self.mailboxes.count_drop(DropCause::UnknownGroup);
             return;
         };
 
@@ -180,6 +209,7 @@ impl Transport {
             if is_foreign {
                 route.group.warn_of_former_cluster(&envelope);
             }
+            self.mailboxes.count_drop(DropCause::Screened);
             return;
         }
 
@@ -294,14 +324,22 @@ impl Route {
     }
 
     /// Queues a message for the server. The model tolerates its loss, so a full queue drops it.
+    pub(crate) fn offer(&self, envelope: Envelope) {
+        if !self.inbox.offer(envelope) {
+            self.link.mailboxes.count_drop(DropCause::FullInbox);
+        }
+    }
+
+    /// Screens a peer's message, and passes it to the server or to the download of its snapshot.
     fn deliver(&self, envelope: Envelope, is_foreign: bool) {
         let group = &self.group;
         let Some(envelope) = group.screen(envelope, is_foreign) else {
+            self.link.mailboxes.count_drop(DropCause::Screened);
             return;
         };
 
         if !is_foreign {
-            envelope.report_to(&group.followers);
+            self.link.observe(&envelope);
             group.observe_election(&self.timer, &envelope.message);
             if let Message::Appended { from, .. } = envelope.message {
                 self.timer.observe_response(from);
@@ -309,9 +347,11 @@ impl Route {
         }
 
         if envelope.offered_snapshot().is_none() {
-            self.inbox.offer(envelope);
-        } else if !is_foreign {
-            let _ = self.downloads.try_send(envelope);
+            self.offer(envelope);
+        } else if is_foreign {
+            self.link.mailboxes.count_drop(DropCause::Screened);
+        } else if self.downloads.try_send(envelope).is_err() {
+            self.link.mailboxes.count_drop(DropCause::UnusedSnapshot);
         }
     }
 }

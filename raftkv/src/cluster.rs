@@ -36,8 +36,8 @@ use crate::etcd::EtcdGateway;
 use crate::gateway::{Gateway, GatewayContext};
 use crate::gateway_access::GatewayAccess;
 use crate::handle::HandleParts;
-use crate::leaderless;
 use crate::network::{ClientAddresses, Network};
+use crate::problems;
 use crate::raft::{self, Constants, ServerParameters, NOBODY};
 use crate::read_lease::{Promise, Promised};
 use crate::settings::{ClientListener, ConsensusSettings, InitialMember, Settings};
@@ -207,8 +207,7 @@ impl Server {
             leader: leader.clone(),
             configuration: configuration.clone(),
             settled: settled.clone(),
-            mailboxes: link.mailboxes.clone(),
-            header: link.header.clone(),
+            link: link.clone(),
             failure: Arc::clone(&failure),
         };
         let (screen, screening) = identity_check.screen(view, &port, settings);
@@ -292,7 +291,12 @@ impl Server {
         tasks.spawn(trigger_early_heartbeats(handle.clone(), beat));
         tasks.spawn(port.clone().follow(configuration.clone()));
         tasks.spawn(handle.clone().follow_leadership());
-        tasks.spawn(leaderless::warn(handle.clone(), settings.clone()));
+        tasks.spawn(problems::report(
+            handle.clone(),
+            link.clone(),
+            listening,
+            all.clone(),
+        ));
         let client_urls = all.api.advertised_urls.clone();
         tasks.spawn(handle.clone().publish(Details {
             client_urls,
@@ -338,7 +342,7 @@ impl Server {
         data.finish_migration().await?;
         let admission = inbox.admission(id);
         let term_ids = TermIds::open(&data.wal, "term_ids", disk, &data.term)?;
-        let (inbox, send) = term_ids.around(inbox, Outbox(Some(link)));
+        let (inbox, send) = term_ids.around(inbox, Outbox(Some(link.clone())), Some(link));
         let parameters = ServerParameters {
             inbox,
             send,

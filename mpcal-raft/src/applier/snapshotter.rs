@@ -120,7 +120,7 @@ impl<'a> Snapshotter<'a> {
                 .fetch_max(file.machine.index, Ordering::Relaxed);
             snapshots.file_bytes.store(file.length, Ordering::Relaxed);
             snapshots.add_unsaved(-file.covered_bytes);
-            metrics::counter!("mpcal_raft_snapshots_total", &group.labels()).increment(1);
+            group.metrics.snapshots.increment(1);
         }
         Ok(())
     }

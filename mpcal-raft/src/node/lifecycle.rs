@@ -79,7 +79,8 @@ impl Node {
         }
 
         // Opening an erased group removes its files, which also completes a deletion after a crash.
-        running.open_group(name).await.map(drop)
+        running.open_group(name).await?.metrics.clear();
+        Ok(())
     }
 
     /// Prepares the node to take the place of a lost replica of the group `name`, unless it has data of that group.

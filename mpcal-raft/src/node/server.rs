@@ -3,6 +3,7 @@
 use std::marker::PhantomData;
 use std::sync::Arc;
 
+use mpcal_runtime::health::DropCause;
 use mpcal_runtime::resource::{input, output, Dummy, InputSender, OutputReceiver};
 use mpcal_runtime::value::{Function, Set, Str};
 use mpcal_runtime::{atomically, host, Driver, MappingMacro};
@@ -96,11 +97,11 @@ impl RunningNode {
         let outbox = ScreenedOutbox {
             group: group.clone(),
             timer: timer.clone(),
-            outbox: Outbox(link),
+            outbox: Outbox(link.clone()),
         };
         let identity = storage.next_identity(&self.settings)?;
         let term_ids = storage.term_ids(&self.wal, &group.name, identity.disk)?;
-        let (messages, send) = term_ids.around(messages, outbox);
+        let (messages, send) = term_ids.around(messages, outbox, link);
 
         let parameters = ServerParameters {
             inbox: messages,
@@ -196,6 +197,7 @@ impl RunningNode {
         let (downloads, offers) = mpsc::channel(1);
         let route = Arc::new(Route {
             group: group.clone(),
+            link: transport.link(group),
             inbox,
             downloads,
             timer,
@@ -269,6 +271,8 @@ async fn explain_halt(group: Arc<Group>, fates: OutputReceiver<Str>) -> Result<(
 async fn send_control_messages(group: Arc<Group>, mut outbox: Outbox<Envelope>) -> Result<()> {
     let mut outgoing = group.control.outgoing.lock().await;
     while let Some((to, message)) = outgoing.recv().await {
+        outbox.count_drops(DropCause::FullOutbox, group.control.take_dropped_count());
+
         // The envelope claims nothing about its recipient, so it cannot halt that server.
         let envelope = Envelope {
             message,
@@ -299,7 +303,7 @@ async fn announce_removals(route: Arc<Route>) -> Result<()> {
         for id in before.members.keys() {
             let from = id.cast_signed();
             if from != group.settings.id && !after.members.contains_key(id) {
-                route.inbox.offer(Envelope {
+                route.offer(Envelope {
                     message: Message::Hello { from, term: 0 },
                     disk: 0,
                     cluster: 0,
@@ -312,18 +316,39 @@ async fn announce_removals(route: Arc<Route>) -> Result<()> {
     }
 }
 
-/// Logs and measures each change of the leader. Never returns.
+/// Logs each change of the leader, and keeps the gauges of the leader and the term up to date. Never returns.
 async fn report_leaders(group: Arc<Group>) -> Result<()> {
+    let metrics = &group.metrics;
+    let _guard = ReportStop(&group);
+    metrics.running.set(1);
+
+    let mut version = 0;
+    let mut reported = None;
     loop {
         let leader = group.leader.load();
         let term = group.storage.term.load();
-        metrics::gauge!("mpcal_raft_leader", &group.labels()).set(leader as f64);
-        metrics::gauge!("mpcal_raft_term", &group.labels()).set(term as f64);
-        if leader != NOBODY {
-            tracing::info!(group = group.name, "node {leader} leads term {term}");
+        if reported.replace((leader, term)) != Some((leader, term)) {
+            metrics.leader.set(leader as f64);
+            metrics.term.set(term as f64);
+            if leader != NOBODY {
+                tracing::info!(group = group.name, "node {leader} leads term {term}");
+            }
         }
 
-        group.leader_changed(leader).await;
+        // Every step that changes the term also writes the leader.
+        version = group.leader.changed(version).await;
+    }
+}
+
+/// A guard that gives the gauges their final values, however the replica stops.
+struct ReportStop<'g>(&'g Group);
+
+impl Drop for ReportStop<'_> {
+    fn drop(&mut self) {
+        let metrics = &self.0.metrics;
+        metrics.running.set(0);
+        metrics.leader.set(NOBODY as f64);
+        metrics.term.set(self.0.storage.term.load() as f64);
     }
 }
 

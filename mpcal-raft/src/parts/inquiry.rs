@@ -325,7 +325,11 @@ impl Inquiries {
         let mut outboxes = self.outboxes.lock();
         if !outboxes.contains_key(address) && outboxes.len() < MAX_CONNECTIONS {
             let peers = Peers::from_iter([(MAILBOX, address.channel(&self.channel))]);
-            match Mailboxes::builder(&self.config).peers(&peers).open() {
+            match Mailboxes::builder(&self.config)
+                .name("inquiries")
+                .peers(&peers)
+                .open()
+            {
                 Ok(mailboxes) => {
                     let used_at = host::now();
                     outboxes.insert(address.clone(), Outbox { mailboxes, used_at });

@@ -1,12 +1,15 @@
-//! The model's `send`, and the inspection of messages that keeps [`Followers`] up to date.
+//! The model's `send`, and the inspection of messages that keeps [`Followers`] and the counters up to date.
 
+use mpcal_runtime::health::DropCause;
 use mpcal_runtime::resource::{Mailboxes, Peers};
 use mpcal_runtime::value::{Data, Function, Str};
 use mpcal_runtime::{Durability, MappingMacro, Section, StepResult};
 
 use super::followers::Followers;
 use super::forbidden;
+use super::inspection::Responders;
 use super::term_ids::Append;
+use super::traffic::{Kind, Traffic};
 
 /// The fields of an envelope that identify its sender and its recipient.
 pub struct Claims {
@@ -21,6 +24,9 @@ pub struct Claims {
 
 /// An importer's generated type `Envelope`. The macro `impl_raft_envelope!` implements this trait.
 pub trait RaftEnvelope: Data {
+    /// Returns the kind of the message.
+    fn kind(&self) -> Kind;
+
     /// Returns the term and the index of an `InstallSnapshot`, or `None` for another message.
     fn offered_snapshot(&self) -> Option<(i64, i64)>;
 
@@ -43,6 +49,23 @@ pub trait RaftEnvelope: Data {
 macro_rules! impl_raft_envelope {
     ($model:ident) => {
         impl $crate::parts::link::RaftEnvelope for $model::Envelope {
+            fn kind(&self) -> $crate::parts::traffic::Kind {
+                use $crate::parts::traffic::Kind;
+                match self.message {
+                    $model::Message::AppendEntries { .. } => Kind::AppendEntries,
+                    $model::Message::Appended { .. } => Kind::Appended,
+                    $model::Message::Committed { .. } => Kind::Committed,
+                    $model::Message::Forward { .. } => Kind::Forward,
+                    $model::Message::Hello { .. } => Kind::Hello,
+                    $model::Message::InstallSnapshot { .. } => Kind::InstallSnapshot,
+                    $model::Message::Propose { .. } => Kind::Propose,
+                    $model::Message::RequestVote { .. } => Kind::RequestVote,
+                    $model::Message::Standing { .. } => Kind::Standing,
+                    $model::Message::TimeoutNow { .. } => Kind::TimeoutNow,
+                    $model::Message::Vote { .. } => Kind::Vote,
+                }
+            }
+
             fn offered_snapshot(&self) -> Option<(i64, i64)> {
                 let $model::Message::InstallSnapshot { term, snapshot, .. } = &self.message else {
                     return None;
@@ -107,12 +130,15 @@ macro_rules! impl_raft_envelope {
 }
 
 /// A server's connection to its peers.
+#[derive(Clone)]
 pub struct Link<E: Data> {
     pub mailboxes: Mailboxes<i64, (Str, Str, E)>,
     pub peers: Peers<i64>,
     /// The two fields that precede each envelope, such as the sender's address.
     pub header: (Str, Str),
     pub followers: Followers,
+    pub responders: Responders,
+    pub traffic: Traffic,
 }
 
 /// The sending end of a link, or `None` for a server without a port. Messages to an unreachable or unknown peer are
@@ -120,12 +146,33 @@ pub struct Link<E: Data> {
 pub struct Outbox<E: Data>(pub Option<Link<E>>);
 
 impl<E: RaftEnvelope> Link<E> {
-    fn admits(&self, to: i64, envelope: &E) -> bool {
-        let admits_snapshot = |(term, index)| {
-            let is_sending = self.mailboxes.is_sending_bulk(&to);
-            self.followers.admit_snapshot(to, term, index, is_sending)
-        };
-        self.peers.get(&to).is_some() && envelope.offered_snapshot().is_none_or(admits_snapshot)
+    /// Records what an admitted message from this cluster says about its sender.
+    pub fn observe(&self, envelope: &E) {
+        envelope.report_to(&self.followers);
+        if matches!(envelope.kind(), Kind::Appended | Kind::Standing) {
+            self.responders.insert(envelope.claims().from);
+        }
+    }
+
+    /// Returns the reason why `envelope` is not to be sent to the member `to`, if there is one.
+    fn drop_cause(&self, to: i64, envelope: &E) -> Option<DropCause> {
+        if self.peers.get(&to).is_none() {
+            return Some(DropCause::UnknownRecipient);
+        }
+
+        let (term, index) = envelope.offered_snapshot()?;
+        let is_sending = self.mailboxes.is_sending_bulk(&to);
+        let is_admitted = self.followers.admit_snapshot(to, term, index, is_sending);
+        (!is_admitted).then_some(DropCause::UnusedSnapshot)
+    }
+}
+
+impl<E: Data> Outbox<E> {
+    /// Counts messages that were dropped on their way to this outbox.
+    pub(crate) fn count_drops(&self, cause: DropCause, count: usize) {
+        if let Some(link) = &self.0 {
+            (0..count).for_each(|_| link.mailboxes.count_drop(cause));
+        }
     }
 }
 
@@ -144,11 +191,15 @@ impl<E: RaftEnvelope> MappingMacro for Outbox<E> {
         };
 
         for (to, envelope) in envelopes.iter() {
-            if link.admits(to, envelope) {
-                let (first, second) = link.header.clone();
-                link.mailboxes
-                    .write(section, &to, (first, second, envelope.clone()))?;
+            if let Some(cause) = link.drop_cause(to, envelope) {
+                link.mailboxes.count_drop(cause);
+                continue;
             }
+
+            let (first, second) = link.header.clone();
+            link.mailboxes
+                .write(section, &to, (first, second, envelope.clone()))?;
+            link.traffic.count_sent(envelope.kind());
         }
         Ok(())
     }

@@ -11,6 +11,7 @@
 
 use std::io;
 
+use mpcal_runtime::health::DropCause;
 use mpcal_runtime::resource::Durable;
 use mpcal_runtime::value::Function;
 use mpcal_runtime::wal::Wal;
@@ -18,7 +19,7 @@ use mpcal_runtime::{host, Durability, MappingMacro, Section, StepResult};
 use smallvec::SmallVec;
 
 use super::forbidden;
-use super::link::RaftEnvelope;
+use super::link::{Link, RaftEnvelope};
 
 /// The maximum number of stored ids. The terms of the landmarks are kept in any case, because every message names them.
 const MAX_IDS: usize = 256;
@@ -96,12 +97,24 @@ impl TermIds {
         })
     }
 
-    /// Returns the model's `inbox` and `send`, which add the ids to the given ones.
-    pub fn around<I, O>(self, inbox: I, outbox: O) -> (CheckedInbox<I>, TaggedOutbox<O>) {
+    /// Returns the model's `inbox` and `send`, which add the ids to the given ones. `link` counts the dropped messages.
+    pub fn around<I, O, E: RaftEnvelope>(
+        self,
+        inbox: I,
+        outbox: O,
+        link: Option<Link<E>>,
+    ) -> (CheckedInbox<I>, TaggedOutbox<O>) {
+        let count_drop = move || {
+            if let Some(link) = &link {
+                link.mailboxes.count_drop(DropCause::UnusedSnapshot);
+            }
+        };
         let inbox = CheckedInbox {
             inbox,
             ids: self.clone(),
             checked: (0, 0),
+            skipped: None,
+            count_drop: Box::new(count_drop),
         };
         (inbox, TaggedOutbox { outbox, ids: self })
     }
@@ -195,6 +208,9 @@ pub struct CheckedInbox<I> {
     ids: TermIds,
     /// The cluster and the term of the last leader that has agreed with the stored ids since the server started.
     checked: (i64, i64),
+    /// The term and index of the last skipped snapshot. Each step reads it again until another message follows.
+    skipped: Option<(i64, i64)>,
+    count_drop: Box<dyn Fn() + Send + Sync>,
 }
 
 impl<E, I> MappingMacro for CheckedInbox<I>
@@ -220,6 +236,11 @@ where
             let is_checked = |(term, _)| self.checked == (envelope.claims().cluster, term);
             if envelope.offered_snapshot().is_none_or(is_checked) {
                 return Ok(envelope);
+            }
+
+            let snapshot = envelope.offered_snapshot();
+            if std::mem::replace(&mut self.skipped, snapshot) != snapshot {
+                (self.count_drop)();
             }
         }
     }

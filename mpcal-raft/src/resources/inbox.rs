@@ -42,16 +42,18 @@ pub(crate) fn channel() -> (InboxSender, Inbox) {
 }
 
 impl InboxSender {
-    /// Queues a message. The model tolerates its loss, so a full queue drops it.
-    pub(crate) fn offer(&self, envelope: Envelope) {
+    /// Queues a message. Returns `false` if the queue is full, and the message is dropped.
+    pub(crate) fn offer(&self, envelope: Envelope) -> bool {
         let size = message_bytes(&envelope.message);
         let mut offset = self.write_offset.lock();
         let unread = *offset - self.read_offset.load(Ordering::Relaxed);
 
         let has_room = size == 0 || unread < MAX_UNREAD_BYTES;
-        if has_room && self.queue.try_send((*offset + size, envelope)).is_ok() {
+        let is_queued = has_room && self.queue.try_send((*offset + size, envelope)).is_ok();
+        if is_queued {
             *offset += size;
         }
+        is_queued
     }
 
     /// Waits for room, and queues a message that has no entries.
@@ -131,9 +133,8 @@ mod tests {
 
         // The second round shows that reading frees the room.
         for _ in 0..2 {
-            for _ in 0..100 {
-                sender.offer(large.clone());
-            }
+            let queued = (0..100).filter(|_| sender.offer(large.clone()));
+            assert_eq!(queued.count(), 32);
             sender.offer(envelope(Message::Hello { from: 3, term: 0 }));
 
             let mut senders = Vec::new();

@@ -12,6 +12,7 @@ mod divergence;
 mod machine;
 mod members;
 mod mistakes;
+mod monitoring;
 mod operation;
 #[cfg(target_os = "linux")]
 mod processes;

@@ -26,12 +26,12 @@ pub fn config(id: u64) -> Config {
         .snapshot_after(1024)
 }
 
-async fn start(id: u64) -> Result<Replica<Journal>> {
+pub async fn start(id: u64) -> Result<Replica<Journal>> {
     Replica::start(config(id)).await
 }
 
 /// Returns three voters, of which the first leads.
-async fn found() -> Result<[Replica<Journal>; 3]> {
+pub async fn found() -> Result<[Replica<Journal>; 3]> {
     let replicas = [start(1).await?, start(2).await?, start(3).await?];
     for id in [3, 2, 1] {
         replicas[0].transfer_leadership(id).await?;

@@ -66,13 +66,19 @@ pub enum DropCause {
     TooLarge,
     /// The peer's version of the message type cannot hold the message.
     Incompatible,
+    /// The message's Raft group does not run on this node.
+    UnknownGroup,
+    /// A Raft server has refused the sender, or has withheld a message that would disturb a change of the members.
+    Screened,
+    /// A Raft snapshot repeats one that is under way, or could not be used.
+    UnusedSnapshot,
 }
 
 impl DropCause {
-    fn advice(self) -> &'static str {
-        match self {
+    /// Returns the explanation for the operator, or `None` if such drops are no problem by themselves.
+    fn advice(self) -> Option<&'static str> {
+        Some(match self {
             Self::UnknownRecipient => "their recipient has no address: start or add that member",
-            Self::Disconnected => "their recipient was not connected",
             Self::FullOutbox => {
                 "the outbox was full: the peer or the network is too slow for the load"
             }
@@ -81,7 +87,11 @@ impl DropCause {
             }
             Self::TooLarge => "they were too large: raise `max_message`",
             Self::Incompatible => "the peer's version cannot read them: upgrade the peer",
-        }
+            // These happen whenever a peer restarts, moves or catches up. A lasting fault has a report of its own.
+            Self::Disconnected | Self::UnknownGroup | Self::Screened | Self::UnusedSnapshot => {
+                return None
+            }
+        })
     }
 }
 
@@ -94,6 +104,9 @@ impl fmt::Display for DropCause {
             Self::FullInbox => "full-inbox",
             Self::TooLarge => "too-large",
             Self::Incompatible => "incompatible",
+            Self::UnknownGroup => "unknown-group",
+            Self::Screened => "screened",
+            Self::UnusedSnapshot => "unused-snapshot",
         })
     }
 }
@@ -149,15 +162,11 @@ impl LinkStatus {
             }
         }
 
-        // A relaxed link drops messages whenever a peer restarts, and a longer absence is reported above.
-        let is_notable = |(cause, _, age): &&(DropCause, u64, Duration)| {
-            *age < DROP_MEMORY && *cause != DropCause::Disconnected
-        };
-        for (cause, count, _) in self.drops.iter().filter(is_notable) {
-            let message = format!(
-                "`{link}` has dropped {count} messages because {}",
-                cause.advice()
-            );
+        for (cause, count, age) in &self.drops {
+            let Some(advice) = cause.advice().filter(|_| *age < DROP_MEMORY) else {
+                continue;
+            };
+            let message = format!("`{link}` has dropped {count} messages because {advice}");
             let subject = format!("{link} ({cause})");
             problems.push(Problem::new(ProblemKind::DroppedMessages, subject, message));
         }

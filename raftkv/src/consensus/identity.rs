@@ -8,14 +8,16 @@ use anyhow::{ensure, Result};
 use mpcal_raft::parts::evidence::EvidenceFile;
 use mpcal_raft::parts::founding::Founding;
 use mpcal_raft::parts::inquiry::Inquiries;
+use mpcal_raft::parts::link::Link;
 use mpcal_raft::parts::screen::{LocalServer, Screen};
+use mpcal_raft::parts::traffic::Kind;
 use mpcal_runtime::host::Address;
-use mpcal_runtime::resource::{Durable, Mailboxes, Shared};
+use mpcal_runtime::resource::{Durable, Shared};
 use mpcal_runtime::value::{Function, Str};
 
 use super::fate::Fate;
 use super::members::Details;
-use super::peers::{Packet, PeerPort};
+use super::peers::PeerPort;
 use crate::raft::{Configuration, Envelope, Message};
 use crate::settings::ConsensusSettings;
 
@@ -92,9 +94,7 @@ pub(crate) struct ServerView {
     pub leader: Shared<i64>,
     pub configuration: Shared<Configuration>,
     pub settled: Shared<Configuration>,
-    pub mailboxes: Mailboxes<i64, Packet>,
-    /// The addresses that precede the server's envelopes.
-    pub header: (Str, Str),
+    pub link: Link<Envelope>,
     /// The reason why the server must stop.
     pub failure: Arc<OnceLock<String>>,
 }
@@ -148,8 +148,11 @@ impl LocalServer for ServerView {
             your_disk: 0,
             your_index: 0,
         };
-        let (peers, clients) = self.header.clone();
-        self.mailboxes.try_send(&id, &(peers, clients, envelope));
+        let (peers, clients) = self.link.header.clone();
+        self.link
+            .mailboxes
+            .try_send(&id, &(peers, clients, envelope));
+        self.link.traffic.count_sent(Kind::Hello);
     }
 
     fn warn(&self, message: &str) {

@@ -23,7 +23,7 @@ pub(crate) fn start(
     election_timeout: Duration,
 ) -> Result<impl Future<Output = ()>> {
     let keepalive = Keepalive::open(id, &port.channels()?, CHANNEL, &port.peers, &port.config)?;
-    let link = inbox.mailboxes.clone();
+    let link = inbox.link.mailboxes.clone();
     let interval = election_timeout / INTERVALS_PER_TIMEOUT;
 
     let leader = inbox.context.leader.clone();

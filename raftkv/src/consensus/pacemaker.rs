@@ -40,6 +40,7 @@ pub(crate) fn start(
         let pulse = async move {
             let peers = Peers::new();
             let mailboxes = Mailboxes::<i64, i64>::builder(&config)
+                .name(CHANNEL)
                 .peers(&peers)
                 .open()?;
             send_pulses(id, &mailboxes, (&members, &peers), &leader, &timer).await;

@@ -13,9 +13,12 @@ use std::time::Duration;
 
 use anyhow::Result;
 use mpcal_raft::parts::followers::Followers;
+use mpcal_raft::parts::inspection::Responders;
 use mpcal_raft::parts::link::{Link, Outbox, RaftEnvelope};
 use mpcal_raft::parts::screen::Screen;
 use mpcal_raft::parts::term_ids::{CheckedInbox, TaggedOutbox};
+use mpcal_raft::parts::traffic::Traffic;
+use mpcal_runtime::health::DropCause;
 use mpcal_runtime::host::{self, Address, Channels};
 use mpcal_runtime::resource::{Delivery, MailboxConfig, Mailboxes, Peers, Shared};
 use mpcal_runtime::value::Str;
@@ -205,7 +208,7 @@ pub(crate) type Packet = (Str, Str, Envelope);
 /// The receiving end of the link between the servers. Each sender's messages arrive in order, except that later
 /// messages overtake a snapshot.
 pub(crate) struct Inbox {
-    pub(super) mailboxes: Mailboxes<i64, Packet>,
+    pub(super) link: Link<Envelope>,
     port: PeerPort,
     pub(super) context: InboxContext,
     warned: Option<Instant>,
@@ -257,6 +260,8 @@ pub(crate) fn link(
         peers: port.peers.clone(),
         header,
         followers: port.followers.clone(),
+        responders: Responders::default(),
+        traffic: Traffic::register(),
     })
 }
 
@@ -264,7 +269,7 @@ impl Inbox {
     /// Returns the receiving end of `link`.
     pub(crate) fn new(link: &Link<Envelope>, port: &PeerPort, context: InboxContext) -> Self {
         Self {
-            mailboxes: link.mailboxes.clone(),
+            link: link.clone(),
             port: port.clone(),
             context,
             warned: None,
@@ -274,7 +279,7 @@ impl Inbox {
 
     /// Returns the admission control for a source of work that competes with the inbox of the server `id`.
     pub(crate) fn admission(&self, id: i64) -> Admission {
-        Admission::new(id, self.backlog.clone(), self.mailboxes.lengths())
+        Admission::new(id, self.backlog.clone(), self.link.mailboxes.lengths())
     }
 
     /// Returns `true` if the model's `Receive` would halt the server `id` because `envelope` names another disk.
@@ -320,10 +325,11 @@ impl MappingMacro for Inbox {
             return Err(Error::Resource(reason.clone()).into());
         }
 
-        let packet = self.mailboxes.read(section, id);
+        let packet = self.link.mailboxes.read(section, id);
         self.backlog.record(packet.is_ok());
 
         let (peers, clients, mut envelope) = packet?;
+        self.link.traffic.count_received(envelope.kind());
         let from = *envelope.message.from();
         let ours = self.context.screen.cluster();
         let is_foreign = envelope.is_foreign_to(ours);
@@ -342,6 +348,7 @@ impl MappingMacro for Inbox {
         }
 
         if !self.context.screen.admits(&peers, &envelope.claims()) {
+            self.link.mailboxes.count_drop(DropCause::Screened);
             return Ok(without_effect(envelope));
         }
 
@@ -373,10 +380,11 @@ impl MappingMacro for Inbox {
 
         let is_objection = self.is_objection(section, *id, &envelope);
         if !self.context.readmission.admits(&envelope, is_objection) {
+            self.link.mailboxes.count_drop(DropCause::Screened);
             return Ok(without_effect(envelope));
         }
 
-        envelope.report_to(&self.port.followers);
+        self.link.observe(&envelope);
         if matches!(envelope.message, Message::Appended { .. }) {
             self.context.timer.observe_response(from);
         }

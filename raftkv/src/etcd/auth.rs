@@ -434,7 +434,7 @@ impl EtcdService {
             .await
             .unwrap_or_else(|_| self.state.now());
         let is_enabled = self.auth.is_enabled(&store);
-        for warning in self.settings.exposures(is_enabled) {
+        for warning in self.settings.client_exposures(is_enabled) {
             tracing::warn!("INSECURE: {warning}");
         }
         let is_open = |listener: &crate::settings::ClientListener| {

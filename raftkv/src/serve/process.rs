@@ -8,27 +8,44 @@ const TICKS_PER_SECOND: f64 = 100.0;
 /// Returns the metrics in Prometheus's text format.
 pub(super) fn render() -> String {
     let memory = |label| Some(1024.0 * number_after("/proc/self/status", label)?);
+    let open_files = fs::read_dir("/proc/self/fd").ok();
     let metrics = [
-        ("process_resident_memory_bytes", "gauge", memory("VmRSS:")),
-        ("process_virtual_memory_bytes", "gauge", memory("VmSize:")),
+        (
+            "process_resident_memory_bytes",
+            "gauge",
+            "The resident memory.",
+            memory("VmRSS:"),
+        ),
+        (
+            "process_virtual_memory_bytes",
+            "gauge",
+            "The virtual memory.",
+            memory("VmSize:"),
+        ),
         (
             "process_open_fds",
             "gauge",
-            fs::read_dir("/proc/self/fd")
-                .ok()
-                .map(|files| files.count() as f64),
+            "The number of open file descriptors.",
+            open_files.map(|files| files.count() as f64),
         ),
         (
             "process_max_fds",
             "gauge",
+            "The limit on open file descriptors.",
             number_after("/proc/self/limits", "Max open files"),
         ),
-        ("process_cpu_seconds_total", "counter", cpu_seconds()),
+        (
+            "process_cpu_seconds_total",
+            "counter",
+            "The user and system CPU time.",
+            cpu_seconds(),
+        ),
     ];
     metrics
         .into_iter()
-        .filter_map(|(name, kind, value)| {
-            Some(format!("# TYPE {name} {kind}\n{name} {}\n", value?))
+        .filter_map(|(name, kind, help, value)| {
+            let header = format!("# HELP {name} {help}\n# TYPE {name} {kind}");
+            Some(format!("{header}\n{name} {}\n", value?))
         })
         .collect()
 }

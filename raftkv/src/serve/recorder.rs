@@ -28,7 +28,10 @@ const CALL_BUCKETS: [f64; 11] = [
 pub(super) fn install(settings: &mut Settings, address: Option<&str>) -> Result<()> {
     let doubling =
         |first: f64, count| Vec::from_iter((0..count).map(|power| first * 2_f64.powi(power)));
+
+    // The exporter would serve a histogram without buckets as a summary, which cannot be aggregated.
     let builder = PrometheusBuilder::new()
+        .set_buckets(&doubling(0.0001, 18))?
         .set_buckets_for_metric(Matcher::Prefix("etcd_disk_".into()), &doubling(0.001, 14))?
         .set_buckets_for_metric(
             Matcher::Prefix("etcd_network_".into()),
@@ -52,6 +55,7 @@ pub(super) fn install(settings: &mut Settings, address: Option<&str>) -> Result<
     let page = recorder.handle();
     let upkeep = recorder.handle();
     metrics::set_global_recorder(FlushAliases(recorder)).context("cannot record metrics")?;
+    describe();
     settings.api.metrics = Some(Arc::new(move || page.render() + &super::process::render()));
     tokio::spawn(async move {
         loop {
@@ -60,6 +64,40 @@ pub(super) fn install(settings: &mut Settings, address: Option<&str>) -> Result<
         }
     });
     Ok(())
+}
+
+/// Gives each recorded metric its `HELP` line.
+fn describe() {
+    mpcal_runtime::measure::describe();
+
+    for (name, help) in [
+        (
+            "etcd_network_peer_sent_failures_total",
+            "The number of probes that a peer has not answered.",
+        ),
+        (
+            "etcd_server_leader_changes_seen_total",
+            "The number of new leaders and terms that this member has seen.",
+        ),
+        (
+            "etcd_server_proposals_failed_total",
+            "The number of commands that have failed.",
+        ),
+    ] {
+        metrics::describe_counter!(name, help);
+    }
+
+    for (name, help) in [
+        (FLUSH_NAMES[1], "The duration of a flush of the log."),
+        (FLUSH_NAMES[2], "The duration of a flush of the log."),
+        (
+            "etcd_network_peer_round_trip_time_seconds",
+            "The round-trip time of a probe.",
+        ),
+        ("grpc_server_handling_seconds", "The duration of a call."),
+    ] {
+        metrics::describe_histogram!(name, help);
+    }
 }
 
 /// A recorder that records the runtime's flushes under all of [`FLUSH_NAMES`].

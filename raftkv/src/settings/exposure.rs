@@ -10,13 +10,23 @@ impl Settings {
     #[must_use]
     pub fn exposures(&self, has_users: bool) -> Vec<String> {
         let consensus = &self.consensus;
+        let mut warnings = self.client_exposures(has_users);
+        if !consensus.peer_credentials().is_protected() {
+            warnings.extend(exposure(
+                &consensus.listen_peers,
+                "pose as a server, and so read and change all data",
+                "use TLS between the servers, or give them a shared secret",
+            ));
+        }
+        warnings
+    }
+
+    /// Returns the [`exposures`](Self::exposures) without that of the peer port, which a server reports as a problem.
+    pub(crate) fn client_exposures(&self, has_users: bool) -> Vec<String> {
+        let consensus = &self.consensus;
         let mut warnings = Vec::new();
         let mut warn = |address: &Address, risk: &str, remedy: &str| {
-            if !is_loopback(address) {
-                warnings.push(format!(
-                    "anybody who can reach {address} can {risk}: {remedy}"
-                ));
-            }
+            warnings.extend(exposure(address, risk, remedy));
         };
         let has_secret = consensus.requires_secret();
         let risk = "read, change and delete all data";
@@ -41,14 +51,6 @@ impl Settings {
         {
             warn(address, risk, "set `secret_file`");
         }
-        if !consensus.peer_credentials().is_protected() {
-            let remedy = "use TLS between the servers, or give them a shared secret";
-            warn(
-                &consensus.listen_peers,
-                "pose as a server, and so read and change all data",
-                remedy,
-            );
-        }
         warnings
     }
 
@@ -63,6 +65,11 @@ impl Settings {
                 .iter()
                 .any(|port| port.verifies_clients())
     }
+}
+
+/// Returns the warning for an unprotected `address`, or `None` if it is a loopback address.
+fn exposure(address: &Address, risk: &str, remedy: &str) -> Option<String> {
+    (!is_loopback(address)).then(|| format!("anybody who can reach {address} can {risk}: {remedy}"))
 }
 
 /// Returns `true` if only this machine can reach `address`. Names other than `localhost` are assumed to be public.

@@ -134,7 +134,8 @@ fn the_log_can_be_json_in_a_rotated_file() {
         .join("\n"),
     );
     cluster.run(0);
-    cluster.kill(0);
+    cluster.signal(0, "TERM");
+    assert!(cluster.servers.node(0).wait_within(TIMEOUT).is_some());
 
     assert!(!oldest.exists());
     for path in [file, cluster.path("server-0.log")] {
@@ -143,10 +144,38 @@ fn the_log_can_be_json_in_a_rotated_file() {
             .lines()
             .map(|line| serde_json::from_str(line).unwrap())
             .collect();
-        assert!(lines
-            .iter()
-            .any(|line| line["level"] == "info" && line["msg"].to_string().contains("is ready")));
+        for status in ["is ready", "has shut down"] {
+            assert!(lines
+                .iter()
+                .any(|line| line["level"] == "info" && line["msg"].to_string().contains(status)));
+        }
     }
+}
+
+#[cfg(unix)]
+#[test]
+fn a_server_whose_log_is_not_read_serves_and_exits() {
+    use std::io::Write;
+    use std::os::fd::OwnedFd;
+    use std::os::unix::net::UnixStream;
+
+    // A socket blocks its writer as a pipe does, and can be filled without blocking the test.
+    let (mut stderr, _unread) = UnixStream::pair().unwrap();
+    stderr.set_nonblocking(true).unwrap();
+    while stderr.write(&[0; 1024]).is_ok() {}
+    stderr.set_nonblocking(false).unwrap();
+
+    let mut cluster = Cluster::stopped();
+    let mut server = cluster.server(0);
+    cluster
+        .servers
+        .start(0, server.stderr(OwnedFd::from(stderr)));
+    cluster.run(1);
+    cluster.leader();
+
+    cluster.signal(0, "TERM");
+    let status = cluster.servers.node(0).wait_within(TIMEOUT);
+    assert!(status.is_some_and(|status| status.success()));
 }
 
 #[cfg(target_os = "linux")]
@@ -176,6 +205,7 @@ async fn the_metrics_of_etcds_alerts_follow_a_failure() {
         r#"etcd_disk_backend_commit_duration_seconds_bucket{le="8.192"}"#,
         r#"etcd_network_peer_round_trip_time_seconds_bucket{To="2",le="+Inf"}"#,
         r#"grpc_server_handling_seconds_count{grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary"}"#,
+        r#"mpcal_flush_seconds_bucket{le="+Inf"}"#,
         "process_resident_memory_bytes",
         "process_cpu_seconds_total",
         "process_open_fds",
@@ -201,6 +231,9 @@ async fn the_metrics_of_etcds_alerts_follow_a_failure() {
     for (series, before) in failures.into_iter().zip(before) {
         grows(series, Some(before)).await;
     }
+
+    let greetings = r#"mpcal_raft_messages_total{direction="sent",kind="hello"}"#;
+    grows(greetings, Some(0.0)).await;
 }
 
 #[tokio::test]

@@ -285,7 +285,9 @@ fn the_log_explains_a_peer_of_the_previous_release_and_the_lack_of_a_leader() {
     let start = Instant::now();
     for explanation in [
         "0.1.1, stop all servers and upgrade",
-        "check that a majority of the voters runs",
+        "unreachable-peer: cannot reach member 2 at",
+        "lost-quorum: the cluster has had no leader for",
+        "do not answer; check that a majority of the voters runs",
     ] {
         while !fs::read_to_string(cluster.path("server-0.log"))
             .unwrap()

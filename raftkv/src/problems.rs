@@ -1,0 +1,60 @@
+//! The task that logs a server's problems: those of its log, its peers, its quorum and its credentials.
+
+use std::net::SocketAddr;
+
+use mpcal_raft::parts::inspection::{self, GroupState, Inspector};
+use mpcal_raft::parts::link::Link;
+
+use crate::handle::Handle;
+use crate::raft::Envelope;
+use crate::settings::{ConsensusSettings, Settings};
+
+/// Logs the problems of `server`, which accepts its peers on `listening`. Never returns.
+pub(crate) async fn report(
+    server: Handle,
+    link: Link<Envelope>,
+    listening: SocketAddr,
+    settings: Settings,
+) {
+    let Settings { consensus, api, .. } = settings;
+    let name = |id: i64| format!("member {id:x}");
+    let peers = link.peers.clone();
+    let mut inspector = Inspector::new(server.id, peers, consensus.election_timeout, name);
+
+    inspection::report(move || {
+        let configuration = server.parts.configuration.load();
+        let cluster = GroupState {
+            subject: "the cluster".to_owned(),
+            leader: server.leader.load(),
+            members: configuration.members.keys().collect(),
+            voters: configuration.voters,
+            responders: link.responders.clone(),
+        };
+        let advice = advice(server.parts.raft_log.load().last() == 0, &consensus);
+
+        let mut problems = server.parts.wal.problems();
+        problems.extend(inspector.inspect(link.mailboxes.status(), &[cluster], &advice));
+        problems.extend(server.port.config.problems(listening));
+        problems.extend(api.certificate_problems());
+        problems
+    })
+    .await;
+}
+
+/// Returns the likely remedy for a lost quorum. `is_new` is `true` if the server has never received an entry.
+fn advice(is_new: bool, settings: &ConsensusSettings) -> String {
+    let majority =
+        "check that a majority of the voters runs, and that they and this server reach each other";
+    let has_flags = settings
+        .initial_cluster
+        .iter()
+        .all(|member| member.id.is_none());
+    match (is_new, has_flags) {
+        (false, _) => majority.to_owned(),
+        (true, false) => format!("{majority}. A new server also waits for `raftkv members --add`"),
+        (true, true) => format!(
+            "{majority}. After `etcdctl member add`, move {} aside and start with `--initial-cluster-state existing`",
+            settings.data.display()
+        ),
+    }
+}
