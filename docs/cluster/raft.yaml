@@ -36,8 +36,19 @@ spec:
           ports:
             - { name: peers, containerPort: 7000 }
             - { name: metrics, containerPort: 9000 }
+          # The other probes wait while the node recovers its log, for up to ten minutes.
+          startupProbe:
+            httpGet: { path: /livez, port: metrics }
+            periodSeconds: 2
+            failureThreshold: 300
+          livenessProbe:
+            httpGet: { path: /livez, port: metrics }
+            timeoutSeconds: 5
+            failureThreshold: 6
           readinessProbe:
-            tcpSocket: { port: peers }
+            httpGet: { path: /readyz, port: metrics }
+            periodSeconds: 5
+            timeoutSeconds: 5
           volumeMounts:
             - { name: config, mountPath: /etc/raft, readOnly: true }
             - { name: data, mountPath: /var/lib/raft }
