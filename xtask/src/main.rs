@@ -2,6 +2,7 @@
 
 #![warn(unnameable_types, unreachable_pub)]
 
+mod alerts;
 mod baseline;
 mod bless;
 mod ci;

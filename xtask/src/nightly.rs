@@ -17,7 +17,7 @@ use clap::ValueEnum;
 use self::results::{Outcome, Results};
 use crate::fuzz::Deployments;
 use crate::repository::{copy_environment, root, suite_cargo};
-use crate::{ci, compat, install, test, tools, upgrades};
+use crate::{alerts, ci, compat, install, test, tools, upgrades};
 
 /// The variable that selects the full size of the tests. Changing it rebuilds `mpcal-tests`, so every run sets it.
 const NIGHTLY: &str = "MPCAL_NIGHTLY";
@@ -147,6 +147,8 @@ enum Part {
     Frozen,
     /// Rolling upgrades from the executables of the last release
     Upgrades,
+    /// The alert rules and the metrics, with promtool and Prometheus
+    Alerts,
     /// The step `light` of `cargo xtask ci`
     Light,
     /// The step `platforms` of `cargo xtask ci`
@@ -290,6 +292,7 @@ impl Run {
                 let programs = upgrades::build_old_programs()?;
                 self.finish(Self::tests(upgrades::TESTS)?.env("OLD_PROGRAMS", programs))
             }
+            Part::Alerts => alerts::check(),
             Part::Light => ci::check(&[ci::Step::Light]),
             Part::Platforms => ci::check(&[ci::Step::Platforms]),
             Part::Openraft => ci::lint_openraft(),

@@ -1,7 +1,7 @@
 //! External tools, downloaded on demand when they are not installed.
 //!
 //! Python's pip provides z3 and `tla2tools.jar`, which contains the TLA+ tools and the standard modules. apt
-//! provides `etcdctl`. mdbook comes from conda-forge or crates.io.
+//! provides `etcdctl` and Prometheus. mdbook comes from conda-forge or crates.io.
 
 use std::env;
 use std::ffi::OsString;
@@ -124,42 +124,58 @@ fn on_path(name: &str) -> Option<PathBuf> {
 }
 
 /// Returns a value for `PATH` on which `etcdctl` can be found.
-///
-/// If `etcdctl` is not installed, the Debian package is unpacked into `target`. This needs no privileges and does not
-/// modify the system.
 pub(crate) fn path_with_etcdctl() -> Result<OsString> {
     let path = env::var_os("PATH").unwrap_or_default();
     if Command::new("etcdctl").arg("version").output().is_ok() {
         return Ok(path);
     }
-    let directory = root().join("target/etcdctl");
-    let programs = directory.join("usr/bin");
-    if !programs.join("etcdctl").is_file() {
-        fs::create_dir_all(directory.join("lists/partial"))?;
-        for task in ["update", "download etcd-client"] {
-            let mut apt = command(
-                "apt-get",
-                "-qq -o Acquire::Languages=none -o Acquire::Retries=0",
-            );
-            apt.arg("-o").arg(format!(
-                "Dir::State::Lists={}",
-                directory.join("lists").display()
-            ));
-            apt.arg("-o")
-                .arg(format!("Dir::Cache={}", directory.display()));
-            run(apt.args(task.split(' ')).current_dir(&directory))?;
-        }
-        let is_package =
-            |path: &PathBuf| path.extension().is_some_and(|extension| extension == "deb");
-        let package = entries(&directory)?
-            .into_iter()
-            .find(is_package)
-            .context("apt did not download etcd-client")?;
-        run(command("dpkg-deb", "--extract")
-            .arg(package)
-            .arg(&directory))?;
-    }
+    let programs = from_debian("etcdctl", "etcd-client")?;
     Ok(env::join_paths(env::split_paths(&path).chain([programs]))?)
+}
+
+/// Returns the path of `prometheus` or `promtool`: the one on the `PATH`, or else a downloaded copy.
+pub(crate) fn prometheus(name: &str) -> Result<PathBuf> {
+    if let Some(program) = on_path(name) {
+        return Ok(program);
+    }
+    let programs = from_debian("prometheus", "prometheus")
+        .with_context(|| format!("cannot download {name}: put it on the PATH"))?;
+    Ok(programs.join(name))
+}
+
+/// Returns the directory of the program `name`, after unpacking the Debian `package` into `target` if necessary. This
+/// needs no privileges, does not modify the system, and starts no service.
+fn from_debian(name: &str, package: &str) -> Result<PathBuf> {
+    let directory = root().join("target").join(name);
+    let programs = directory.join("usr/bin");
+    if programs.join(name).is_file() {
+        return Ok(programs);
+    }
+
+    fs::create_dir_all(directory.join("lists/partial"))?;
+    for task in [&["update"][..], &["download", package]] {
+        let mut apt = command(
+            "apt-get",
+            "-qq -o Acquire::Languages=none -o Acquire::Retries=0",
+        );
+        apt.arg("-o").arg(format!(
+            "Dir::State::Lists={}",
+            directory.join("lists").display()
+        ));
+        apt.arg("-o")
+            .arg(format!("Dir::Cache={}", directory.display()));
+        run(apt.args(task).current_dir(&directory))?;
+    }
+
+    let is_archive = |path: &PathBuf| path.extension().is_some_and(|extension| extension == "deb");
+    let archive = entries(&directory)?
+        .into_iter()
+        .find(is_archive)
+        .with_context(|| format!("apt did not download {package}"))?;
+    run(command("dpkg-deb", "--extract")
+        .arg(archive)
+        .arg(&directory))?;
+    Ok(programs)
 }
 
 /// Extracts the TLA+ standard modules from the jar and returns their directory. They serve as a test corpus for the
