@@ -11,7 +11,7 @@ use mpcal_runtime::{atomically, host, MappingMacro};
 use crate::config::Settings;
 use crate::error::{Error, Result};
 use crate::model::{Configuration, Constants, Entry, Identity, Member, Snapshot, NOBODY};
-use crate::parts::term_ids::TermIds;
+use crate::parts::term_ids::StoredIds;
 
 /// Opens the log in the node's data directory, after creating both if necessary.
 pub(crate) fn open_log(settings: &Settings) -> Result<Wal> {
@@ -34,6 +34,7 @@ pub(crate) struct Storage {
     pub log: Durable<Seq<Entry>>,
     pub snapshot: Durable<Snapshot>,
     pub held: Durable<Function<i64, i64>>,
+    pub term_ids: StoredIds,
     /// `true` if the node has ever given up its data of the group on purpose.
     pub was_erased: Durable<bool>,
     /// `false` if the group may live on elsewhere, so that an empty replica must wait to be added.
@@ -50,6 +51,7 @@ impl Storage {
             log: variable(wal, group, "log", Seq::new())?,
             snapshot: variable(wal, group, "snapshot", snapshot)?,
             held: variable(wal, group, "held", Function::new())?,
+            term_ids: variable(wal, group, "term_ids", Function::new())?,
             was_erased: variable(wal, group, "was_erased", false)?,
             may_found: variable(wal, group, "may_found", true)?,
         })
@@ -75,6 +77,7 @@ impl Storage {
             storage.log.write(section, &(), Seq::new())?;
             storage.snapshot.write(section, &(), snapshot.clone())?;
             storage.held.write(section, &(), Function::new())?;
+            storage.term_ids.write(section, &(), Function::new())?;
             storage.was_erased.write(section, &(), true)?;
             storage.may_found.write(section, &(), may_found)
         });
@@ -93,11 +96,6 @@ impl Storage {
         } else {
             Ok(stored)
         }
-    }
-
-    /// Opens the term ids of `group`, whose server runs with `disk`.
-    pub(crate) fn term_ids(&self, wal: &Wal, group: &str, disk: i64) -> Result<TermIds> {
-        TermIds::open(wal, &format!("{group}/term_ids"), disk, &self.term).map_err(Error::failed)
     }
 
     /// Returns `true` if the server has never stored an entry.

@@ -341,7 +341,7 @@ impl Server {
         }
         data.finish_migration().await?;
         let admission = inbox.admission(id);
-        let term_ids = TermIds::open(&data.wal, "term_ids", disk, &data.term)?;
+        let term_ids = TermIds::new(data.term_ids, disk, &data.term)?;
         let (inbox, send) = term_ids.around(inbox, Outbox(Some(link.clone())), Some(link));
         let parameters = ServerParameters {
             inbox,

@@ -25,6 +25,7 @@ use crate::parts::founding::Founding;
 use crate::parts::heartbeat;
 use crate::parts::link::Outbox;
 use crate::parts::screen::{LocalServer, Screen};
+use crate::parts::term_ids::TermIds;
 use crate::parts::timer::{ElectionTimer, HEARTBEATS_PER_TIMEOUT};
 use crate::requests::Requests;
 use crate::resources::compaction::{FileGate, Marker};
@@ -100,7 +101,8 @@ impl RunningNode {
             outbox: Outbox(link.clone()),
         };
         let identity = storage.next_identity(&self.settings)?;
-        let term_ids = storage.term_ids(&self.wal, &group.name, identity.disk)?;
+        let term_ids =
+            TermIds::new(storage.term_ids, identity.disk, &storage.term).map_err(Error::failed)?;
         let (messages, send) = term_ids.around(messages, outbox, link);
 
         let parameters = ServerParameters {

@@ -14,7 +14,6 @@ use std::io;
 use mpcal_runtime::health::DropCause;
 use mpcal_runtime::resource::Durable;
 use mpcal_runtime::value::Function;
-use mpcal_runtime::wal::Wal;
 use mpcal_runtime::{host, Durability, MappingMacro, Section, StepResult};
 use smallvec::SmallVec;
 
@@ -28,6 +27,8 @@ const CONFLICTING_ENTRY: (i64, i64) = (i64::MAX / 2, -1);
 
 /// This server's disk, a cluster and a term. Terms start over in another cluster, and a new disk starts without evidence.
 type Key = (i64, i64, i64);
+/// The durable variable that holds the ids.
+pub type StoredIds = Durable<Function<Key, i64>>;
 type Terms = SmallVec<[i64; 4]>;
 
 /// The fields of an `AppendEntries` that name terms.
@@ -76,7 +77,7 @@ impl Append<'_> {
 /// The ids of the terms that one server knows. Clones share them.
 #[derive(Clone)]
 pub struct TermIds {
-    stored: Durable<Function<Key, i64>>,
+    stored: StoredIds,
     term: Durable<i64>,
     disk: i64,
     /// The id of the terms that this server leads. One process never leads a term twice.
@@ -84,13 +85,13 @@ pub struct TermIds {
 }
 
 impl TermIds {
-    /// Opens the variable `name` in `wal`, for the server with the given `disk` and current `term`.
+    /// Uses the `stored` ids for the server with the given `disk` and current `term`.
     ///
     /// # Errors
-    /// Fails if the variable cannot be opened, or if there is no source of randomness.
-    pub fn open(wal: &Wal, name: &str, disk: i64, term: &Durable<i64>) -> io::Result<Self> {
+    /// Fails if there is no source of randomness.
+    pub fn new(stored: StoredIds, disk: i64, term: &Durable<i64>) -> io::Result<Self> {
         Ok(Self {
-            stored: Durable::new(wal, name, Function::new())?,
+            stored,
             term: term.clone(),
             disk,
             own_id: host::unique()?.cast_signed() | i64::MIN,
@@ -296,7 +297,7 @@ where
 #[cfg(test)]
 mod tests {
     use mpcal_runtime::atomically;
-    use mpcal_runtime::wal::WalConfig;
+    use mpcal_runtime::wal::{Wal, WalConfig};
 
     use super::*;
     use crate::model::{Envelope, Message};
@@ -338,7 +339,8 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let wal = Wal::open(directory.path().join("log"), &WalConfig::default()).unwrap();
         let term = Durable::new(&wal, "term", 0).unwrap();
-        let open = |name, disk| TermIds::open(&wal, name, disk, &term).unwrap();
+        let stored = |name| Durable::new(&wal, name, Function::new()).unwrap();
+        let open = |name, disk| TermIds::new(stored(name), disk, &term).unwrap();
         let [mut first, mut second, mut witness, mut follower] =
             ["first", "second", "witness", "follower"].map(|name| open(name, 1));
 

@@ -99,7 +99,7 @@ impl Definition {
                 let data = data.as_deref().unwrap_or(&scratch.0);
                 block_on(Box::pin(self.run_all(data, remedies)))
             }
-            Command::Node(options) => block_on(Box::pin(self.run_node_program(options))),
+            Command::Node(options) => block_on(Box::pin(self.run_node_program(*options))),
             Command::Status { cluster, variables } => {
                 block_on(Box::pin(self.print_status(&cluster, variables)))
             }

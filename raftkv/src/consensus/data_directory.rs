@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use anyhow::{anyhow, ensure, Context, Result};
 use mpcal_raft::parts::applied_file::AppliedFile;
+use mpcal_raft::parts::term_ids::StoredIds;
 use mpcal_runtime::atomically;
 use mpcal_runtime::host;
 use mpcal_runtime::resource::Durable;
@@ -42,6 +43,7 @@ pub(crate) struct DataDirectory {
     pub vote: Durable<i64>,
     pub raft_log: RaftLog,
     pub held: Durable<Function<i64, i64>>,
+    pub term_ids: StoredIds,
     released_log: ReleasedLog,
 }
 
@@ -85,6 +87,7 @@ impl DataDirectory {
                 term: Durable::new(&wal, "term", 0)?,
                 vote: Durable::new(&wal, "vote", NOBODY)?,
                 held: Durable::new(&wal, "held", Function::default())?,
+                term_ids: Durable::new(&wal, "term_ids", Function::default())?,
                 raft_log: RaftLog::open(&wal, constants, released_log.contents())?,
                 released_log,
                 wal,

@@ -51,7 +51,7 @@ pub(super) enum Command {
     PrintCluster {
         base_port: u16,
     },
-    Node(NodeOptions),
+    Node(Box<NodeOptions>),
     Status {
         cluster: PathBuf,
         variables: bool,
@@ -178,7 +178,7 @@ impl Flags {
                 ..NodeOptions::default()
             };
             self.reject_rest("with `--join`")?;
-            return Ok(Command::Node(options));
+            return Ok(Command::Node(Box::new(options)));
         }
 
         let remedies = Remedies {
@@ -199,7 +199,7 @@ impl Flags {
             remedies,
         };
         self.reject_rest("with `--cluster`")?;
-        Ok(Command::Node(options))
+        Ok(Command::Node(Box::new(options)))
     }
 
     fn take(&mut self, name: &str) -> Option<OsString> {
@@ -272,7 +272,7 @@ mod tests {
             parse("--print-cluster --base-port=9000"),
             Ok(Command::PrintCluster { base_port: 9000 })
         );
-        let node = Command::Node(NodeOptions::cluster("c.toml").node("a").data("d=1"));
+        let node = Command::Node(NodeOptions::cluster("c.toml").node("a").data("d=1").into());
         assert_eq!(parse("--node a --cluster c.toml --data d=1"), Ok(node));
     }
 

@@ -90,7 +90,7 @@ impl NodeOptions {
                 "this program runs one node: pass {forms}"
             )));
         };
-        Ok(options)
+        Ok(*options)
     }
 
     /// Sets the cluster file. A member that joins takes only its secret, its TLS and its own settings from it.
