@@ -169,8 +169,11 @@ impl ClientConnection {
         let admits_anonymous = !has_secrets || service.access.check(false).is_ok();
         let handshake = wire::accept_any(stream, &service.secrets, admits_anonymous, &welcome);
         let accepted = host::timeout(HANDSHAKE_TIMEOUT, handshake).await?;
-        let (reader, writer, has_secret) =
-            accepted.inspect_err(|error| service.access.log_refusal(error, self.address))?;
+        let wire::AcceptedClient {
+            reader,
+            writer,
+            has_secret,
+        } = accepted.inspect_err(|error| service.access.log_refusal(error, self.address))?;
         let (responses, outgoing) = mpsc::channel(MAX_RESPONSES);
         tokio::select! {
             biased;

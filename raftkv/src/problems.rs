@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 
 use mpcal_raft::parts::inspection::{self, GroupState, Inspector};
 use mpcal_raft::parts::link::Link;
+use mpcal_runtime::health::ProblemKind;
 
 use crate::handle::Handle;
 use crate::raft::Envelope;
@@ -34,7 +35,13 @@ pub(crate) async fn report(
 
         let mut problems = server.parts.wal.problems();
         problems.extend(inspector.inspect(link.mailboxes.status(), &[cluster], &advice));
-        problems.extend(server.port.config.problems(listening));
+        for mut problem in server.port.config.problems(listening) {
+            // Operators search the log for this word, which also marks an open client port.
+            if problem.kind == ProblemKind::NoSecret {
+                problem.message.insert_str(0, "INSECURE: ");
+            }
+            problems.push(problem);
+        }
         problems.extend(api.certificate_problems());
         problems
     })

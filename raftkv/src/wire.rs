@@ -261,18 +261,26 @@ pub async fn accept(
     welcome: &Welcome,
 ) -> io::Result<(Reader, Writer)> {
     let secrets = secret.map(std::slice::from_ref).unwrap_or_default();
-    let (reader, writer, _) = accept_any(stream, secrets, secrets.is_empty(), welcome).await?;
-    Ok((reader, writer))
+    let client = accept_any(stream, secrets, secrets.is_empty(), welcome).await?;
+    Ok((client.reader, client.writer))
+}
+
+/// The connection of a client that has completed the handshake.
+pub(crate) struct AcceptedClient {
+    pub reader: Reader,
+    pub writer: Writer,
+    /// `true` if the client has proved that it knows a secret.
+    pub has_secret: bool,
 }
 
 /// Performs the server's side of the handshake with a client that knows one of `secrets`, or with any client if
-/// `admits_anonymous` is `true`. The result ends with `true` if the client has proved that it knows a secret.
+/// `admits_anonymous` is `true`.
 pub(crate) async fn accept_any(
     stream: Stream,
     secrets: &[Secret],
     admits_anonymous: bool,
     welcome: &Welcome,
-) -> io::Result<(Reader, Writer, bool)> {
+) -> io::Result<AcceptedClient> {
     let (mut reader, mut writer) = split(stream, MAX_FRAME, MAX_RESPONSE_FRAME);
     let mut nonce: Nonce = host::random_bytes()?;
     if !secrets.is_empty() {
@@ -299,7 +307,7 @@ pub(crate) async fn accept_any(
                 let [client, server] = secret.frame_keys(PURPOSE_WITH_MACS, &[&nonce, &theirs]);
                 authenticate_frames(&mut reader, &mut writer, client, server);
                 writer.send(welcome).await?;
-                return Ok((reader, writer, true));
+                return Ok(AcceptedClient { reader, writer, has_secret: true });
             }
             Err(other_secret)
         }
@@ -318,7 +326,11 @@ pub(crate) async fn accept_any(
 
     writer.send(&has_secret.map(|_| welcome)).await?;
     has_secret
-        .map(|has_secret| (reader, writer, has_secret))
+        .map(|has_secret| AcceptedClient {
+            reader,
+            writer,
+            has_secret,
+        })
         .map_err(|why| io::Error::new(ErrorKind::PermissionDenied, why))
 }
 

@@ -18,6 +18,7 @@ use mpcal_runtime::health::Problem;
 use mpcal_runtime::host::{self, Stream};
 use mpcal_runtime::resource::{TlsMarking, TlsProfile, TlsValidity};
 use parking_lot::{Mutex, MutexGuard};
+use rustls::client::Resumption;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -293,18 +294,17 @@ pub fn outgoing_tls(
         .with_safe_default_protocol_versions()?
         .dangerous()
         .with_custom_certificate_verifier(servers);
-    let Some((certificate, key)) = client_files else {
-        return Ok(builder.with_no_client_auth());
+    let mut config = match client_files {
+        Some((certificate, key)) => {
+            let chain = read(certificate)?;
+            let identity = identity(&chain, certificate, &read(key)?, key, &provider)?;
+            builder.with_client_cert_resolver(identity)
+        }
+        None => builder.with_no_client_auth(),
     };
 
-    let identity = identity(
-        &read(certificate)?,
-        certificate,
-        &read(key)?,
-        key,
-        &provider,
-    )?;
-    Ok(builder.with_client_cert_resolver(identity))
+    config.resumption = Resumption::disabled();
+    Ok(config)
 }
 
 /// Parses a certificate chain and its private key. The paths are for error messages.

@@ -410,6 +410,10 @@ impl Settings {
             default
         };
 
+        let epoch = self
+            .secret_epoch
+            .as_ref()
+            .map_or(0, |epoch| *epoch.get_ref());
         let secret = read_secret(self.secret_file, self.secret_epoch, source)?;
         let has_tls = self.tls.is_some();
         #[cfg(not(feature = "tls"))]
@@ -434,7 +438,7 @@ impl Settings {
         };
 
         match self.also_accept {
-            Some(table) => Ok(config.also_accept(AlsoAccept::read(table, has_tls, source)?)),
+            Some(table) => Ok(config.also_accept(AlsoAccept::read(table, has_tls, epoch, source)?)),
             None => Ok(config),
         }
     }

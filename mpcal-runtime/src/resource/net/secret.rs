@@ -37,6 +37,9 @@ pub struct Secret {
     /// The credentials that the node also accepts. They are here because `MailboxConfig` cannot gain a field. The
     /// wrapper keeps `Secret` unwind safe, which holds because a reload replaces a certificate in one assignment.
     accepted: Option<Arc<AssertUnwindSafe<AcceptedCredentials>>>,
+    /// `true` if the peers that `accepted` describes use TLS, which datagrams lack.
+    #[cfg(feature = "swim")]
+    accepts_only_over_tls: bool,
 }
 
 impl Secret {
@@ -47,6 +50,8 @@ impl Secret {
             epoch: 0,
             is_placeholder: false,
             accepted: None,
+            #[cfg(feature = "swim")]
+            accepts_only_over_tls: false,
         }
     }
 
@@ -60,6 +65,12 @@ impl Secret {
             accepted: Some(Arc::new(AssertUnwindSafe(accepted))),
             ..own
         }
+    }
+
+    /// Records whether the accepted credentials include TLS.
+    #[cfg(feature = "swim")]
+    pub(super) fn set_accepts_only_over_tls(&mut self, uses_tls: bool) {
+        self.accepts_only_over_tls = uses_tls;
     }
 
     pub(super) fn is_placeholder(&self) -> bool {

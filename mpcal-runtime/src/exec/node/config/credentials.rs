@@ -37,15 +37,17 @@ pub(super) struct AlsoAccept {
 }
 
 impl AlsoAccept {
-    /// Reads the files of the table of a node that connects with TLS if `has_tls` is `true`.
+    /// Reads the files of the table of a node that connects with TLS if `has_tls` is `true`, and whose own secret has
+    /// the epoch `own_epoch`.
     pub(super) fn read(
         table: Spanned<Self>,
         has_tls: bool,
+        own_epoch: u64,
         source: &ConfigSource<'_>,
     ) -> Result<AcceptedCredentials, ConfigError> {
         let span = table.span();
         let table = table.into_inner();
-        if let Some(message) = table.contradiction(has_tls) {
+        if let Some(message) = table.contradiction(has_tls, own_epoch) {
             return Err(source.error(Some(span), message));
         }
 
@@ -68,11 +70,13 @@ impl AlsoAccept {
         Ok(accepted)
     }
 
-    fn contradiction(&self, has_tls: bool) -> Option<&'static str> {
+    fn contradiction(&self, has_tls: bool, own_epoch: u64) -> Option<&'static str> {
         if self.no_secret && self.secret_file.is_some() {
             Some("`also_accept` has both `secret_file` and `no_secret`: remove one")
         } else if self.no_tls && self.tls.is_some() {
             Some("`also_accept` has both `tls` and `no_tls`: remove one")
+        } else if own_epoch != 0 && self.secret_file.is_some() && self.secret_epoch.is_none() {
+            Some("the node's secret has an epoch, but the one in `also_accept` has none: add its `secret_epoch`, which may be 0")
         } else if has_tls && self.tls.is_some() {
             Some(
                 "a node has only one certificate: remove `also_accept.tls`, and list any further authority in the \

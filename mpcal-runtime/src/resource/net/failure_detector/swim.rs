@@ -43,7 +43,8 @@ pub struct SwimConfig {
     /// The secret does not encrypt datagrams. Default: `None`, which accepts datagrams from any sender.
     ///
     /// To change the secret of a running cluster, copy the field `secret` of a `MailboxConfig` after calling
-    /// [`also_accept`](crate::resource::MailboxConfig::also_accept) on it.
+    /// [`also_accept`](crate::resource::MailboxConfig::also_accept) on it. TLS does not cover datagrams, so keep a secret
+    /// here when the mailboxes replace theirs with TLS.
     pub secret: Option<Secret>,
 }
 

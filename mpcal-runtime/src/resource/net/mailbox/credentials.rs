@@ -46,6 +46,14 @@ impl MailboxConfig {
     #[must_use]
     pub fn also_accept(mut self, credentials: AcceptedCredentials) -> Self {
         self.secret = Some(Secret::carrying(self.secret, credentials));
+
+        #[cfg(feature = "swim")]
+        {
+            let uses_tls = self.requirements()[1].uses_tls;
+            if let Some(secret) = &mut self.secret {
+                secret.set_accepts_only_over_tls(uses_tls);
+            }
+        }
         self
     }
 

@@ -119,6 +119,11 @@ impl<'c> Handshake<'c> {
                 }),
                 ConnectionRole::Accepts,
             ) => {
+                // Refuse at once, or a peer without a certificate would outrank those that are in a TLS handshake.
+                let requirements = config.requirements();
+                if !this.uses_tls && requirements.iter().all(|way| way.uses_tls) {
+                    return Err(this.deny(Mismatch::MissingTls).await);
+                }
                 this.epoch = epoch;
                 nonce
             }

@@ -60,10 +60,7 @@ pub(super) fn select_key(
         return Ok(key);
     }
 
-    // A node that accepts no TLS never completes a TLS handshake, so only a plain connection can have no candidate.
-    Err(if secrets().next().is_none() {
-        Mismatch::MissingTls
-    } else if secrets().all(|secret| secret.is_none()) {
+    Err(if secrets().all(|secret| secret.is_none()) {
         Mismatch::UnexpectedSecret
     } else if has_signed(&key_of(None)) {
         Mismatch::MissingSecret

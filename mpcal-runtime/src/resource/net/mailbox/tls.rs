@@ -285,7 +285,7 @@ impl Tls {
     pub(super) fn problem(&self) -> Option<Problem> {
         let file = match &self.0.paths {
             Some(paths) => paths.certificate.display().to_string(),
-            None => "of this node".to_owned(),
+            None => "<memory>".to_owned(),
         };
         self.credentials().validity?.inspect(&file)
     }

@@ -133,7 +133,12 @@ impl DatagramGuard {
         }
 
         let Some(body) = signed_body(PURPOSE_5) else {
-            if own.is_none() || other.is_none() {
+            // A peer that may replace the secret with TLS has no such protection for its datagrams.
+            let needs_tls = self
+                .secret
+                .as_ref()
+                .is_some_and(|secret| secret.accepts_only_over_tls);
+            if own.is_none() || (other.is_none() && !needs_tls) {
                 return Some(datagram);
             }
             let reason =
@@ -239,6 +244,15 @@ mod tests {
             }
             assert!(!passes(1, 3) && !passes(2, 0));
         }
+    }
+
+    #[test]
+    fn unsigned_datagrams_do_not_count_as_tls() {
+        let accepted = crate::resource::AcceptedCredentials::new().no_secret();
+        let mut secret = Secret::carrying(Some(Secret::new("sesame")), accepted);
+        secret.set_accepts_only_over_tls(true);
+        let mut receiver = DatagramGuard::new(Some(secret), 2);
+        assert_eq!(receiver.open(b"ping", address(1)), None);
     }
 
     #[test]

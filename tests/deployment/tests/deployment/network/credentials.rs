@@ -61,7 +61,12 @@ impl Files {
         [
             change(&[], &[NEW], &[NEW], &[NO_SECRET]),
             change(&[OLD], &[NEW], &[NEW], &[OLD]),
-            change(&[OLD, TLS], &[NEW_EPOCH], &[NEW_EPOCH, TLS], &[OLD]),
+            change(
+                &[OLD, TLS],
+                &[NEW_EPOCH],
+                &[NEW_EPOCH, TLS],
+                &[OLD, "secret_epoch = 0"],
+            ),
             change(&[OLD], &[TLS], &[OLD, TLS], &[NO_TLS]),
             change(&[OLD], &[TLS, NO_SECRET], &[TLS], &[OLD, NO_TLS]),
             change(&[], &[TLS], &[TLS], &[NO_TLS]),
@@ -169,6 +174,7 @@ fn contradictory_keys_are_refused() {
     for (own, other, expected) in [
         (&[OLD][..], &[NEW, NO_SECRET][..], "both `secret_file` and"),
         (&[OLD], &[TLS, NO_TLS], "both `tls` and"),
+        (&[NEW_EPOCH], &[OLD], "add its `secret_epoch`"),
         (&[TLS], &[TLS], "only one certificate"),
         (&[OLD], &["secret_epoch = 1"], "requires a secret"),
     ] {
