@@ -3,17 +3,39 @@
 use std::fs::File;
 use std::io::{self, Read, Seek, Write};
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::Arc;
+use std::time::Duration;
 
 use mpcal_raft::{Batch, DiskStateMachine, StoreResult};
 use parking_lot::Mutex;
-use rusqlite::{Connection, Row};
+use rusqlite::Connection;
 
 pub struct Notes {
     pub db: Mutex<Connection>,
     /// The main file. It must outlive `db`, because closing it cancels SQLite's POSIX locks.
     file: Arc<File>,
     directory: PathBuf,
+    /// `true` after a failed sync. Linux marks the pages that it could not write as clean, so a later sync skips them.
+    is_log_suspect: AtomicBool,
+}
+
+impl Notes {
+    /// Moves SQLite's own log into the main file, and syncs that. Fails if a reader keeps an older state for long.
+    fn empty_log(&self) -> StoreResult<()> {
+        let db = self.db.lock();
+        db.busy_timeout(Duration::from_millis(200))?;
+        let is_busy: rusqlite::Result<bool> =
+            db.query_row("PRAGMA wal_checkpoint(FULL)", (), |row| row.get(0));
+        self.is_log_suspect.fetch_or(is_busy.is_err(), Relaxed);
+        db.busy_timeout(Duration::from_secs(5))?;
+
+        if is_busy? {
+            return Err("another connection is reading the database: end its transaction".into());
+        }
+        self.is_log_suspect.store(false, Relaxed);
+        Ok(())
+    }
 }
 
 impl DiskStateMachine for Notes {
@@ -28,12 +50,14 @@ impl DiskStateMachine for Notes {
         db.execute_batch(
             "PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL;
              CREATE TABLE IF NOT EXISTS notes (id INTEGER PRIMARY KEY, body TEXT);
-             CREATE TABLE IF NOT EXISTS raft (id INTEGER PRIMARY KEY, record BLOB);",
+             CREATE TABLE IF NOT EXISTS raft (id INTEGER PRIMARY KEY, record BLOB);
+             CREATE TABLE IF NOT EXISTS raft_syncs (id INTEGER PRIMARY KEY, count INTEGER);",
         )?;
         Ok(Self {
             db: Mutex::new(db),
             file: Arc::new(File::open(directory.join("db"))?),
             directory: directory.clone(),
+            is_log_suspect: AtomicBool::new(false),
         })
     }
 
@@ -57,20 +81,22 @@ impl DiskStateMachine for Notes {
     }
 
     fn sync(&self) -> StoreResult<()> {
-        // This commit syncs SQLite's own log, with all earlier commits. Unlike a full checkpoint, it waits for no reader.
-        let commit =
-            "PRAGMA synchronous = FULL; PRAGMA user_version = 0; PRAGMA synchronous = NORMAL";
-        Ok(self.db.lock().execute_batch(commit)?)
+        if self.is_log_suspect.load(Relaxed) {
+            return self.empty_log();
+        }
+
+        // This commit syncs SQLite's own log, with all earlier commits. Unlike a checkpoint, it waits for no reader.
+        let result = self.db.lock().execute_batch(
+            "PRAGMA synchronous = FULL;
+             INSERT INTO raft_syncs VALUES (0, 1) ON CONFLICT (id) DO UPDATE SET count = count + 1;
+             PRAGMA synchronous = NORMAL;",
+        );
+        self.is_log_suspect.fetch_or(result.is_err(), Relaxed);
+        Ok(result?)
     }
 
     fn checkpoint(&self) -> StoreResult<Self::Checkpoint> {
-        // This moves the log into the main file. It stops at the pages that a reader of an older state still needs.
-        let flush = "PRAGMA wal_checkpoint(PASSIVE)";
-        let counts = |row: &Row<'_>| <(bool, i64, i64)>::try_from(row);
-        let (is_busy, logged, moved) = self.db.lock().query_row(flush, (), counts)?;
-        if is_busy || moved < logged {
-            return Err("another connection is reading the database: end its transaction".into());
-        }
+        self.empty_log()?;
 
         // While this transaction is open, SQLite keeps later writes out of the main file.
         let reader = Connection::open(self.directory.join("db"))?;

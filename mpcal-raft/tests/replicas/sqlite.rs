@@ -165,7 +165,7 @@ async fn no_acknowledged_note_is_lost_or_doubled() {
 }
 
 #[test]
-fn a_reader_delays_neither_a_sync_nor_a_checkpoint() {
+fn a_reader_stalls_neither_a_sync_nor_a_checkpoint() {
     let directory = tempfile::tempdir().unwrap();
     let notes = Notes::open(&directory.path().to_owned()).unwrap();
     let reader = rusqlite::Connection::open(directory.path().join("db")).unwrap();
