@@ -14,7 +14,7 @@ use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::layer::SubscriberExt;
 
 #[doc(hidden)]
-pub use self::queue::{non_blocking, NonBlocking};
+pub use self::queue::{non_blocking, non_blocking_with, NonBlocking};
 
 /// The longest time that [`flush`] waits.
 const FLUSH_TIME: Duration = Duration::from_secs(1);

@@ -74,7 +74,14 @@ pub(crate) fn init(options: &Options) -> Result<()> {
     let outputs: Vec<_> = outputs.split(',').map(str::trim).collect();
     let rotation = Rotation::from_options(options)?;
 
-    let stderr = logging::non_blocking(io::stderr());
+    let start_queue = |writer: Box<dyn Write + Send>| {
+        if is_json {
+            logging::non_blocking_with(writer, json::warning)
+        } else {
+            logging::non_blocking(writer)
+        }
+    };
+    let stderr = start_queue(Box::new(io::stderr()));
     let mut others = Vec::new();
     let mut layers = Vec::new();
     for output in &outputs {
@@ -83,7 +90,7 @@ pub(crate) fn init(options: &Options) -> Result<()> {
         } else {
             let writer = open(output, rotation.as_ref())
                 .with_context(|| format!("cannot open `{output}` in --log-outputs"))?;
-            let queue = logging::non_blocking(writer);
+            let queue = start_queue(writer);
             others.push(queue.clone());
             queue
         };

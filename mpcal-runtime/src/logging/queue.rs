@@ -51,15 +51,22 @@ struct State {
 /// # Panics
 /// Panics if the thread cannot be started.
 pub fn non_blocking(writer: impl Write + Send + 'static) -> NonBlocking {
-    start(Box::new(writer))
+    non_blocking_with(Box::new(writer), |notice| format!("{notice}\n"))
 }
 
-fn start(mut writer: Box<dyn Write + Send>) -> NonBlocking {
+/// Starts the thread like [`non_blocking`]. `format` turns the notice about dropped lines into a line of the log.
+///
+/// # Panics
+/// Panics if the thread cannot be started.
+pub fn non_blocking_with(
+    mut writer: Box<dyn Write + Send>,
+    format: fn(&str) -> String,
+) -> NonBlocking {
     let queue = Arc::<Queue>::default();
     let drained = queue.clone();
     std::thread::Builder::new()
         .name("log".to_owned())
-        .spawn(move || drained.drain(&mut *writer))
+        .spawn(move || drained.drain(&mut *writer, format))
         .expect("a starting program can have another thread");
     NonBlocking(Arc::new(Handle(queue)))
 }
@@ -120,7 +127,7 @@ impl Queue {
         state.written_count >= last
     }
 
-    fn drain(&self, writer: &mut dyn Write) {
+    fn drain(&self, writer: &mut dyn Write, format: fn(&str) -> String) {
         let mut state = self.state.lock();
         loop {
             let is_idle = |state: &mut State| state.lines.is_empty() && !state.is_closed;
@@ -133,8 +140,8 @@ impl Queue {
             let last = state.queued_count;
             state.byte_count = 0;
             if let count @ 1.. = std::mem::take(&mut state.dropped_count) {
-                let notice = format!("dropped {count} log lines, because the log was not read\n");
-                lines.push(notice.into_bytes());
+                let notice = format!("dropped {count} log lines, because the log was not read");
+                lines.push(format(&notice).into_bytes());
             }
 
             // Nothing can report a failed write, and the node must keep running.

@@ -3,9 +3,9 @@
 use std::fmt;
 use std::time::SystemTime;
 
-use serde_json::json;
+use serde_json::{json, Value};
 use tracing::field::Field;
-use tracing::{Event, Subscriber};
+use tracing::{Event, Level, Subscriber};
 use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields};
 use tracing_subscriber::registry::LookupSpan;
@@ -24,11 +24,7 @@ where
         mut writer: Writer<'_>,
         event: &Event<'_>,
     ) -> fmt::Result {
-        let mut line = json!({
-            "level": event.metadata().level().as_str().to_ascii_lowercase(),
-            "ts": humantime::format_rfc3339_micros(SystemTime::now()).to_string(),
-            "caller": event.metadata().target(),
-        });
+        let mut line = header(*event.metadata().level(), event.metadata().target());
 
         event.record(&mut |field: &Field, value: &dyn fmt::Debug| {
             let key = if field.name() == "message" {
@@ -40,4 +36,19 @@ where
         });
         writeln!(writer, "{line}")
     }
+}
+
+/// Returns the line for a warning of the log about itself, which is no event.
+pub(super) fn warning(message: &str) -> String {
+    let mut line = header(Level::WARN, module_path!());
+    line["msg"] = message.into();
+    format!("{line}\n")
+}
+
+fn header(level: Level, caller: &str) -> Value {
+    json!({
+        "level": level.as_str().to_ascii_lowercase(),
+        "ts": humantime::format_rfc3339_micros(SystemTime::now()).to_string(),
+        "caller": caller,
+    })
 }
