@@ -23,13 +23,13 @@ tests:
   - name: each problem, until it ends
     interval: 15s
     input_series:
-      - { series: 'mpcal_problem{kind="failed-disk", instance="a"}', values: 1x24 0x8 }
-      - { series: 'mpcal_problem{kind="hung-fsync", instance="a"}', values: 1x24 0x8 }
-      - { series: 'mpcal_problem{kind="lost-quorum", instance="a"}', values: 1x24 0x8 }
-      - { series: 'mpcal_problem{kind="unreachable-peer", instance="a"}', values: 1x24 0x8 }
-      - { series: 'mpcal_problem{kind="full-outbox", instance="a"}', values: 1x24 0x8 }
-      - { series: 'mpcal_problem{kind="expiring-certificate", instance="a"}', values: 1x24 0x8 }
-      - { series: 'mpcal_problem{kind="no-secret", instance="a"}', values: 1x24 0x8 }
+      - { series: 'mpcal_problem{kind="failed-disk", instance="a"}', values: 1x12 2x11 0x8 }
+      - { series: 'mpcal_problem{kind="hung-fsync", instance="a"}', values: 1x12 2x11 0x8 }
+      - { series: 'mpcal_problem{kind="lost-quorum", instance="a"}', values: 1x12 2x11 0x8 }
+      - { series: 'mpcal_problem{kind="unreachable-peer", instance="a"}', values: 1x12 2x11 0x8 }
+      - { series: 'mpcal_problem{kind="full-outbox", instance="a"}', values: 1x12 2x11 0x8 }
+      - { series: 'mpcal_problem{kind="expiring-certificate", instance="a"}', values: 1x12 2x11 0x8 }
+      - { series: 'mpcal_problem{kind="no-secret", instance="a"}', values: 1x12 2x11 0x8 }
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 0s
@@ -102,6 +102,17 @@ tests:
         eval_time: 12m
         exp_samples:
           - { labels: '{alertname="MpcalSlowFlushes", instance="a"}', value: 1 }
+
+  - name: a failed replica
+    interval: 15s
+    input_series:
+      - { series: 'mpcal_problem{kind="failed-replica", instance="a"}', values: 0 2x4 }
+      - { series: 'mpcal_problem{kind="failed-replica", instance="b"}', values: 0x5 }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 15s
+        exp_samples:
+          - { labels: '{alertname="MpcalFailedReplica", instance="a"}', value: 1 }
 
   - name: a divergence
     interval: 15s

@@ -13,14 +13,14 @@ groups:
           description: The node has exited, is frozen, or is cut off. The end of its log says why it exited.
 
       - alert: MpcalFailedDisk
-        expr: mpcal_problem{kind="failed-disk"} == 1
+        expr: mpcal_problem{kind="failed-disk"} > 0
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} cannot write {{ $labels.subject }}"
           description: Check the free space and the health of the disk.
 
       - alert: MpcalHungFsync
-        expr: mpcal_problem{kind="hung-fsync"} == 1
+        expr: mpcal_problem{kind="hung-fsync"} > 0
         for: 30s
         labels: { severity: critical }
         annotations:
@@ -28,15 +28,22 @@ groups:
           description: The node sends and acknowledges nothing until the disk answers. Check the disk or volume.
 
       - alert: MpcalLostQuorum
-        expr: mpcal_problem{kind="lost-quorum"} == 1
+        expr: mpcal_problem{kind="lost-quorum"} > 0
         for: 30s
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} knows no leader of {{ $labels.subject }}"
           description: The node's log names the voters that do not answer. Start them, or repair the network.
 
+      - alert: MpcalFailedReplica
+        expr: mpcal_problem{kind="failed-replica"} > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "The replica of {{ $labels.subject }} on {{ $labels.instance }} has stopped with an error"
+          description: The node's log has the error and its remedy.
+
       - alert: MpcalUnreachablePeer
-        expr: mpcal_problem{kind="unreachable-peer"} == 1
+        expr: mpcal_problem{kind="unreachable-peer"} > 0
         for: 1m
         labels: { severity: warning }
         annotations:
@@ -44,7 +51,7 @@ groups:
           description: The node's log has the error. Check that the peer runs, and its address and credentials.
 
       - alert: MpcalFullOutbox
-        expr: mpcal_problem{kind="full-outbox"} == 1
+        expr: mpcal_problem{kind="full-outbox"} > 0
         for: 1m
         labels: { severity: warning }
         annotations:
@@ -52,7 +59,7 @@ groups:
           description: The recipient does not read its messages. Its status says what it waits for.
 
       - alert: MpcalExpiringCertificate
-        expr: mpcal_problem{kind="expiring-certificate"} == 1
+        expr: mpcal_problem{kind="expiring-certificate"} > 0
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -60,7 +67,7 @@ groups:
           description: Renew the certificate. The node's log has its last day.
 
       - alert: MpcalNoSecret
-        expr: mpcal_problem{kind="no-secret"} == 1
+        expr: mpcal_problem{kind="no-secret"} > 0
         for: 5m
         labels: { severity: warning }
         annotations:

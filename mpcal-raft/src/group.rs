@@ -169,9 +169,15 @@ impl Group {
             stored.get_or_insert_with(|| reason.clone());
             is_first
         });
-        if is_first && !matches!(reason, Error::ShutDown | Error::Stopped | Error::Removed) {
+        if is_first && self.failure().is_some() {
             tracing::error!(group = self.name, "the replica has stopped: {reason}");
         }
+    }
+
+    /// Returns the error with which the replica has stopped, or `None` if it runs or was stopped on purpose.
+    pub(crate) fn failure(&self) -> Option<Error> {
+        let reason = self.check_running().err();
+        reason.filter(|it| !matches!(it, Error::ShutDown | Error::Stopped | Error::Removed))
     }
 
     pub(crate) fn check_running(&self) -> Result<()> {

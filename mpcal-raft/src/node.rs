@@ -29,7 +29,7 @@ use tokio::task::JoinSet;
 
 pub use self::leadership::Follower;
 use self::lifecycle::StartedGroup;
-use self::problems::Findings;
+use self::problems::{Findings, WatchedGroups};
 pub use self::replica::Replica;
 pub use self::status::Status;
 use crate::applier::{Applier, Backend, MemoryBackend};
@@ -67,6 +67,7 @@ struct RunningNode {
     pool: BlockingPool,
     transport: Option<Arc<Transport>>,
     groups: BTreeMap<String, StartedGroup>,
+    watched: Arc<WatchedGroups>,
     tasks: JoinSet<()>,
 }
 
@@ -103,11 +104,13 @@ impl Node {
             tasks.spawn(host::task(transfer::serve(transport.clone())));
         }
 
+        let watched = Arc::<WatchedGroups>::default();
         let findings = Arc::<Findings>::default();
         tasks.spawn(host::task(problems::report(
             settings.clone(),
             wal.clone(),
             transport.clone(),
+            watched.clone(),
             findings.clone(),
         )));
 
@@ -117,6 +120,7 @@ impl Node {
             pool,
             transport,
             groups: BTreeMap::new(),
+            watched,
             tasks,
         };
         Ok(Self {

@@ -58,6 +58,8 @@ pub enum ProblemKind {
     UnreachablePeer,
     /// A replica cannot reach a majority of its group.
     LostQuorum,
+    /// A Raft replica has stopped with an error, and its node keeps running.
+    FailedReplica,
     /// The messages that wait for a peer have filled their queue.
     FullOutbox,
     /// A link has recently dropped messages.
@@ -75,6 +77,7 @@ impl ProblemKind {
             Self::HungFsync => "hung-fsync",
             Self::UnreachablePeer => "unreachable-peer",
             Self::LostQuorum => "lost-quorum",
+            Self::FailedReplica => "failed-replica",
             Self::FullOutbox => "full-outbox",
             Self::DroppedMessages => "dropped-messages",
             Self::ExpiringCertificate => "expiring-certificate",

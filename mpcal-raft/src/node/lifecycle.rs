@@ -133,6 +133,7 @@ impl RunningNode {
         // The next replica takes the variables that it opens to be on disk.
         self.wal.sync().await.map_err(Error::failed)?;
         self.groups.remove(name);
+        self.watched.lock().remove(name);
         Ok(())
     }
 }

@@ -1,18 +1,26 @@
 //! The task that finds and logs a node's problems, and the user's access to them.
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
 
-use mpcal_runtime::health::Problem;
+use mpcal_runtime::health::{Problem, ProblemKind};
 use mpcal_runtime::wal::Wal;
 use parking_lot::Mutex;
 
 use super::Node;
 use crate::config::Settings;
+use crate::group::Group;
 use crate::parts::inspection::{self, GroupState, Inspector};
 use crate::transport::Transport;
 
 const QUORUM_ADVICE: &str =
     "check that a majority of the voters runs the group, and that they and this node reach each other";
+
+/// The number of failed replicas that are reported. A failed disk stops all of them.
+const MAX_FAILURES: usize = 5;
+
+/// The groups that the node has started and not released, by name.
+pub(super) type WatchedGroups = Mutex<BTreeMap<String, Weak<Group>>>;
 
 /// The result of the last inspection.
 pub(super) type Findings = Mutex<Vec<Problem>>;
@@ -33,6 +41,7 @@ pub(super) async fn report(
     settings: Arc<Settings>,
     wal: Wal,
     transport: Option<Arc<Transport>>,
+    watched: Arc<WatchedGroups>,
     findings: Arc<Findings>,
 ) {
     let mut network = transport.map(|transport| {
@@ -44,6 +53,7 @@ pub(super) async fn report(
 
     inspection::report(move || {
         let mut problems = wal.problems();
+        problems.extend(failures(&watched));
         if let Some((transport, inspector)) = &mut network {
             let link = transport.mailboxes.status();
             problems.extend(inspector.inspect(link, &groups(transport), QUORUM_ADVICE));
@@ -54,6 +64,18 @@ pub(super) async fn report(
         problems
     })
     .await;
+}
+
+fn failures(watched: &WatchedGroups) -> Vec<Problem> {
+    let describe = |group: Arc<Group>| {
+        let error = group.failure()?;
+        let subject = format!("group `{}`", group.name);
+        let message = format!("the replica of {subject} has stopped: {error}");
+        Some(Problem::new(ProblemKind::FailedReplica, subject, message))
+    };
+    let watched = watched.lock();
+    let groups = watched.values().filter_map(Weak::upgrade);
+    groups.filter_map(describe).take(MAX_FAILURES).collect()
 }
 
 /// Returns the state of each running group, except for those in which this node waits to be added.

@@ -153,6 +153,9 @@ impl RunningNode {
             tasks: JoinSet::new(),
         };
         self.groups.insert(group.name.clone(), started);
+        self.watched
+            .lock()
+            .insert(group.name.clone(), Arc::downgrade(group));
 
         self.connect(group, inbox, timer.clone(), orders.clone(), founding);
         self.spawn(

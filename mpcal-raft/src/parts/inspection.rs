@@ -94,18 +94,23 @@ impl Inspector {
     ) -> Vec<Problem> {
         let now = host::now();
         let mut earlier = std::mem::take(&mut self.groups);
-        let mut members = BTreeSet::new();
+        let mut needed = BTreeSet::new();
         for group in groups {
             let mut history = earlier.remove(&group.subject).unwrap_or_default();
             history.advance(self.id, group, now);
             self.groups.insert(group.subject.clone(), history);
-            members.extend(group.members.iter().copied());
+
+            if [NOBODY, self.id].contains(&group.leader) {
+                needed.extend(group.members.iter().copied());
+            } else {
+                needed.insert(group.leader);
+            }
         }
 
-        // A removed member may keep its outbox, and is expected to be down.
+        // An outbox can outlast its use: a follower needs only its leader, and a removed member is expected to be down.
         let peer = |outbox: &OutboxStatus| outbox.mailbox.parse().unwrap_or(NOBODY);
         link.outboxes
-            .retain(|outbox| members.contains(&peer(outbox)));
+            .retain(|outbox| needed.contains(&peer(outbox)));
 
         let mut problems = link.problems(&|outbox| self.describe(peer(outbox)));
         self.add_silent_followers(groups, now, &mut problems);

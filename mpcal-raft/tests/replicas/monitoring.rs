@@ -6,13 +6,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metrics::{Counter, Gauge, Histogram, Key, KeyName, Metadata, Recorder, SharedString, Unit};
-use mpcal_raft::{Error, Node, ProblemKind};
+use mpcal_raft::{Config, Error, Node, ProblemKind, Replica};
 use mpcal_runtime::host;
 use parking_lot::Mutex;
 
 use crate::cluster::{append, stop, Journal};
 use crate::machine::simulate;
-use crate::operation::{config, found, start};
+use crate::operation::{address, config, found, start};
 
 /// The time within which a problem is found, or is seen to have ended.
 const DELAY: Duration = Duration::from_secs(9);
@@ -84,6 +84,26 @@ fn both_sides_report_a_replica_that_does_not_run_on_its_node() {
             messages(three.node(), ProblemKind::DroppedMessages),
             [""; 0]
         );
+        Ok::<_, Error>(())
+    });
+}
+
+#[test]
+fn a_failed_replica_is_reported_until_it_is_released() {
+    simulate(|| async {
+        let [_one, _two, three] = found().await?;
+        stop([three]).await;
+
+        // The peers know the node by its former disk.
+        let founders = (1..=3).map(|id| (id, address(id)));
+        let wiped = Replica::<Journal>::start(Config::member(3, "empty", founders)).await?;
+        let error = wiped.stopped().await;
+        host::sleep(DELAY).await;
+        assert_reports(wiped.node(), ProblemKind::FailedReplica, &error.to_string());
+
+        wiped.node().stop_group("default").await?;
+        host::sleep(DELAY).await;
+        assert_eq!(messages(wiped.node(), ProblemKind::FailedReplica), [""; 0]);
         Ok::<_, Error>(())
     });
 }

@@ -109,6 +109,7 @@ fn repeat_interval(kind: ProblemKind) -> Duration {
         | ProblemKind::HungFsync
         | ProblemKind::UnreachablePeer
         | ProblemKind::LostQuorum
+        | ProblemKind::FailedReplica
         | ProblemKind::FullOutbox
         | ProblemKind::DroppedMessages => Duration::from_secs(60),
     }
