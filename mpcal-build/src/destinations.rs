@@ -5,6 +5,7 @@
 //! links and other spellings of a path make no difference.
 
 use std::collections::BTreeSet;
+use std::io::{Read, Seek, Write};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::{fs, io};
@@ -192,12 +193,34 @@ pub(crate) fn move_over(temporary: &Path, output: &Path) -> io::Result<()> {
         }
     }
 
-    // Truncating first would free blocks that a full disk may not give back.
+    let mut bytes = Vec::new();
+    content.read_to_end(&mut bytes)?;
     let mut file = fs::OpenOptions::new().write(true).open(output)?;
-    let length = io::copy(&mut content, &mut file)?;
-    file.set_len(length)?;
-    file.sync_all()?;
+    reserve(&mut file, &bytes)?;
+
+    if let Err(error) = overwrite(&mut file, &bytes) {
+        // The caller deletes `temporary`, which is now the only complete copy.
+        let kept = temporary.with_added_extension("kept");
+        fs::rename(temporary, &kept)?;
+        let message = format!("{error}; the new content is in {}", kept.display());
+        return Err(io::Error::new(error.kind(), message));
+    }
     fs::remove_file(temporary)
+}
+
+/// Extends `file` to the length of `bytes`, so that a full disk is noticed while the old content is intact.
+fn reserve(file: &mut fs::File, bytes: &[u8]) -> io::Result<()> {
+    let old_length = file.seek(io::SeekFrom::End(0))?;
+    let extension = bytes.get(old_length as usize..).unwrap_or_default();
+    let extended = file.write_all(extension).and_then(|()| file.sync_all());
+    extended.inspect_err(|_| _ = file.set_len(old_length))
+}
+
+fn overwrite(file: &mut fs::File, bytes: &[u8]) -> io::Result<()> {
+    file.rewind()?;
+    file.write_all(bytes)?;
+    file.set_len(bytes.len() as u64)?;
+    file.sync_all()
 }
 
 /// Gives `new` the owner and group of `old`. Returns `false` if that is not permitted, or if `old` has other names.

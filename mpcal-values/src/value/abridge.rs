@@ -286,6 +286,14 @@ mod tests {
     }
 
     #[test]
+    fn a_small_collection_converts_to_its_true_value() {
+        let value = (Set::from([1_i64]), Function::from_iter([(0_i64, true)]));
+        let expected = value.to_value();
+        let _scope = excerpt_scope();
+        assert_eq!(value.to_value(), expected);
+    }
+
+    #[test]
     fn later_conversions_are_complete() {
         let row: Seq<i64> = (0..1_000).collect();
         let _ = abridged(&row);

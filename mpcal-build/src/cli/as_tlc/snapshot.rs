@@ -69,7 +69,7 @@ impl Snapshots {
             && start == GRAPH_HEADER.as_bytes()
     }
 
-    /// Replaces the file atomically, so that a viewer never reads half a graph.
+    /// Replaces the file, atomically where possible, so that a viewer never reads half a graph.
     fn replace(&self, system: &Specification, extent: Extent) -> io::Result<()> {
         destinations::check(&self.path)?;
 

@@ -2,6 +2,7 @@
 //!
 //! In: the syntax tree of the module, and pairs of a path and an attribute. Out: the same tree with those attributes.
 
+use proc_macro2::{TokenStream, TokenTree};
 use quote::ToTokens;
 use syn::parse::Parser;
 use syn::{Attribute, Fields, Item};
@@ -144,26 +145,36 @@ fn parse(text: &str) -> Result<Vec<Attribute>, String> {
         )?;
 
     for attribute in &attributes {
-        let syn::Meta::List(list) = &attribute.meta else {
-            continue;
-        };
-        if !list.path.is_ident("serde") {
-            continue;
-        }
-        for token in list.tokens.clone() {
-            let proc_macro2::TokenTree::Ident(option) = token else {
-                continue;
-            };
-            if !SERDE_OPTIONS.iter().any(|known| option == known) {
+        check_serde_options(attribute.meta.to_token_stream(), false)?;
+    }
+    Ok(attributes)
+}
+
+/// Fails if a `serde(…)` in `tokens` has an option that is not allowed, also inside a `cfg_attr`.
+fn check_serde_options(tokens: TokenStream, is_in_serde: bool) -> Result<(), String> {
+    let mut follows_serde = false;
+    for token in tokens {
+        match &token {
+            TokenTree::Group(group) if !is_in_serde => {
+                check_serde_options(group.stream(), follows_serde)?;
+            }
+            TokenTree::Ident(option)
+                if is_in_serde && !SERDE_OPTIONS.iter().any(|known| option == known) =>
+            {
                 return Err(format!(
                     "serde's `{option}` could change the encoding of messages and stored data\n  \
                      = help: use only {}, or convert the value to a type of your own",
                     SERDE_OPTIONS.map(|known| format!("`{known}`")).join(", ")
                 ));
             }
+            TokenTree::Group(_)
+            | TokenTree::Ident(_)
+            | TokenTree::Punct(_)
+            | TokenTree::Literal(_) => {}
         }
+        follows_serde = matches!(&token, TokenTree::Ident(name) if name == "serde");
     }
-    Ok(attributes)
+    Ok(())
 }
 
 /// Adds `new` to the types at or below `path`, or to the field or variant at `path`.
@@ -278,6 +289,7 @@ mod tests {
             &[
                 ("Jobs", derive),
                 ("Job", "derive(Default)"),
+                ("Job", "#[cfg_attr(unix, serde(transparent))]"),
                 ("Job", r#"#[serde(rename_all = "camelCase", tag = "kind")]"#),
             ],
             &[("Job::name", derive)],
@@ -287,6 +299,7 @@ mod tests {
             "error: `type_attribute(\"Jobs\", \"#[derive(Default)]\")`: no generated type has this path",
             "`painter::State`",
             "the text is not an attribute",
+            "serde's `transparent`",
             "serde's `tag` could change the encoding",
             "write one of `Job::colour`, `Job::id`",
         ] {

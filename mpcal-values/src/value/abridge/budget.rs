@@ -114,6 +114,24 @@ impl Excerpt {
         }
     }
 
+    /// Returns the collection itself if no element is omitted, because a hand-written `to_value` may look into it.
+    fn to_whole(&self) -> Option<Value> {
+        let items = self.items.iter().cloned();
+        let (len, whole) = match self.kind {
+            Kind::Seq => (self.items.len(), Value::Seq(items.collect())),
+            Kind::Set => {
+                let set: Set<Value> = items.collect();
+                (set.len(), Value::Set(set))
+            }
+            Kind::Function => {
+                let function: Function<Value, Value> =
+                    self.keys.iter().cloned().zip(items).collect();
+                (function.len(), Value::function(function))
+            }
+        };
+        (len == self.len).then_some(whole)
+    }
+
     /// Encodes the excerpt as a tuple. A set or function would reorder or merge its shortened elements.
     fn encode(self) -> Value {
         Value::Seq(Seq::from([
@@ -214,7 +232,7 @@ impl Collector {
             Target::Function(function) => Value::function(function),
             Target::Excerpt(excerpt, budget) => {
                 BUDGET.set(Some(budget));
-                excerpt.encode()
+                excerpt.to_whole().unwrap_or_else(|| excerpt.encode())
             }
         }
     }

@@ -10,6 +10,9 @@ use super::{codec, Bytes, Format};
 use crate::value::abridge::budget::Scope;
 use crate::Value;
 
+/// The size in bytes up to which MessagePack of an unknown type is decoded. Some callers discard their error message.
+const MAX_DECODED_LENGTH: usize = 2048;
+
 /// Returns a model value that prints like `element`, or `None` unless a value is being abridged.
 pub(super) fn stand_in(element: &dyn Debug) -> Option<Value> {
     // The Rust value may contain a model's values, and print them.
@@ -20,10 +23,21 @@ pub(super) fn stand_in(element: &dyn Debug) -> Option<Value> {
 
 /// Returns the contents of the opaque value called `name`, or the name of any other model value, in `length` bytes.
 pub(crate) fn of_name(name: &str, length: usize) -> String {
-    let contents = Parts::of_name(name).and_then(|parts| match parts.format {
+    // The name has two digits for each byte, after the set's name, a colon and a letter.
+    let start = name.find(':').map_or(0, |colon| colon + 2);
+    let size = name.len().saturating_sub(start) / 2;
+    let decoded_size = size.min(MAX_DECODED_LENGTH.max(length));
+    let parts = name
+        .get(..start + 2 * decoded_size)
+        .and_then(Parts::of_name);
+
+    let contents = parts.and_then(|parts| match parts.format {
         Format::Raw => {
             let bytes = Bytes::from(parts.payload);
             Some(truncated(format_args!("{bytes:?}"), length))
+        }
+        Format::MessagePack if decoded_size < size => {
+            Some(format!("{}(… {size} bytes)", parts.set))
         }
         Format::MessagePack => {
             let contents: Untyped = codec::decode_message_pack(&parts.payload).ok()?;
