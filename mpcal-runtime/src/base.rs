@@ -3,5 +3,6 @@
 pub(crate) mod encoding;
 pub(crate) mod error;
 pub(crate) mod identity;
+pub(crate) mod log_queue;
 pub(crate) mod shard_name;
 pub(crate) mod warning;

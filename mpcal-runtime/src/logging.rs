@@ -2,10 +2,6 @@
 //!
 //! `RUST_LOG` is a comma-separated list of levels and `target=level` pairs, such as `warn,mpcal_runtime::wal=debug`.
 
-mod queue;
-
-use std::io;
-use std::sync::LazyLock;
 use std::time::Duration;
 
 use tracing::Level;
@@ -13,13 +9,12 @@ use tracing_subscriber::filter::Targets;
 use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::layer::SubscriberExt;
 
+use crate::base::log_queue::STANDARD_ERROR;
 #[doc(hidden)]
-pub use self::queue::{non_blocking, non_blocking_with, NonBlocking};
+pub use crate::base::log_queue::{non_blocking, non_blocking_with, NonBlocking};
 
 /// The longest time that [`flush`] waits.
 const FLUSH_TIME: Duration = Duration::from_secs(1);
-
-static STANDARD_ERROR: LazyLock<NonBlocking> = LazyLock::new(|| non_blocking(io::stderr()));
 
 impl MakeWriter<'_> for NonBlocking {
     type Writer = Self;
@@ -32,12 +27,6 @@ impl MakeWriter<'_> for NonBlocking {
 /// Waits for up to a second until the queued lines are on standard error. Call it before the program exits.
 pub fn flush() {
     STANDARD_ERROR.flush_within(FLUSH_TIME);
-}
-
-/// Writes `text` to standard error, in order with the log.
-#[cfg(feature = "deploy")]
-pub(crate) fn print(text: &str) {
-    let _ = io::Write::write_all(&mut STANDARD_ERROR.clone(), text.as_bytes());
 }
 
 /// Installs a `tracing` subscriber that writes to standard error, at the level `info` unless `RUST_LOG` is set.

@@ -173,7 +173,6 @@ pub(crate) fn dropped_messages(link: &str, cause: String) -> Counter {
 }
 
 /// Counts a dropped log line.
-#[cfg(feature = "logging")]
 pub(crate) fn dropped_log_line() {
     metrics::counter!("mpcal_dropped_log_lines_total").increment(1);
 }

@@ -28,6 +28,7 @@ use super::node::NodeCore;
 use super::running::Group;
 use super::wiring::{Console, Wiring};
 use super::{Backup, Deployment};
+use crate::base::log_queue::STANDARD_ERROR;
 use crate::exec::node::process;
 use crate::{host, logging};
 
@@ -66,7 +67,7 @@ impl<M: Wiring> Deployment<M> {
 impl Definition {
     fn main(&self) -> ExitCode {
         let report = |error: Error, code: u8| {
-            logging::print(&format!("error: {error}\n"));
+            STANDARD_ERROR.print(&format!("error: {error}\n"));
             ExitCode::from(code)
         };
         let code = match Command::parse(std::env::args_os().skip(1)) {

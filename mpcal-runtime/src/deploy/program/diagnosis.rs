@@ -219,6 +219,10 @@ impl Diagnosis {
             ));
         }
 
+        if let Some(reason) = error.strip_prefix("peer refused the connection: ") {
+            return Some(format!("`{to}` refuses `{from}`: {reason}"));
+        }
+
         let back = target
             .peers
             .iter()

@@ -3,10 +3,10 @@
 use std::convert::Infallible;
 use std::sync::Arc;
 
+use crate::base::log_queue::STANDARD_ERROR;
 use crate::deploy::node::NodeCore;
 use crate::deploy::report::Disclosure;
 use crate::exec::node::process::Signals;
-use crate::logging;
 
 /// The environment variable with a line for the node to print whenever it is ready for a request.
 ///
@@ -38,5 +38,5 @@ pub(super) async fn serve(mut requests: Signals, nodes: Vec<Arc<NodeCore>>) -> I
 
 fn print(mut report: String) {
     report.extend(std::env::var(PROMPT).map(|prompt| prompt + "\n"));
-    logging::print(&report);
+    STANDARD_ERROR.print(&report);
 }

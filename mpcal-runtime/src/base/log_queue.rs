@@ -3,8 +3,17 @@
 //! A program may exit or be killed right after it has logged why. A caller therefore waits briefly until its line is
 //! written. Once such a wait has timed out, callers stop waiting for a while, and a full queue drops their lines.
 
+#![cfg_attr(
+    not(feature = "logging"),
+    allow(
+        dead_code,
+        unreachable_pub,
+        reason = "only `logging` exports the queue"
+    )
+)]
+
 use std::io::{self, Write};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
 
 use parking_lot::{Condvar, Mutex, MutexGuard};
@@ -19,6 +28,10 @@ const WRITE_TIME: Duration = Duration::from_millis(10);
 
 /// The time after a timeout for which no caller waits.
 const STALL_MEMORY: Duration = Duration::from_secs(10);
+
+/// The queue of the process's standard error.
+pub(crate) static STANDARD_ERROR: LazyLock<NonBlocking> =
+    LazyLock::new(|| non_blocking(io::stderr()));
 
 /// A writer that never blocks for long. Each call of `write` must pass whole lines. Clones share the queue.
 #[derive(Clone)]
@@ -72,6 +85,11 @@ pub fn non_blocking_with(
 }
 
 impl NonBlocking {
+    /// Queues whole lines.
+    pub(crate) fn print(&self, text: &str) {
+        self.0 .0.push(text.as_bytes());
+    }
+
     /// Waits until the queued lines are written, but at most for `limit`.
     pub fn flush_within(&self, limit: Duration) {
         let queue = &self.0 .0;
