@@ -241,8 +241,8 @@ impl Config {
     /// ```
     /// let model = "--mpcal M { variables job = [id |-> 1]; process (p = 1) { a: job.id := 2; } }";
     /// let compiled = mpcal_build::Config::new()
-    ///     .type_attribute("Job", "#[derive(Default)]")
-    ///     .field_attribute("Job::id", r#"#[serde(rename = "jobId")]"#)
+    ///     .type_attribute("JobRead", "#[derive(Default)]")
+    ///     .field_attribute("JobRead::id", r#"#[serde(rename = "jobId")]"#)
     ///     .compile_text("M.tla", model, None)?;
     /// assert!(compiled.rust.contains("#[derive(Default)]"));
     /// # Ok::<(), mpcal_build::Error>(())
