@@ -509,8 +509,8 @@ fn rewriting_keeps_the_owner_the_permissions_and_all_links() {
 
     for (command, has_hard_link) in [("fmt", false), ("fmt", true), ("pluscal", false)] {
         let directory = tempfile::tempdir().unwrap();
-        let [model, file, twin] = ["m.tla", "file", "twin"].map(|name| directory.path().join(name));
-        fs::write(&file, UNFORMATTED).unwrap();
+        let [model, file, twin] = ["M.tla", "file", "twin"].map(|name| directory.path().join(name));
+        fs::write(&file, MODEL).unwrap();
         fs::set_permissions(&file, fs::Permissions::from_mode(0o640)).unwrap();
         symlink(&file, &model).unwrap();
         if has_hard_link {
@@ -531,10 +531,10 @@ fn rewriting_keeps_the_owner_the_permissions_and_all_links() {
             )
         };
         let before = identity();
-        let output = mpcal_build(&format!("{command} m.tla")).run_in(directory.path());
+        let output = mpcal_build(&format!("{command} M.tla")).run_in(directory.path());
 
         assert!(output.status.success(), "{output:?}");
-        assert_ne!(fs::read_to_string(&file).unwrap(), UNFORMATTED);
+        assert_ne!(fs::read_to_string(&file).unwrap(), MODEL);
         assert_eq!(identity(), before, "{command}");
         assert!(model.is_symlink());
     }
