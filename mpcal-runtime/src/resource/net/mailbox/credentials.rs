@@ -101,7 +101,6 @@ impl MailboxConfig {
     }
 
     /// Returns `true` if the node connects with a secret or a certificate.
-    #[cfg(feature = "deploy")]
     pub(crate) fn connects_with_credentials(&self) -> bool {
         self.own_credentials().authenticates()
     }
