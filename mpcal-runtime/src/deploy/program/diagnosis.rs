@@ -266,7 +266,8 @@ impl Diagnosis {
         };
         format!(
             "a deadlock{place}: {processes} wait only for other processes{others}, and no timer or request can wake them. \
-             Check the model with this cluster's constants and capacities, and with the messages that a crash or a \
+             Look for lost data in the nodes' logs. Then check the model with this cluster's constants and capacities, \
+             and with the messages that a crash or a \
              lossy link can lose"
         )
     }
@@ -303,7 +304,7 @@ impl Answer {
         // An error with a message of ours comes from the handshake, which names its cause.
         let explanation = match (error.kind(), error.get_ref()) {
             (ConnectionRefused, None) => {
-                "nothing listens there. The node is down, and its log says why, or it listens on another port".into()
+                "nothing listens there. The node is down, and its log may say why, or it listens on another port".into()
             }
             (TimedOut, _) => "it does not answer. The process is frozen or overloaded, or its machine is cut off".into(),
             (ConnectionReset | UnexpectedEof, None) => {
