@@ -176,6 +176,9 @@ async fn a_wrong_port_is_logged_diagnosed_and_resolved() -> Result<()> {
 async fn a_frozen_node_is_told_from_one_that_is_down() -> Result<()> {
     let site = Site::new();
     let [mut server, mut client] = site.start("").await?;
+
+    // The acknowledgement of the first request may follow the grant.
+    site.status(": connected\n\nNo fault found").await;
     server.signal("STOP")?;
     site.status("it does not answer. The process is frozen")
         .await;
