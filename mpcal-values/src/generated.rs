@@ -17,6 +17,7 @@ pub mod order;
 macro_rules! __record {
     ($name:ident { $($field:ident = $key:literal),* } $(; defaults { $($absent:literal = $default:expr),* })?) => {
         impl $crate::Data for $name {
+            const HAS_EXCERPTS: bool = true;
             fn schema() -> Option<$crate::Schema> {
                 Some($crate::Schema::record(::std::vec![$(($key.to_owned(), $crate::generated::schema_of(|own: &Self| &own.$field)?)),*])
                     $(.with_defaults(&[$(($absent, $default)),*]))?)
@@ -69,6 +70,7 @@ macro_rules! __tags {
     ($name:ident { $($variant:ident $(as $alias:ident)? = $kind:ident($text:literal)),* }) => {
         $($($crate::__stable_name!($name, $variant, $alias);)?)*
         impl $crate::Data for $name {
+            const HAS_EXCERPTS: bool = true;
             fn schema() -> Option<$crate::Schema> {
                 Some($crate::Schema::OneOf(::std::vec![$($crate::Schema::Constant($crate::Value::$kind($crate::Str::literal($text)))),*]))
             }
@@ -180,6 +182,7 @@ macro_rules! __optional {
             }
         }
         impl $crate::Data for $name {
+            const HAS_EXCERPTS: bool = true;
             fn schema() -> Option<$crate::Schema> {
                 let mut variants = ::std::vec![
                     $($crate::Schema::Constant($crate::Value::$kind($crate::Str::literal($text)))),*
@@ -248,6 +251,7 @@ macro_rules! __kinds {
             }
         )*
         impl $crate::Data for $name {
+            const HAS_EXCERPTS: bool = true;
             fn schema() -> Option<$crate::Schema> {
                 Some($crate::Schema::OneOf(::std::vec![$(<$t as $crate::Data>::schema()?),*]))
             }
@@ -305,6 +309,7 @@ macro_rules! __shapes {
         $($variant:ident { $($field:ident = $key:literal),* } $(with $tag:literal = $tag_value:expr)?),*
     } $(; defaults { $($absent:literal = $default:expr),* })?) => {
         impl $crate::Data for $name {
+            const HAS_EXCERPTS: bool = true;
             fn schema() -> Option<$crate::Schema> {
                 Some($crate::Schema::OneOf(::std::vec![$($crate::Schema::record(::std::vec![
                     $(($key.to_owned(), $crate::generated::schema_of_some(|own: &Self| match own {

@@ -23,7 +23,7 @@ mod value;
 #[allow(deprecated, reason = "earlier releases had these names here")]
 pub use self::compat::Place;
 #[doc(hidden)]
-pub use value::abridge::{abridged, excerpt_scope};
+pub use value::abridge::{abridged, inspected, with_excerpts};
 pub use value::atom::Atom;
 pub use value::changes;
 pub use value::convert::Data;

@@ -27,7 +27,7 @@ use crate::step_log::StepLog;
 use crate::txn::explanation::{Detail, Explanation};
 use crate::txn::section::Section;
 use crate::txn::wait_list::WakePermits;
-use crate::value::{abridged, excerpt_scope};
+use crate::value::{abridged, with_excerpts};
 
 /// The number of steps for which a driver uses pessimistic locking after a conflict with another archetype.
 ///
@@ -387,9 +387,7 @@ fn report(
 
 /// Returns the shortened values of an archetype's variables, and of the parameters that have one.
 fn describe_variables(inspect: &dyn Fn() -> Inspection) -> Vec<(&'static str, String)> {
-    let scope = excerpt_scope();
-    let inspection = inspect();
-    drop(scope);
+    let inspection = with_excerpts(inspect);
 
     let mut described = Vec::new();
     for (name, value) in &inspection.variables {

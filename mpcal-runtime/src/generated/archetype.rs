@@ -70,7 +70,7 @@ macro_rules! __archetype {
                 let mut all = ::std::vec::Vec::new();
                 $($(all.push((
                     $crate::__archetype!(@spelt $variable $($variable_text)?),
-                    $crate::generated::Data::to_value(&state.$variable),
+                    $crate::value::inspected(&state.$variable),
                 ));)*)?
                 $(
                     let frames = state.stack.iter().rev().map(|frame| match frame {
@@ -79,7 +79,7 @@ macro_rules! __archetype {
                             ("pc", $crate::generated::text(frame.return_to.spelt())),
                             $((
                                 $crate::__archetype!(@spelt $slot $($slot_text)?),
-                                $crate::generated::Data::to_value(&frame.$slot),
+                                $crate::value::inspected(&frame.$slot),
                             )),*
                         ]),)*
                     });

@@ -80,10 +80,10 @@ impl DropCause {
         Some(match self {
             Self::UnknownRecipient => "their recipient has no address: start or add that member",
             Self::FullOutbox => {
-                "the outbox was full: the peer or the network is too slow for the load"
+                "the outbox was full: the peer or the network is too slow, so lower the load or raise `capacity`"
             }
             Self::FullInbox => {
-                "the inbox was full: the receiving process is blocked, or too slow for the load"
+                "the inbox was full: see what the receiving process waits for, lower the load or raise `capacity`"
             }
             Self::TooLarge => "they were too large: raise `max_message`",
             Self::Incompatible => "the peer's version cannot read them: upgrade the peer",

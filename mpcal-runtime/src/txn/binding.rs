@@ -14,7 +14,7 @@ use crate::txn::explanation::{Explanation, Obstacle};
 use crate::txn::mapping::MappingMacro;
 use crate::txn::section::Section;
 use crate::txn::subscription::Subscriber;
-use crate::value::{Data, Value};
+use crate::value::{inspected, Data, Value};
 
 /// A resource that can be bound to a `ref` parameter with index type `I`, read type `R` and write type `W`.
 pub trait Bound<I: Data, R: Data, W: Data = R>: Binding<Resource = Resource<I, R, W>> {}
@@ -145,7 +145,7 @@ impl<I: Data, R: Data, W: Data> Resource<I, R, W> {
     #[cold]
     fn explain_read(&self, explanation: &mut Explanation, index: &I, value: Option<&R>) {
         match value {
-            Some(value) => explanation.add_read(self.name(index), &|| value.to_value()),
+            Some(value) => explanation.add_read(self.name(index), &|| inspected(value)),
             None => explanation.current.obstacle = Obstacle::Read(self.name(index)),
         }
     }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::value::{excerpt_scope, Value};
+use crate::value::{with_excerpts, Value};
 
 /// The maximum number of distinct paths that an explanation lists.
 const MAX_PATHS: usize = 32;
@@ -84,10 +84,13 @@ pub(crate) struct Explanation {
 }
 
 impl Explanation {
-    /// Adds a read of `resource` to the current path. `value` converts the value that was read.
+    /// Adds a read of `resource` to the current path. `value` [inspects](crate::value::inspected) what was read.
     pub(crate) fn add_read(&mut self, resource: String, value: &dyn Fn() -> Value) {
-        let _scope = (self.detail != Detail::Reads).then(excerpt_scope);
-        self.current.reads.push((resource, value()));
+        let value = match self.detail {
+            Detail::Reads => value(),
+            Detail::Excerpts | Detail::Variables => with_excerpts(value),
+        };
+        self.current.reads.push((resource, value));
     }
 
     /// Adds the current path to the blocked ones.

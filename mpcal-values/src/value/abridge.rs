@@ -5,10 +5,12 @@
 
 pub(crate) mod budget;
 
+use std::cell::Cell;
 use std::fmt::Write;
 
 use self::budget::{Excerpt, Kind, Scope};
 use super::opaque::debug;
+use super::opaque::name::while_set;
 use super::print::is_name;
 use crate::{Data, Value};
 
@@ -24,34 +26,40 @@ const ENDING_LENGTH: usize = 16;
 /// The room that is kept for each later field of a record, so that one large field does not hide the others.
 const FIELD_LENGTH: usize = 24;
 
+thread_local! {
+    static WANTS_EXCERPTS: Cell<bool> = const { Cell::new(false) };
+}
+
 /// Returns `value` in TLA+ notation, with opaque values in their `Debug` form, shortened to about 400 bytes.
 ///
 /// A shortened collection ends in the number of omitted elements, as in `{1, 2, … 98 more}`. The cost does not depend
-/// on the size of collections. An opaque value inside a dynamic [`Value`] has lost its Rust type, so its fields are
+/// on the size of collections, unless the value has a hand-written [`Data`] type, which is converted in full. An opaque value inside a dynamic [`Value`] has lost its Rust type, so its fields are
 /// shown without the names of their types.
 #[must_use]
 pub fn abridged<T: Data>(value: &T) -> String {
     abridged_to(value, MAX_LENGTH)
 }
 
-/// Makes [`Data::to_value`] convert only what [`abridged`] prints, until the result is dropped. The values that it
-/// yields meanwhile are good for nothing else.
-#[must_use]
-pub fn excerpt_scope() -> impl Sized {
-    // A process's variables are converted together, and the first must leave room for the others.
-    const VALUE_COUNT: usize = 16;
+/// Runs `inspect`, during which [`inspected`] returns excerpts.
+pub fn with_excerpts<R>(inspect: impl FnOnce() -> R) -> R {
+    while_set(&WANTS_EXCERPTS, inspect)
+}
 
-    Scope::enter(MAX_LENGTH, VALUE_COUNT)
+/// Converts a variable for an inspection. Inside [`with_excerpts`], the result is good only for [`abridged`].
+#[must_use]
+pub fn inspected<T: Data>(variable: &T) -> Value {
+    let _scope = (T::HAS_EXCERPTS && WANTS_EXCERPTS.get()).then(|| Scope::enter(MAX_LENGTH));
+    variable.to_value()
 }
 
 /// Returns the same as [`abridged`], but shortened to about `length` bytes.
 #[cold]
 pub(crate) fn abridged_to<T: Data>(value: &T, length: usize) -> String {
-    let scope = Scope::enter(length, 1);
+    let scope = T::HAS_EXCERPTS.then(|| Scope::enter(length));
     describe(value.to_value(), scope, length)
 }
 
-fn describe(value: Value, scope: Scope, length: usize) -> String {
+fn describe(value: Value, scope: Option<Scope>, length: usize) -> String {
     drop(scope);
     let mut text = String::new();
     write_value(&mut text, &value, length);
@@ -286,11 +294,27 @@ mod tests {
     }
 
     #[test]
-    fn a_small_collection_converts_to_its_true_value() {
-        let value = (Set::from([1_i64]), Function::from_iter([(0_i64, true)]));
-        let expected = value.to_value();
-        let _scope = excerpt_scope();
-        assert_eq!(value.to_value(), expected);
+    fn a_hand_written_conversion_sees_whole_collections() {
+        #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+        struct Members(Set<i64>);
+
+        impl Data for Members {
+            fn to_value(&self) -> Value {
+                let members = self.0.to_value();
+                assert_eq!(Set::from_value(&members).as_ref(), Ok(&self.0));
+                members
+            }
+
+            fn from_value(value: &Value) -> crate::Eval<Self> {
+                Set::from_value(value).map(Self)
+            }
+        }
+
+        let members = Members((0..1_000).collect());
+        let nested = Seq::from([(Some(members.clone()), true)]);
+        assert!(abridged(&members).ends_with(" more}"));
+        assert!(abridged(&nested).starts_with("<<<<{0, 1, "));
+        assert_eq!(with_excerpts(|| inspected(&nested)), nested.to_value());
     }
 
     #[test]

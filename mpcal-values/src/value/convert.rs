@@ -94,6 +94,10 @@ pub trait Data:
         0
     }
 
+    /// `true` if [`to_value`](Self::to_value) never inspects a converted part, which may then be a mere excerpt.
+    #[doc(hidden)]
+    const HAS_EXCERPTS: bool = false;
+
     /// `true` if a diff of this type can describe individual items, entries or fields. If `false`, [`tell`](Self::tell)
     /// always writes the whole value.
     const HAS_PARTS: bool = false;
@@ -178,6 +182,7 @@ fn expected<T>(what: &str, value: &Value) -> Eval<T> {
 }
 
 impl Data for Value {
+    const HAS_EXCERPTS: bool = true;
     fn to_value(&self) -> Value {
         self.clone()
     }
@@ -205,6 +210,7 @@ impl Data for Value {
 }
 
 impl Data for bool {
+    const HAS_EXCERPTS: bool = true;
     fn to_value(&self) -> Value {
         Value::Bool(*self)
     }
@@ -242,6 +248,7 @@ static SMALL: [i64; 64] = {
 };
 
 impl Data for i64 {
+    const HAS_EXCERPTS: bool = true;
     fn to_value(&self) -> Value {
         Value::Int(*self)
     }
@@ -271,6 +278,7 @@ impl Data for i64 {
 }
 
 impl Data for Str {
+    const HAS_EXCERPTS: bool = true;
     fn to_value(&self) -> Value {
         Value::Str(self.clone())
     }
@@ -294,6 +302,7 @@ impl Data for Str {
 }
 
 impl Data for Atom {
+    const HAS_EXCERPTS: bool = true;
     fn to_value(&self) -> Value {
         Value::Model(self.0.clone())
     }
@@ -310,6 +319,7 @@ impl Data for Atom {
 }
 
 impl<T: Data> Data for Seq<T> {
+    const HAS_EXCERPTS: bool = T::HAS_EXCERPTS;
     fn item_count(&self) -> usize {
         self.len()
     }
@@ -368,6 +378,7 @@ impl<T: Data> Data for Seq<T> {
 }
 
 impl<T: Data> Data for Set<T> {
+    const HAS_EXCERPTS: bool = T::HAS_EXCERPTS;
     fn item_count(&self) -> usize {
         self.len()
     }
@@ -423,6 +434,7 @@ impl<T: Data> Data for Set<T> {
 }
 
 impl<K: Data, V: Data> Data for Function<K, V> {
+    const HAS_EXCERPTS: bool = K::HAS_EXCERPTS && V::HAS_EXCERPTS;
     fn item_count(&self) -> usize {
         self.len()
     }
@@ -486,6 +498,7 @@ impl<K: Data, V: Data> Data for Function<K, V> {
 
 #[allow(unused_assignments, reason = "`__deltas` does not read its last index")]
 impl<T: Data> Data for Slot<T> {
+    const HAS_EXCERPTS: bool = T::HAS_EXCERPTS;
     fn to_value(&self) -> Value {
         match self {
             Slot::Uninit => Value::DEFAULT_INIT,
@@ -509,6 +522,7 @@ impl<T: Data> Data for Slot<T> {
 }
 
 impl Data for () {
+    const HAS_EXCERPTS: bool = true;
     fn to_value(&self) -> Value {
         Value::Seq(Seq::new())
     }
@@ -528,6 +542,7 @@ macro_rules! tuples {
     ($($count:literal: $($name:ident . $index:tt),+;)+) => {$(
         #[allow(unused_assignments, reason = "`__deltas` does not read its last index")]
         impl<$($name: Data),+> Data for ($($name,)+) {
+            const HAS_EXCERPTS: bool = $($name::HAS_EXCERPTS)&&+;
             fn to_value(&self) -> Value {
                 Value::Seq([$(self.$index.to_value()),+].into_iter().collect())
             }

@@ -375,6 +375,8 @@ impl<'de, T: Debug + Send + Sync + 'static, S: OpaqueSet<T>> Deserialize<'de> fo
 }
 
 impl<T: Debug + Send + Sync + 'static, S: OpaqueSet<T>> Data for Opaque<T, S> {
+    const HAS_EXCERPTS: bool = true;
+
     #[inline]
     fn sort_prefix(&self) -> Option<u128> {
         Some(self.head.into())

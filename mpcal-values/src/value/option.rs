@@ -14,6 +14,8 @@ pub(crate) fn option_schema(payload: Schema) -> Schema {
 /// `None` sorts first. That is the order of [`Value`], unless `T` holds model values whose names sort before `Nil`.
 #[allow(unused_assignments, reason = "`__deltas` does not read its last index")]
 impl<T: Data> Data for Option<T> {
+    const HAS_EXCERPTS: bool = T::HAS_EXCERPTS;
+
     fn to_value(&self) -> Value {
         self.as_ref().map_or(NIL, Data::to_value)
     }

@@ -15,7 +15,7 @@ use crate::txn::cell::{Cell, CellHeader};
 use crate::txn::mapping::{MappingMacro, PlainVariable};
 use crate::txn::section::Section;
 use crate::txn::wait_list::{Awaits, WatchSet};
-use crate::value::{Data, Value};
+use crate::value::{inspected, Data, Value};
 
 /// An in-memory variable that archetypes share, with serializable access. Clones refer to the same variable.
 ///
@@ -272,7 +272,7 @@ impl<T: Data> MappingMacro for Shared<T> {
     }
 
     fn value(&self) -> Option<Value> {
-        Some(self.load().to_value())
+        Some(inspected(&self.load()))
     }
 }
 

@@ -26,10 +26,10 @@ thread_local! {
 pub(crate) struct Scope(Option<Budget>);
 
 impl Scope {
-    /// Limits conversions to what `value_count` descriptions of `length` bytes need.
-    pub(super) fn enter(length: usize, value_count: usize) -> Self {
+    /// Limits conversions to what a description of `length` bytes needs.
+    pub(super) fn enter(length: usize) -> Self {
         // This is enough for each field of a record to be a large collection.
-        let element_count = 5 * length * value_count;
+        let element_count = 5 * length;
         Self(BUDGET.replace(Some(Budget {
             length,
             element_count,
@@ -112,24 +112,6 @@ impl Excerpt {
                 ..Self::new(Kind::Function, function.len())
             },
         }
-    }
-
-    /// Returns the collection itself if no element is omitted, because a hand-written `to_value` may look into it.
-    fn to_whole(&self) -> Option<Value> {
-        let items = self.items.iter().cloned();
-        let (len, whole) = match self.kind {
-            Kind::Seq => (self.items.len(), Value::Seq(items.collect())),
-            Kind::Set => {
-                let set: Set<Value> = items.collect();
-                (set.len(), Value::Set(set))
-            }
-            Kind::Function => {
-                let function: Function<Value, Value> =
-                    self.keys.iter().cloned().zip(items).collect();
-                (function.len(), Value::function(function))
-            }
-        };
-        (len == self.len).then_some(whole)
     }
 
     /// Encodes the excerpt as a tuple. A set or function would reorder or merge its shortened elements.
@@ -232,7 +214,7 @@ impl Collector {
             Target::Function(function) => Value::function(function),
             Target::Excerpt(excerpt, budget) => {
                 BUDGET.set(Some(budget));
-                excerpt.to_whole().unwrap_or_else(|| excerpt.encode())
+                excerpt.encode()
             }
         }
     }

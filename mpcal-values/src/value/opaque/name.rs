@@ -53,7 +53,7 @@ pub fn abbreviating<R>(serialize: impl FnOnce() -> R) -> R {
 
 /// Runs `work` with `flag` set, and restores the flag even if `work` panics.
 #[inline]
-pub(super) fn while_set<R>(flag: &'static LocalKey<Cell<bool>>, work: impl FnOnce() -> R) -> R {
+pub(crate) fn while_set<R>(flag: &'static LocalKey<Cell<bool>>, work: impl FnOnce() -> R) -> R {
     struct Restore(&'static LocalKey<Cell<bool>>, bool);
     impl Drop for Restore {
         #[inline]

@@ -609,7 +609,6 @@ impl SendHalf {
                 None => {
                     tracing::warn!(
                         address = %peer.address,
-                        ?index,
                         "peer does not host mailbox {}: check the address book",
                         outbox.name
                     );

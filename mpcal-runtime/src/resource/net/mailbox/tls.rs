@@ -365,7 +365,7 @@ impl Tls {
         let message = match error.get_ref()?.downcast_ref()? {
             rustls::Error::InvalidCertificate(fault) => {
                 let fault = describe(fault, &authority, self.0.name.as_ref());
-                format!("the peer's TLS certificate is invalid: {fault} (this node uses the {certificate})")
+                format!("the peer's TLS certificate is invalid: {fault} (this side uses the {certificate})")
             }
             rustls::Error::AlertReceived(alert) => {
                 let cause = describe_alert(*alert, &certificate);
@@ -375,7 +375,7 @@ impl Tls {
                 "this node uses TLS, but the peer does not: use TLS on all nodes or on none, and check the peer's address"
                     .to_owned()
             }
-            other => format!("TLS failed: {other}: check that the peer uses TLS (this node uses the {certificate})"),
+            other => format!("TLS failed: {other}: check that the peer uses TLS (this side uses the {certificate})"),
         };
         Some(io::Error::new(error.kind(), message))
     }
