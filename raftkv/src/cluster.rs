@@ -254,6 +254,7 @@ impl Server {
             orders: order,
             leadership: signal::Sender::default(),
             is_removed,
+            has_stopped: false.into(),
         };
         let handle = Handle {
             id,

@@ -5,6 +5,7 @@ mod defragment;
 mod handover;
 pub(crate) mod leases;
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use mpcal_runtime::resource::{Durable, InputSender, Shared};
@@ -57,6 +58,8 @@ pub(crate) struct HandleParts {
     pub orders: InputSender<Order>,
     pub leadership: signal::Sender<Leadership>,
     pub is_removed: signal::Receiver<bool>,
+    /// `true` once the server has stopped. Its variables then keep their last values.
+    pub has_stopped: AtomicBool,
     /// The queue of the task that relays queries about leases, once that task has started.
     pub leases: OnceLock<mpsc::Sender<leases::PendingQueries>>,
 }
@@ -76,6 +79,12 @@ impl Handle {
     #[must_use]
     pub fn leader(&self) -> Option<i64> {
         Some(self.leader.load()).filter(|leader| *leader != NOBODY)
+    }
+
+    /// Returns [`leader`](Self::leader) while the server runs, and `None` afterwards.
+    pub(crate) fn live_leader(&self) -> Option<i64> {
+        self.leader()
+            .filter(|_| !self.parts.has_stopped.load(Ordering::Relaxed))
     }
 
     /// Returns the server's current term.
@@ -273,6 +282,9 @@ impl Handle {
 
     /// Announces each change of the leader or the term, and has the sessions resend to a new leader. Never returns.
     pub(crate) async fn follow_leadership(self) {
+        // This task is aborted when the server stops.
+        let _stop = SetOnDrop(&self.parts.has_stopped);
+
         let changes = metrics::counter!("etcd_server_leader_changes_seen_total");
         let mut version = 0;
         loop {
@@ -294,5 +306,13 @@ impl Handle {
                 }
             }
         }
+    }
+}
+
+struct SetOnDrop<'f>(&'f AtomicBool);
+
+impl Drop for SetOnDrop<'_> {
+    fn drop(&mut self) {
+        self.0.store(true, Ordering::Relaxed);
     }
 }

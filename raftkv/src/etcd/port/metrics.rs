@@ -113,7 +113,7 @@ pub(super) fn render(port: &Port) -> String {
     let handle = &service.handle;
     let store = service.state.now();
     let settings = &service.settings;
-    let leader = handle.leader();
+    let leader = handle.live_leader();
     let size = i128::from(service.store_size());
     let version = format!(r#"etcd_server_version{{server_version="{VERSION}"}}"#);
     let id = format!(
