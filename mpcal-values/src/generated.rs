@@ -15,6 +15,12 @@ pub mod order;
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __record {
+    (@first_field $field:ident $($later:ident)*) => {
+        fn sort_prefix(&self) -> $crate::SortPrefix<'_> {
+            $crate::Data::sort_prefix(&self.$field)
+        }
+    };
+    (@first_field) => {};
     ($name:ident { $($field:ident = $key:literal),* } $(; defaults { $($absent:literal = $default:expr),* })?) => {
         impl $crate::Data for $name {
             const HAS_EXCERPTS: bool = true;
@@ -28,6 +34,19 @@ macro_rules! __record {
             fn from_value(value: &$crate::Value) -> $crate::Eval<Self> {
                 $crate::generated::has_fields(value, &[$($key),*])?;
                 Ok(Self { $($field: $crate::Data::from_value(value.field($key)?)?),* })
+            }
+            $crate::__record!(@first_field $($field)*);
+            fn dynamic_field(&self, name: &'static str) -> Option<$crate::Value> {
+                match name {
+                    $($key => Some($crate::Data::to_value(&self.$field)),)*
+                    _ => None,
+                }
+            }
+            fn set_dynamic_field(&mut self, name: &'static str, value: &$crate::Value) -> Option<()> {
+                match name {
+                    $($key => $crate::generated::assign(&mut self.$field, value),)*
+                    _ => None,
+                }
             }
             const HAS_PARTS: bool = false $(|| $crate::generated::has_parts(|own: &Self| &own.$field))*;
             fn tell(&self, earlier: Option<&Self>, sink: &mut impl $crate::changes::Changes) {
@@ -337,6 +356,23 @@ macro_rules! __shapes {
                 })*
                 Err($crate::EvalError(::std::format!("{} matches no variant of {}", $crate::abridged(value), ::std::stringify!($name))))
             }
+            fn dynamic_field(&self, name: &'static str) -> Option<$crate::Value> {
+                match self {
+                    $(Self::$variant { $($field),* } => match name {
+                        $($key => Some($crate::Data::to_value($field)),)*
+                        $($tag => Some($crate::Data::to_value(&$tag_value)),)?
+                        _ => None,
+                    },)*
+                }
+            }
+            fn set_dynamic_field(&mut self, name: &'static str, value: &$crate::Value) -> Option<()> {
+                match self {
+                    $(Self::$variant { $($field),* } => match name {
+                        $($key => $crate::generated::assign($field, value),)*
+                        _ => None,
+                    },)*
+                }
+            }
             $crate::__deltas!(records { $($variant { $($field),* }),* });
         }
         impl Ord for $name {
@@ -468,6 +504,13 @@ use crate::{abridged, Data, Eval, EvalError, Schema, Set, Value};
 #[must_use]
 pub fn in_opaque_set(value: &Value, name: &str, samples: &Set<Value>) -> bool {
     crate::opaque::set_of(value) == Some(name) || samples.contains(value)
+}
+
+/// Converts `value` and stores it in `field`. Returns `None` if the field's type cannot represent it.
+#[doc(hidden)]
+pub fn assign<T: Data>(field: &mut T, value: &Value) -> Option<()> {
+    *field = T::from_value(value).ok()?;
+    Some(())
 }
 
 /// Returns the schema of a struct field, for a macro that knows the field's name but not its type.

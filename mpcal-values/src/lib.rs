@@ -23,6 +23,8 @@ mod value;
 #[allow(deprecated, reason = "earlier releases had these names here")]
 pub use self::compat::Place;
 #[doc(hidden)]
+pub use persistent::prefix::SortPrefix;
+#[doc(hidden)]
 pub use value::abridge::{abridged, inspected, with_excerpts};
 pub use value::atom::Atom;
 pub use value::changes;

@@ -2,6 +2,7 @@
 //!
 //! This module is not public API: its names are stable only within one version.
 
+mod index;
 mod indices;
 mod keyed;
 mod library;
@@ -11,6 +12,7 @@ mod scan;
 mod stream;
 
 pub use crate::persistent::visits::visit_count;
+pub use index::*;
 pub use indices::*;
 pub use keyed::*;
 pub use library::*;

@@ -8,6 +8,7 @@ use std::any::{Any, TypeId};
 use std::mem;
 
 use super::chunk::{capacity, Chunk, Column, Item, Storage, COLUMN_CAPACITY};
+use super::derived::Indexes;
 use super::node::{ItemType, Node};
 use super::sorted::{first_keys, Key};
 use super::tree::Tree;
@@ -42,6 +43,7 @@ impl<K: Key, V: Item> Entries<K, V> {
     const ITEM_TYPE: ItemType = ItemType {
         capacity: COLUMN_CAPACITY,
         join: |left, right| Self::copy(&[left, right]),
+        splice: Self::splice,
         first_items: Some(first_keys::<K>),
     };
 
@@ -84,67 +86,77 @@ impl<K: Key, V: Item> Entries<K, V> {
         chunk.storage_mut()
     }
 
-    /// Returns the value at a position that is within bounds.
-    pub(crate) fn value_mut(tree: &mut Tree, at: usize) -> &mut V {
-        let (leaf, offset) = tree.leaf_at_mut(at);
+    /// Returns the value at a position that is within bounds. The edited tree gets `indexes`.
+    pub(crate) fn value_mut(tree: &mut Tree, at: usize, indexes: Option<Indexes>) -> &mut V {
+        let (leaf, offset) = tree.leaf_at_mut(at, &Self::ITEM_TYPE, indexes);
         &mut Self::make_mut(leaf, leaf.len()).values[offset]
     }
 
     /// Inserts an entry at the position that a search has returned for its key.
     pub(crate) fn insert(tree: &mut Tree, at: usize, key: K, value: V) {
         let mut entry = Some((key, value));
-        tree.edit(at, &Self::ITEM_TYPE, &mut |leaf, offset| {
+        tree.insert(at, &Self::ITEM_TYPE, &mut |leaf, offset| {
             let (key, value) = entry.take()?;
-            let mut sibling = split_if_full(leaf, offset, &Self::ITEM_TYPE);
-            let (target, offset) = match &mut sibling {
-                Some(sibling) if offset >= leaf.len() => {
-                    let offset = offset - leaf.len();
-                    Self::make_mut(leaf, leaf.len());
-                    (sibling, offset)
-                }
-                Some(sibling) => {
-                    // A window would keep the entries of the other half alive after their removal.
-                    Self::make_mut(sibling, sibling.len());
-                    (leaf, offset)
-                }
-                None => (leaf, offset),
-            };
-
-            let entries = Self::make_mut(target, target.len() + 1);
-            entries.keys.insert(offset, (key, ()));
-            entries.values.insert(offset, value);
-            sibling
+            Self::insert_in_leaf(leaf, offset, key, value)
         });
     }
 
     /// Removes the entry at a position that is within bounds.
     pub(crate) fn remove(tree: &mut Tree, at: usize) {
-        tree.edit(at, &Self::ITEM_TYPE, &mut |leaf, offset| {
-            if leaf.len() == 1 {
-                *leaf = Node::Empty;
-                return None;
-            }
+        tree.remove(at, &Self::ITEM_TYPE);
+    }
 
-            let entries = Self::make_mut(leaf, leaf.len() - 1);
-            entries.keys.remove(offset);
-            entries.values.remove(offset);
-            None
-        });
+    fn splice(leaf: &mut Node, offset: usize, removes: bool, entry: &Node) -> Option<Node> {
+        let len = leaf.len();
+        match (removes, entry.items::<V>().first().cloned()) {
+            (false, value) => {
+                let (key, ()) = entry.items::<(K, ())>().first()?;
+                return Self::insert_in_leaf(leaf, offset, key.clone(), value?);
+            }
+            (true, Some(value)) => Self::make_mut(leaf, len).values[offset] = value,
+            (true, None) if len == 1 => *leaf = Node::Empty,
+            (true, None) => {
+                let entries = Self::make_mut(leaf, len - 1);
+                entries.keys.remove(offset);
+                entries.values.remove(offset);
+            }
+        }
+        None
+    }
+
+    /// Inserts an entry into a leaf, and returns the leaf's new right sibling if it was full.
+    fn insert_in_leaf(leaf: &mut Node, offset: usize, key: K, value: V) -> Option<Node> {
+        let len = leaf.len();
+        if len < COLUMN_CAPACITY {
+            let entries = Self::make_mut(leaf, len + 1);
+            entries.keys.insert(offset, (key, ()));
+            entries.values.insert(offset, value);
+            return None;
+        }
+
+        // Ascending insertions, as when a function is decoded, leave full leaves behind.
+        let middle = if offset == len { len } else { len / 2 };
+        let mut moved = Self::new();
+        if middle < len {
+            let entries = Self::make_mut(leaf, middle);
+            move_tail(&mut entries.keys, middle, &mut moved.keys);
+            move_tail(&mut entries.values, middle, &mut moved.values);
+        }
+
+        let mut sibling = Node::leaf(Chunk::of(moved), len - middle);
+        match offset.checked_sub(middle) {
+            None => Self::insert_in_leaf(leaf, offset, key, value),
+            Some(offset) => Self::insert_in_leaf(&mut sibling, offset, key, value),
+        };
+        Some(sibling)
     }
 }
 
-/// Makes room for an insertion at `offset`, and returns the leaf's new right sibling if it was full.
-fn split_if_full(leaf: &mut Node, offset: usize, item_type: &ItemType) -> Option<Node> {
-    let len = leaf.len();
-    if len < item_type.capacity {
-        return None;
+/// Moves the items from the position `start` on. Copies would update their reference counts, each a cache miss.
+fn move_tail<T>(from: &mut Column<T>, start: usize, to: &mut Column<T>) {
+    for item in from.drain(start..) {
+        to.push(item);
     }
-
-    // Ascending insertions, as when a function is decoded, leave full leaves behind.
-    let middle = if offset == len { len } else { len / 2 };
-    let sibling = leaf.slice(middle..len, item_type);
-    *leaf = leaf.slice(0..middle, item_type);
-    Some(sibling)
 }
 
 fn extend<T: Item>(column: &mut Column<T>, leaf: &Node) {

@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::slice;
 
 use super::chunk::Item;
+use super::patches::Cursor;
 use super::tree::Tree;
 
 /// An iterator over consecutive items of a collection.
@@ -28,8 +29,12 @@ impl<'c, T: Item> Iter<'c, T> {
     }
 
     fn next_leaf(&mut self) -> Option<&'c T> {
-        let (leaf, offset) = self.tree.leaf_at(self.middle.start);
-        let count = self.middle.len().min(leaf.len() - offset);
+        let Cursor {
+            leaf,
+            offset,
+            valid,
+        } = self.tree.cursor(self.middle.start);
+        let count = self.middle.len().min(valid.end - offset);
 
         super::visits::record(count);
         self.middle.start += count;
@@ -38,8 +43,12 @@ impl<'c, T: Item> Iter<'c, T> {
     }
 
     fn previous_leaf(&mut self) -> Option<&'c T> {
-        let (leaf, offset) = self.tree.leaf_at(self.middle.end - 1);
-        let count = self.middle.len().min(offset + 1);
+        let Cursor {
+            leaf,
+            offset,
+            valid,
+        } = self.tree.cursor(self.middle.end - 1);
+        let count = self.middle.len().min(offset + 1 - valid.start);
 
         super::visits::record(count);
         self.middle.end -= count;

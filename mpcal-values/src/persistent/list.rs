@@ -5,6 +5,7 @@ use std::marker::PhantomData;
 use std::ops::Range;
 
 use super::chunk::{capacity, Chunk, Item};
+use super::derived::Indexes;
 use super::iter::Iter;
 use super::node::{ItemType, Node};
 use super::sharing::{self, Run};
@@ -24,6 +25,7 @@ impl<T: Item> List<T> {
     pub(super) const ITEM_TYPE: ItemType = ItemType {
         capacity: capacity::<T>(),
         join: join::<T>,
+        splice: splice::<T>,
         first_items: None,
     };
 
@@ -74,11 +76,13 @@ impl<T: Item> List<T> {
     }
 
     pub(crate) fn get_mut(&mut self, at: usize) -> Option<&mut T> {
-        if at >= self.len() {
-            return None;
-        }
-        let (leaf, offset) = self.tree.leaf_at_mut(at);
-        leaf.items_mut(leaf.len()).as_mut_slice().get_mut(offset)
+        (at < self.len()).then(|| self.at_mut(at, None))
+    }
+
+    /// Returns the item at a position that is within bounds. The edited list gets `indexes`.
+    pub(crate) fn at_mut(&mut self, at: usize, indexes: Option<Indexes>) -> &mut T {
+        let (leaf, offset) = self.tree.leaf_at_mut(at, &Self::ITEM_TYPE, indexes);
+        &mut leaf.items_mut(leaf.len()).as_mut_slice()[offset]
     }
 
     pub(crate) fn push_back(&mut self, item: T) {
@@ -90,14 +94,9 @@ impl<T: Item> List<T> {
         self.insert_as(at, item, &Self::ITEM_TYPE);
     }
 
-    pub(super) fn insert_as(&mut self, at: usize, item: T, item_type: &ItemType) {
-        if self.len() == 0 {
-            *self = Self::unit(item);
-            return;
-        }
-
+    pub(super) fn insert_as(&mut self, at: usize, item: T, item_type: &'static ItemType) {
         let mut item = Some(item);
-        self.tree.edit(at, item_type, &mut |leaf, offset| {
+        self.tree.insert(at, item_type, &mut |leaf, offset| {
             insert_in_leaf(leaf, offset, item.take()?, at == 0)
         });
     }
@@ -107,16 +106,8 @@ impl<T: Item> List<T> {
         self.remove_as(at, &Self::ITEM_TYPE);
     }
 
-    pub(super) fn remove_as(&mut self, at: usize, item_type: &ItemType) {
-        self.tree.edit(at, item_type, &mut |leaf, offset| {
-            let len = leaf.len();
-            if at == 0 || len == 1 {
-                *leaf = leaf.slice(1..len, item_type);
-            } else {
-                leaf.items_mut::<T>(len - 1).as_mut_vec().remove(offset);
-            }
-            None
-        });
+    pub(super) fn remove_as(&mut self, at: usize, item_type: &'static ItemType) {
+        self.tree.remove_from_list(at, item_type);
     }
 
     /// Returns the items in `range`, which must be within bounds.
@@ -158,6 +149,17 @@ fn join<T: Item>(left: &Node, right: &Node) -> Node {
     Node::of(items)
 }
 
+fn splice<T: Item>(leaf: &mut Node, offset: usize, removes: bool, item: &Node) -> Option<Node> {
+    let len = leaf.len();
+    match (removes, item.items::<T>().first().cloned()) {
+        (false, item) => return insert_in_leaf(leaf, offset, item?, false),
+        (true, Some(item)) => leaf.items_mut(len).as_mut_slice()[offset] = item,
+        (true, None) if len == 1 => *leaf = Node::Empty,
+        (true, None) => drop(leaf.items_mut::<T>(len - 1).as_mut_vec().remove(offset)),
+    }
+    None
+}
+
 /// Inserts `item` into a leaf, and returns the leaf's new right sibling if it was full.
 fn insert_in_leaf<T: Item>(
     leaf: &mut Node,
@@ -166,6 +168,10 @@ fn insert_in_leaf<T: Item>(
     is_first: bool,
 ) -> Option<Node> {
     let len = leaf.len();
+    if len == 0 {
+        *leaf = Node::leaf(Chunk::one(item), 1);
+        return None;
+    }
     if len < capacity::<T>() {
         let items = leaf.items_mut(len + 1).as_mut_vec();
         if items.capacity() == len {

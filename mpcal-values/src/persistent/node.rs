@@ -6,23 +6,22 @@
 
 use std::mem;
 use std::ops::Range;
-use std::sync::Arc;
 
 use smallvec::{smallvec, SmallVec};
+use triomphe::Arc;
 
 use super::chunk::{Chunk, Item, Items};
+use super::derived::IndexSlot;
+use super::prefix::SortPrefixes;
 
 /// The maximum number of children of a branch. Wider branches make searches faster, but copying one updates each
 /// child's reference count, and allocators are slower for blocks above 1 KiB.
-const MAX_CHILDREN: usize = 19;
+pub(super) const MAX_CHILDREN: usize = 19;
 
 const MIN_CHILDREN: usize = MAX_CHILDREN / 3;
 
 /// The children of a branch. Storing them inline saves an allocation and a cache miss on each level.
 pub(super) type Children = SmallVec<[Node; MAX_CHILDREN + 1]>;
-
-/// The [sort prefix](super::sorted::Key::prefix) of each separator of a branch.
-pub(super) type SortPrefixes = [u128; MAX_CHILDREN - 1];
 
 /// The operations that depend on the type of a tree's items.
 pub(super) struct ItemType {
@@ -30,6 +29,9 @@ pub(super) struct ItemType {
     pub(super) capacity: usize,
     /// Copies two leaves into one.
     pub(super) join: fn(&Node, &Node) -> Node,
+    /// Edits a leaf at an offset like a [`LeafEdit`]: removes the item there if the flag is set, and then inserts a copy
+    /// of the only item of another leaf, unless that is empty.
+    pub(super) splice: fn(&mut Node, usize, bool, &Node) -> Option<Node>,
     /// Collects the first item of each node, and its sort prefix. Only a sorted tree has this function.
     pub(super) first_items: Option<fn(&[Node], &mut SortPrefixes) -> Chunk>,
 }
@@ -58,6 +60,8 @@ pub(crate) struct Branch {
     /// In a sorted tree, the first item of each child but the first. Copies of the branch share them.
     pub(super) separators: Option<Chunk>,
     pub(super) sort_prefixes: SortPrefixes,
+    /// The indexes of the tree, if this is its root.
+    pub(super) indexes: IndexSlot,
 }
 
 impl Clone for Branch {
@@ -71,7 +75,8 @@ impl Clone for Branch {
         Self {
             children: self.children.clone(),
             separators: self.separators.clone(),
-            sort_prefixes: self.sort_prefixes,
+            sort_prefixes: self.sort_prefixes.clone(),
+            indexes: IndexSlot::default(),
         }
     }
 }
@@ -130,6 +135,7 @@ impl Node {
             children,
             separators: None,
             sort_prefixes: SortPrefixes::default(),
+            indexes: IndexSlot::default(),
         };
         branch.update_separators(item_type);
         Self::Branch {
@@ -242,19 +248,6 @@ impl Node {
                 children[index].leaf_at_mut(offset)
             }
         }
-    }
-
-    /// Replaces the leaf at the position `at`, which has `replaced_len` items, without updating any separator.
-    pub(super) fn replace_leaf(&mut self, mut at: usize, replaced_len: usize, leaf: Self) {
-        let mut node = self;
-        while let Self::Branch { branch, len, .. } = node {
-            *len = *len - replaced_len + leaf.len();
-            let children = &mut Arc::make_mut(branch).children;
-            let (index, offset) = locate(children, at);
-            node = &mut children[index];
-            at = offset;
-        }
-        *node = leaf;
     }
 
     /// Applies `edit` to the leaf that holds the position `at`.

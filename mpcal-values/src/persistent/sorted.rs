@@ -1,20 +1,20 @@
 //! A persistent sorted list, which holds the elements of a set or the keys of a function.
 //!
-//! A branch stores the [sort prefix](Key::prefix) of each separator inline, like the abbreviated keys of
-//! PostgreSQL. A search reads the separators themselves only to break a tie, which saves two cache misses on each level.
+//! A search reads the separators of a branch only if their [sort prefixes](super::prefix) tie with the key's, which saves
+//! two cache misses on each level.
 
 use std::cmp::Ordering;
 use std::ops::Range;
 
 use super::chunk::{Chunk, Item};
 use super::list::List;
-use super::node::{ItemType, Node, SortPrefixes};
+use super::node::{ItemType, Node};
+use super::prefix::{SortPrefix, SortPrefixes};
 use super::tree::Tree;
 
 /// An item of a sorted list.
 pub(crate) trait Key: Item + Ord {
-    /// Returns an integer that never decreases as the key increases. All keys of a type have one, or none has.
-    fn prefix(&self) -> Option<u128>;
+    fn prefix(&self) -> SortPrefix<'_>;
 }
 
 /// A list of keys in ascending order, whose branches hold separators for searching.
@@ -45,28 +45,53 @@ impl<K: Key> Sorted<K> {
     /// Returns `Ok` with the position of `key`, or `Err` with the position at which it belongs.
     pub(crate) fn search(&self, key: &K) -> Result<usize, usize> {
         let (leaf, start) = self.leaf_for(key);
-        match binary_search(leaf.items(), |other: &K| other.cmp(key)) {
+        let in_base = match binary_search(leaf.items(), |other: &K| other.cmp(key)) {
             Ok(offset) => Ok(start + offset),
             Err(offset) => Err(start + offset),
+        };
+        match &self.0.tree {
+            Tree::Plain(_) => in_base,
+            Tree::Patched(tree) => tree.correct(in_base, &|item| first_key::<K>(item).cmp(key)),
         }
     }
 
     /// Returns the value for `key`, in a tree of [`Entries`](super::entries::Entries).
     pub(crate) fn value<V: Item>(&self, key: &K) -> Option<&V> {
-        let (leaf, _) = self.leaf_for(key);
+        let patched = match &self.0.tree {
+            Tree::Plain(_) => None,
+            Tree::Patched(tree) => Some(tree),
+        };
+        if let Some(entry) = patched.and_then(|tree| tree.find(&|item| first_key::<K>(item) == key))
+        {
+            return entry.items().first();
+        }
+
+        let (leaf, start) = self.leaf_for(key);
         let offset = binary_search(leaf.items(), |other: &K| other.cmp(key)).ok()?;
+        if patched.is_some_and(|tree| tree.replaces(start + offset)) {
+            return None;
+        }
         leaf.items().get(offset)
     }
 
-    /// Returns the number of keys that satisfy `test`. They must precede all others.
+    /// Returns the number of keys that satisfy `test`. They must precede all others, even keys that were just removed.
     pub(crate) fn partition_point(&self, test: &dyn Fn(&K) -> bool) -> usize {
-        let (leaf, start) = descend(&self.0.tree, None, &|separators, tied| {
-            count_leading(&separators.items()[tied], test)
-        });
-        start + count_leading(leaf.items(), test)
+        let (leaf, start) = descend(
+            self.0.tree.base(),
+            SortPrefix::Unknown,
+            &|separators, tied| count_leading(&separators.items()[tied], test),
+        );
+        let in_base = start + count_leading(leaf.items(), test);
+
+        let Tree::Patched(tree) = &self.0.tree else {
+            return in_base;
+        };
+        let compare = |item: &Node| side_of(test(first_key(item)));
+        let (Ok(count) | Err(count)) = tree.correct(Err(in_base), &compare);
+        count
     }
 
-    /// Returns the leaf in which `key` belongs, and its position.
+    /// Returns the leaf of the unpatched tree in which `key` belongs, and its position.
     #[inline]
     fn leaf_for(&self, key: &K) -> (&Node, usize) {
         if let Tree::Plain(leaf @ Node::Leaf { .. }) = &self.0.tree {
@@ -75,7 +100,7 @@ impl<K: Key> Sorted<K> {
         }
 
         descend(
-            &self.0.tree,
+            self.0.tree.base(),
             key.prefix(),
             &|separators, tied| match binary_search(&separators.items()[tied], |other: &K| {
                 other.cmp(key)
@@ -100,65 +125,70 @@ impl<K: Key> Sorted<K> {
     }
 }
 
+fn first_key<K: Key>(leaf: &Node) -> &K {
+    &leaf.items::<(K, ())>()[0].0
+}
+
 pub(super) fn first_keys<K: Key>(nodes: &[Node], sort_prefixes: &mut SortPrefixes) -> Chunk {
     let mut keys = Vec::with_capacity(nodes.len());
     for node in nodes {
         let (leaf, _) = node.leaf_at(0);
-        let (key, ()) = &leaf.items::<(K, ())>()[0];
-        sort_prefixes[keys.len()] = key.prefix().unwrap_or(0);
-        keys.push((key.clone(), ()));
+        keys.push((first_key::<K>(leaf).clone(), ()));
     }
+    sort_prefixes.fill(keys.len(), &|at| keys[at].0.prefix());
     Chunk::new(keys)
 }
 
 /// Returns the leaf in which a key belongs, and its position. `count_passed` returns the number of separators in a
 /// range that do not exceed the key.
 fn descend<'t>(
-    tree: &'t Tree,
-    sort_prefix: Option<u128>,
+    root: &'t Node,
+    key: SortPrefix<'_>,
     count_passed: &dyn Fn(&Chunk, Range<usize>) -> usize,
 ) -> (&'t Node, usize) {
     super::visits::record(1);
-    let lowest = sort_prefix.unwrap_or(0);
-    let highest = sort_prefix.unwrap_or(u128::MAX);
+    let abbreviation = key.abbreviate(0);
 
-    let mut node = tree.base();
+    let mut node = root;
     let mut position = 0;
     while let Node::Branch { branch, .. } = node {
         let children = &branch.children[..];
-        let prefixes = &branch.sort_prefixes[..children.len() - 1];
+        let prefixes = &branch.sort_prefixes.abbreviations[..children.len() - 1];
         let mut index = 0;
-        while index < prefixes.len() && prefixes[index] < lowest {
-            position += children[index].len();
-            index += 1;
-        }
-
-        let mut end = index;
-        while end < prefixes.len() && prefixes[end] <= highest {
-            end += 1;
-        }
-        if end > index {
-            let separators = branch.separators.as_ref();
-            let separators = separators.expect("a sorted tree has separators");
-            for _ in 0..count_passed(separators, index..end) {
-                position += children[index].len();
-                index += 1;
+        match branch.sort_prefixes.ties(key, abbreviation) {
+            Err(follows_all) => index = usize::from(follows_all) * prefixes.len(),
+            Ok((lowest, highest)) => {
+                while index < prefixes.len() && prefixes[index] < lowest {
+                    index += 1;
+                }
+                let mut end = index;
+                while end < prefixes.len() && prefixes[end] <= highest {
+                    end += 1;
+                }
+                if end > index {
+                    let separators = branch.separators.as_ref();
+                    let separators = separators.expect("a sorted tree has separators");
+                    index += count_passed(separators, index..end);
+                }
             }
         }
+
+        position += children[..index].iter().map(Node::len).sum::<usize>();
         node = &children[index];
     }
+    (node, position)
+}
 
-    match tree {
-        Tree::Plain(_) => (node, position),
-        Tree::Patched(tree) => tree.redirect(node, position),
+/// Returns the order of a key relative to a partition point.
+fn side_of(is_before: bool) -> Ordering {
+    match is_before {
+        true => Ordering::Less,
+        false => Ordering::Greater,
     }
 }
 
 fn count_leading<K>(keys: &[(K, ())], test: &dyn Fn(&K) -> bool) -> usize {
-    let (Ok(count) | Err(count)) = binary_search(keys, |key| match test(key) {
-        true => Ordering::Less,
-        false => Ordering::Greater,
-    });
+    let (Ok(count) | Err(count)) = binary_search(keys, |key| side_of(test(key)));
     count
 }
 
@@ -195,7 +225,9 @@ mod tests {
             let is_insertion = rng.bool();
             for key in (first..).step_by(rng.usize(1..9)).take(rng.usize(..80)) {
                 let count = sorted.partition_point(&|probe| {
-                    assert!(keys.binary_search(&probe.0).is_ok(), "a stale separator");
+                    let is_patched = matches!(sorted.list().tree, Tree::Patched(_));
+                    let is_current = keys.binary_search(&probe.0).is_ok();
+                    assert!(is_current || is_patched, "a stale separator");
                     probe.0 < key
                 });
                 let found = sorted.search(&item(key));

@@ -5,17 +5,19 @@
 use std::borrow::Cow;
 use std::mem;
 use std::ops::Range;
-use std::sync::Arc;
+
+use triomphe::Arc;
 
 use smallvec::smallvec;
 
 use super::chunk::Item;
+use super::derived::{IndexSlot, Indexes};
 use super::iter::Iter;
 use super::node::{locate, Children, ItemType, LeafEdit, Node};
-use super::patches::{PatchedTree, Segment};
+use super::patches::{Cursor, PatchedTree, Segment};
 
 /// The height from which copying a path costs more than a patch.
-const MIN_PATCHED_HEIGHT: u8 = 4;
+const MIN_PATCHED_HEIGHT: u8 = 3;
 
 /// A tree of type-erased items. If its root is a branch, the children are the first leaf, an optional balanced node,
 /// and the last leaf.
@@ -45,6 +47,12 @@ impl Tree {
         }
     }
 
+    /// Returns `true` if both trees are clones of one version.
+    #[inline]
+    pub(crate) fn is_same(&self, other: &Self) -> bool {
+        self.address() == other.address() && self.len() == other.len()
+    }
+
     /// Returns the root without the patches.
     #[inline]
     pub(super) fn base(&self) -> &Node {
@@ -58,16 +66,29 @@ impl Tree {
     pub(super) fn root(&self) -> Cow<'_, Node> {
         match self {
             Self::Plain(root) => Cow::Borrowed(root),
-            Self::Patched(tree) => Cow::Owned(PatchedTree::clone(tree).into_root()),
+            Self::Patched(_) => Cow::Owned(mem::take(self.clone().apply_patches())),
         }
     }
 
-    /// Applies the patches, unless a clone shares them, in which case their paths would be copied.
+    /// Returns `true` if a clone shares the tree's root.
     #[inline]
-    pub(crate) fn compact(&mut self) {
-        if matches!(self, Self::Patched(tree) if Arc::strong_count(tree) == 1) {
-            self.make_plain();
+    pub(crate) fn is_shared(&self) -> bool {
+        match self {
+            Self::Plain(root) => root.is_shared(),
+            Self::Patched(tree) => Arc::strong_count(tree) > 1,
         }
+    }
+
+    /// Applies the patches, unless a clone shares them, in which case their paths would be copied. Returns the indexes
+    /// of an unshared tree, which the caller must [attach](Self::attach) again.
+    #[inline]
+    pub(crate) fn compact(&mut self) -> Option<Indexes> {
+        if self.index_slot().is_none() || self.is_shared() {
+            return None;
+        }
+        let indexes = self.take_indexes();
+        self.apply_patches();
+        indexes
     }
 
     /// Applies the patches, and returns the root.
@@ -80,11 +101,63 @@ impl Tree {
     }
 
     fn make_plain(&mut self) -> &mut Node {
-        *self = match mem::replace(self, Self::EMPTY) {
-            Self::Plain(root) => Self::Plain(root),
-            Self::Patched(tree) => Self::Plain(Arc::unwrap_or_clone(tree).into_root()),
+        let Self::Patched(tree) = mem::replace(self, Self::EMPTY) else {
+            unreachable!("only a patched tree is made plain")
         };
+        let mut tree = Arc::unwrap_or_clone(tree);
+        let item_type = tree.item_type;
+        *self = Self::Plain(mem::take(&mut tree.base));
+        self.attach(None);
+
+        // In descending order, no patch moves the ones that remain.
+        while let Some(patch) = tree.patches.pop() {
+            let mut splice = |leaf: &mut Node, offset| {
+                (item_type.splice)(leaf, offset, patch.replaces, &patch.item)
+            };
+            if patch.replaces && patch.item.len() > 0 {
+                let (leaf, offset) = self.apply_patches().leaf_at_mut(patch.start);
+                splice(leaf, offset);
+            } else {
+                self.edit_path(patch.start, item_type, &mut splice);
+            }
+        }
         self.apply_patches()
+    }
+
+    /// Returns the slot for this version's indexes, unless the tree is a single leaf.
+    #[inline]
+    pub(crate) fn index_slot(&self) -> Option<&IndexSlot> {
+        match self {
+            Self::Plain(Node::Empty | Node::Leaf { .. }) => None,
+            Self::Plain(Node::Branch { branch, .. }) => Some(&branch.indexes),
+            Self::Patched(tree) => Some(&tree.indexes),
+        }
+    }
+
+    /// Returns the slot like [`index_slot`](Self::index_slot), and copies the root if it is shared.
+    fn index_slot_mut(&mut self) -> Option<&mut IndexSlot> {
+        match self {
+            Self::Plain(Node::Empty | Node::Leaf { .. }) => None,
+            Self::Plain(Node::Branch { branch, .. }) => Some(&mut Arc::make_mut(branch).indexes),
+            Self::Patched(tree) => Some(&mut Arc::make_mut(tree).indexes),
+        }
+    }
+
+    /// Returns the indexes that the next version starts from.
+    #[inline]
+    pub(crate) fn take_indexes(&mut self) -> Option<Indexes> {
+        let slot = self.index_slot().filter(|slot| !slot.is_empty())?;
+        if self.is_shared() {
+            return slot.copy();
+        }
+        self.index_slot_mut()?.take()
+    }
+
+    /// Gives this version a root of its own, with `indexes`.
+    pub(crate) fn attach(&mut self, indexes: Option<Indexes>) {
+        if let Some(slot) = self.index_slot_mut() {
+            slot.set(indexes);
+        }
     }
 
     /// Returns the longest segment that starts at the position `at`.
@@ -100,16 +173,26 @@ impl Tree {
         }
     }
 
-    /// Returns the leaf that holds the position `at`, and the position within that leaf.
+    /// Finds the position `at`, which must not exceed the length.
     #[inline]
-    pub(super) fn leaf_at(&self, at: usize) -> (&Node, usize) {
-        let Segment { node, start, .. } = self.segment(at);
-        node.leaf_at(start)
+    pub(super) fn cursor(&self, at: usize) -> Cursor<'_> {
+        match self {
+            Self::Plain(root) => {
+                let (leaf, offset) = root.leaf_at(at);
+                Cursor {
+                    leaf,
+                    offset,
+                    valid: 0..leaf.len(),
+                }
+            }
+            Self::Patched(tree) => tree.cursor(at),
+        }
     }
 
     #[inline]
     pub(crate) fn get<T: Item>(&self, at: usize) -> Option<&T> {
-        let (leaf, offset) = self.leaf_at(at);
+        let Segment { node, start, .. } = self.segment(at);
+        let (leaf, offset) = node.leaf_at(start);
         leaf.items().get(offset)
     }
 
@@ -121,35 +204,53 @@ impl Tree {
     /// Returns `true` if a patch is cheaper than a direct edit at the position `at`.
     #[inline]
     fn should_patch(&self, at: usize) -> bool {
-        if self.base().height() < MIN_PATCHED_HEIGHT {
-            return false;
-        }
-        let [first, _, last] = self.base().pieces() else {
-            return false;
-        };
-
-        let is_between_fingers = (first.len()..self.len() - last.len()).contains(&at);
         match self {
-            Self::Plain(root) => is_between_fingers && root.is_shared(),
-            Self::Patched(tree) => is_between_fingers && tree.has_room_for(at),
+            Self::Plain(root) if root.height() < MIN_PATCHED_HEIGHT => false,
+            Self::Plain(root) => {
+                let [first, _, last] = root.pieces() else {
+                    return false;
+                };
+                let between_fingers = first.len()..root.len() - last.len();
+                between_fingers.contains(&at) && root.is_shared()
+            }
+            Self::Patched(tree) => !tree.patches.is_full(),
         }
     }
 
-    fn patch(&mut self, at: usize) -> (&mut Node, usize) {
+    /// Prepares for a patch, and sets the indexes of the result.
+    fn patched(
+        &mut self,
+        item_type: &'static ItemType,
+        indexes: Option<Indexes>,
+    ) -> &mut PatchedTree {
         if let Self::Plain(root) = self {
-            *self = Self::Patched(Arc::new(PatchedTree::new(mem::take(root))));
+            *self = Self::Patched(Arc::new(PatchedTree::new(mem::take(root), item_type)));
         }
         let Self::Patched(tree) = self else {
             unreachable!("a plain tree was converted above")
         };
-        Arc::make_mut(tree).leaf_at_mut(at)
+
+        let tree = Arc::make_mut(tree);
+        tree.item_type = item_type;
+        tree.indexes.set(indexes);
+        tree
     }
 
-    /// Finds a leaf like [`leaf_at`](Self::leaf_at), for an edit that changes neither its length nor its keys.
+    /// Returns the leaf that holds the position `at` and the offset in it, for an edit that changes neither its length
+    /// nor its keys. The edited tree gets `indexes`.
     #[inline]
-    pub(super) fn leaf_at_mut(&mut self, at: usize) -> (&mut Node, usize) {
+    pub(super) fn leaf_at_mut(
+        &mut self,
+        at: usize,
+        item_type: &'static ItemType,
+        indexes: Option<Indexes>,
+    ) -> (&mut Node, usize) {
         if self.should_patch(at) {
-            return self.patch(at);
+            return (self.patched(item_type, indexes).item_mut(at), 0);
+        }
+
+        if self.apply_patches().height() > 0 {
+            self.attach(indexes);
         }
         self.apply_patches().leaf_at_mut(at)
     }
@@ -179,24 +280,35 @@ impl Tree {
         Self::Plain(root)
     }
 
-    /// Applies `edit` to the leaf that holds the position `at`.
-    pub(super) fn edit(&mut self, at: usize, item_type: &ItemType, edit: LeafEdit<'_>) {
+    /// Inserts one item at the position `at`. `insert` adds it to a leaf, which may be empty.
+    pub(super) fn insert(&mut self, at: usize, item_type: &'static ItemType, insert: LeafEdit<'_>) {
         if !self.should_patch(at) {
-            return self.edit_path(at, item_type, edit);
+            return self.edit_path(at, item_type, insert);
         }
 
-        let (leaf, offset) = self.patch(at);
-        let mut edited = leaf.clone();
-        let mut sibling = edit(&mut edited, offset);
+        let mut item = Node::Empty;
+        insert(&mut item, 0);
+        self.patched(item_type, None).insert(at, item);
+    }
 
-        let is_separator = offset == 0 && item_type.first_items.is_some();
-        if sibling.is_none() && !is_separator && !edited.is_underfull(item_type) {
-            *leaf = edited;
-            return;
+    /// Removes the item at the position `at`, which must be within bounds.
+    pub(super) fn remove(&mut self, at: usize, item_type: &'static ItemType) {
+        if self.should_patch(at) {
+            return self.patched(item_type, None).remove(at);
         }
-        self.edit_path(at, item_type, &mut |leaf, _| {
-            *leaf = mem::take(&mut edited);
-            sibling.take()
+        self.edit_path(at, item_type, &mut |leaf, offset| {
+            (item_type.splice)(leaf, offset, true, &Node::Empty)
+        });
+    }
+
+    /// Removes an item like [`remove`](Self::remove), but the first one by narrowing its leaf, which a queue shares.
+    pub(super) fn remove_from_list(&mut self, at: usize, item_type: &'static ItemType) {
+        if at > 0 || self.should_patch(at) {
+            return self.remove(at, item_type);
+        }
+        self.edit_path(0, item_type, &mut |leaf, _| {
+            *leaf = leaf.slice(1..leaf.len(), item_type);
+            None
         });
     }
 
@@ -207,6 +319,7 @@ impl Tree {
             return root.edit(at, item_type, edit);
         };
         let branch = Arc::make_mut(branch);
+        branch.indexes.set(None);
         let (index, offset) = locate(&branch.children, at);
 
         let child = &mut branch.children[index];
@@ -224,8 +337,12 @@ impl Tree {
 
     /// Returns the items in `range`, which must be within bounds.
     pub(super) fn slice(&self, mut range: Range<usize>, item_type: &ItemType) -> Self {
-        let (leaf, offset) = self.leaf_at(range.start);
-        if offset + range.len() <= leaf.len() {
+        let Cursor {
+            leaf,
+            offset,
+            valid,
+        } = self.cursor(range.start);
+        if offset + range.len() <= valid.end {
             let root = leaf.slice(offset..offset + range.len(), item_type);
             return Self::Plain(root);
         }

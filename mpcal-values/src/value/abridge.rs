@@ -33,7 +33,8 @@ thread_local! {
 /// Returns `value` in TLA+ notation, with opaque values in their `Debug` form, shortened to about 400 bytes.
 ///
 /// A shortened collection ends in the number of omitted elements, as in `{1, 2, … 98 more}`. The cost does not depend
-/// on the size of collections, unless the value has a hand-written [`Data`] type, which is converted in full. An opaque value inside a dynamic [`Value`] has lost its Rust type, so its fields are
+/// on the size of collections, unless the value has a hand-written [`Data`] type, which is converted in full. An opaque
+/// value inside a dynamic [`Value`] has lost its Rust type, so its fields are
 /// shown without the names of their types.
 #[must_use]
 pub fn abridged<T: Data>(value: &T) -> String {

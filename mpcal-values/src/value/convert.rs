@@ -11,7 +11,7 @@ use serde::Serialize;
 use super::abridge::budget::{Collector, Kind};
 use super::changes::{Change, Changes, Parts};
 use super::delta::{collections, dynamic, Delta, DeltaSink, DeltaSource};
-use crate::{abridged, fail, Atom, Eval, Function, Schema, Seq, Set, Slot, Str, Value};
+use crate::{abridged, fail, Atom, Eval, Function, Schema, Seq, Set, Slot, SortPrefix, Str, Value};
 
 /// A Rust type that represents TLA+ values. All generated types implement it.
 ///
@@ -126,10 +126,23 @@ pub trait Data:
     #[doc(hidden)]
     fn apply_deferred_edits(&mut self) {}
 
-    /// Returns an integer that never decreases as the value increases. All values of a type have one, or none has.
+    /// Returns a summary of the value that speeds up searches.
     #[doc(hidden)]
-    fn sort_prefix(&self) -> Option<u128> {
-        None
+    fn sort_prefix(&self) -> SortPrefix<'_> {
+        SortPrefix::Unknown
+    }
+
+    /// Returns the field `name`, or `None` unless the value is a record with that field.
+    #[doc(hidden)]
+    fn dynamic_field(&self, name: &'static str) -> Option<Value> {
+        self.to_value().field(name).ok().cloned()
+    }
+
+    /// Sets the field `name`. Returns `None`, and changes nothing, if there is no such field or it cannot hold `value`.
+    #[doc(hidden)]
+    fn set_dynamic_field(&mut self, name: &'static str, value: &Value) -> Option<()> {
+        *self = Self::from_value(&with_field(self.to_value(), name, value)?).ok()?;
+        Some(())
     }
 
     /// `true` if the type overrides [`write_delta`](Self::write_delta), and writes nothing for an unchanged value.
@@ -157,6 +170,15 @@ fn replace<T: DeserializeOwned>(value: &mut T, change: Change<impl Parts>) -> Op
     };
     *value = whole.value()?;
     Some(())
+}
+
+/// Returns `record` with another value in its field `name`, or `None` if it has no such field.
+fn with_field(record: Value, name: &'static str, value: &Value) -> Option<Value> {
+    let Value::Function(mut fields) = record else {
+        return None;
+    };
+    *fields.get_mut(&Value::Str(Str::literal(name)))? = value.clone();
+    Some(Value::Function(fields))
 }
 
 /// Returns a clone of `value` if `T` and `U` are the same type, and `None` otherwise.
@@ -272,8 +294,8 @@ impl Data for i64 {
         SMALL.get(usize::try_from(n).ok()?)
     }
     #[inline]
-    fn sort_prefix(&self) -> Option<u128> {
-        Some(self.abs_diff(i64::MIN).into())
+    fn sort_prefix(&self) -> SortPrefix<'_> {
+        SortPrefix::Number(self.abs_diff(i64::MIN).into())
     }
 }
 
@@ -293,11 +315,8 @@ impl Data for Str {
         }
     }
     #[inline]
-    fn sort_prefix(&self) -> Option<u128> {
-        let mut prefix = [0; 16];
-        let len = self.len().min(prefix.len());
-        prefix[..len].copy_from_slice(&self.as_bytes()[..len]);
-        Some(u128::from_be_bytes(prefix))
+    fn sort_prefix(&self) -> SortPrefix<'_> {
+        SortPrefix::Bytes(self.as_bytes())
     }
 }
 
@@ -555,7 +574,7 @@ macro_rules! tuples {
                     _ => expected(concat!("a tuple of length ", $count), value),
                 }
             }
-            fn sort_prefix(&self) -> Option<u128> {
+            fn sort_prefix(&self) -> SortPrefix<'_> {
                 self.0.sort_prefix()
             }
             crate::__deltas!(fields { $($index),+ });

@@ -3,16 +3,16 @@
 //! A function is its domain and its values in key order. `DOMAIN f` therefore takes constant time, and functions can
 //! share a domain.
 
-mod counts;
 mod encoding;
+mod last_change;
 mod range;
 mod storage;
 
 use std::cmp::Ordering;
 use std::fmt;
 use std::hash::{Hash, Hasher};
-use std::num::NonZeroU32;
 
+use self::last_change::LastChange;
 use super::changes::{Change, Changes, Parts};
 use super::set::{self, Difference};
 use crate::persistent::iter;
@@ -44,8 +44,7 @@ pub struct Function<K: Data, V: Data> {
     /// The [ordinal](Data::ordinal) of the first key, if the keys are known to be consecutive, like `1..n`. A lookup
     /// then needs no search. The type is narrow to keep [`Value`](crate::Value) small.
     dense_from: Option<i16>,
-    /// A 1-based position, if all values at other positions are known to be positive.
-    positive_except: Option<NonZeroU32>,
+    last_change: LastChange,
 }
 
 /// Returns the ordinal of the first key if the ordinals of `keys` are consecutive.
@@ -63,11 +62,14 @@ impl<K: Data, V: Data> Function<K, V> {
         Self::from_columns(Set::new(), List::new())
     }
 
-    pub(crate) fn from_columns(keys: Set<K>, values: List<V>) -> Self {
+    pub(crate) fn from_columns(keys: Set<K>, mut values: List<V>) -> Self {
         debug_assert_eq!(keys.len(), values.len());
+
+        // The root of the values holds the indexes, so a function with other keys must not share it.
+        values.tree.attach(None);
         Self {
             dense_from: dense_from(&keys),
-            positive_except: None,
+            last_change: LastChange::default(),
             keys,
             values: Some(values),
         }
@@ -334,7 +336,8 @@ impl<K: Data, V: Data> Default for Function<K, V> {
 
 impl<K: Data, V: Data> PartialEq for Function<K, V> {
     fn eq(&self, other: &Self) -> bool {
-        self.keys == other.keys && self.value_list() == other.value_list()
+        let has_same_values = self.value_tree().is_same(other.value_tree());
+        self.keys == other.keys && (has_same_values || self.value_list() == other.value_list())
     }
 }
 

@@ -5,6 +5,7 @@
 //! derived from its encoding. Schemas, migrations and the interpreter therefore need no special case.
 
 mod codec;
+mod content;
 pub(crate) mod debug;
 #[doc(hidden)]
 pub mod fingerprint;
@@ -22,15 +23,16 @@ use std::hash::{Hash, Hasher};
 use std::io::{self, Write};
 use std::marker::PhantomData;
 use std::ops::Deref;
-use std::sync::{Arc, Mutex, Once, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, Once, PoisonError};
 
 pub use bytes::Bytes;
 use serde::{de, Deserialize, Deserializer, Serialize, Serializer};
 
 pub use self::codec::{Codec, MessagePack, Raw};
+use self::content::{Content, Encoding};
 pub use self::name::{abbreviating, set_of};
-use self::name::{Abbreviation, Encoded, NameVisitor, Parts};
-use crate::{abridged, fail, Data, Eval, EvalError, Schema, Str, Value};
+use self::name::{Encoded, NameVisitor, Parts};
+use crate::{abridged, fail, Data, Eval, EvalError, Schema, SortPrefix, Str, Value};
 
 /// A set of model values whose elements are bound to the Rust type `T`. Generated code implements this trait.
 pub trait OpaqueSet<T>: 'static {
@@ -43,7 +45,8 @@ pub trait OpaqueSet<T>: 'static {
 /// An element of the set `S`, which holds a Rust value of type `T`.
 ///
 /// Generated code defines an alias for each set. Create an element with [`new`](Self::new) or `into`, and read it by
-/// dereferencing. Clones share the value, so cloning copies nothing.
+/// dereferencing. Clones share the value, so cloning copies nothing. An element stores only its encoding until it is first
+/// dereferenced, unless that has 64 KiB or more.
 ///
 /// Elements are compared, ordered and hashed by their encoding, so `T` needs none of those traits. An element keeps its
 /// encoding when it is sent or stored. In a human-readable format such as JSON, an element is serialized as its `T`.
@@ -75,16 +78,6 @@ pub struct Opaque<T, S> {
     content: Arc<Content<T>>,
     set: PhantomData<fn() -> S>,
 }
-
-enum Content<T> {
-    /// A model value from the TLC configuration, with a stand-in for its Rust value that is created on first use.
-    Sample(Str, OnceLock<Option<T>>),
-    /// A Rust value with its encoding. A long one also caches its abbreviation, so that a step log hashes it only once.
-    Value(Bytes, T, Option<Box<OnceLock<Abbreviation>>>),
-}
-
-/// The length of an encoding from which its abbreviation is cached.
-const MIN_CACHED_LENGTH: usize = 1024;
 
 const CHANGED: &str = "it is read back as another value: use an enum instead of `Some(None)` or `Some(())`, and check \
                        serde attributes such as `untagged`, `default` and `skip_serializing_if`";
@@ -135,10 +128,13 @@ impl<T, S: OpaqueSet<T>> Opaque<T, S> {
     fn round_trip(value: T) -> Eval<(Self, bool)> {
         let expected = S::Codec::fingerprint(&value);
         let encoded = S::Codec::encode(value).map_err(|why| Self::invalid(&why))?;
-        let element = Self::decode(S::Codec::FORMAT, encoded)?;
+        let encoding = Encoding::of::<T, S::Codec>(encoded);
+        let decoded = Self::check(&encoding)?;
 
-        let is_changed = S::Codec::fingerprint(&*element) != expected;
-        Ok((element, is_changed))
+        let is_changed = decoded
+            .as_ref()
+            .is_some_and(|value| S::Codec::fingerprint(value) != expected);
+        Ok((Self::of(encoding, decoded), is_changed))
     }
 
     /// Creates the *sample* that stands for the model value `name` of the TLC configuration.
@@ -147,11 +143,7 @@ impl<T, S: OpaqueSet<T>> Opaque<T, S> {
     /// samples of the same name.
     #[must_use]
     pub fn sample(name: &str) -> Self {
-        Self {
-            head: 0,
-            content: Arc::new(Content::Sample(name.into(), OnceLock::new())),
-            set: PhantomData,
-        }
+        Self::of(Encoding::Sample(name.into()), None)
     }
 
     /// Returns the Rust value.
@@ -160,44 +152,56 @@ impl<T, S: OpaqueSet<T>> Opaque<T, S> {
     /// integers, and otherwise a value made of zeros. Returns `None` only if the type accepts none of these.
     #[must_use]
     pub fn try_value(&self) -> Option<&T> {
-        match &*self.content {
-            Content::Sample(name, value) => value.get_or_init(|| S::Codec::stand_in(name)).as_ref(),
-            Content::Value(_, value, _) => Some(value),
-        }
+        self.content.value::<S::Codec>()
     }
 
     /// Returns a cheap value that sorts like this element among model values that are not opaque.
     #[doc(hidden)]
     #[must_use]
     pub fn sort_key(&self) -> Value {
-        match &*self.content {
-            Content::Sample(name, _) => Value::Model(name.clone()),
-            Content::Value(..) => Value::Model(Str::literal(name::PREFIX)),
+        match &self.content.encoding {
+            Encoding::Sample(name) => Value::Model(name.clone()),
+            Encoding::Inline(..) | Encoding::Shared(..) => Value::Model(Str::literal(name::PREFIX)),
         }
     }
 
-    fn decode(format: Format, encoded: Bytes) -> Eval<Self> {
+    fn decode(format: Format, encoded: &[u8]) -> Eval<Self> {
         if format != S::Codec::FORMAT {
             return Err(Self::invalid("the value was encoded from another type"));
         }
-        let value = S::Codec::decode(&encoded).map_err(|why| Self::invalid(&why))?;
+        let encoding = Encoding::copy_of::<T, S::Codec>(encoded);
+        let decoded = Self::check(&encoding)?;
+        Ok(Self::of(encoding, decoded))
+    }
+
+    /// Fails unless `encoding` is that of a `T`. Returns the value if it had to be decoded for that.
+    fn check(encoding: &Encoding) -> Eval<Option<T>> {
+        if S::Codec::IS_BORROWED {
+            return Ok(None);
+        }
+        let value = encoding
+            .decode::<T, S::Codec>()
+            .map_err(|why| Self::invalid(&why))?;
 
         // Replacing the encoding would reorder stored collections, and make nodes of two versions disagree on equality.
-        if !S::Codec::is_canonical(&value, &encoded) {
+        if !S::Codec::is_canonical(&value, encoding.bytes()) {
             warn_of_several_encodings(S::NAME);
         }
+        Ok(Some(value))
+    }
 
-        let mut head = [0; 8];
-        head.iter_mut()
-            .zip(&encoded)
-            .for_each(|(to, byte)| *to = *byte);
-        let cache = (encoded.len() >= MIN_CACHED_LENGTH).then(Box::default);
-        let content = Arc::new(Content::Value(encoded, value, cache));
-        Ok(Self {
-            head: u64::from_be_bytes(head),
-            content,
+    fn of(encoding: Encoding, decoded: Option<T>) -> Self {
+        let head = match &encoding {
+            Encoding::Sample(_) => 0,
+            Encoding::Inline(..) | Encoding::Shared(..) => {
+                SortPrefix::Bytes(encoding.bytes()).abbreviate(0) >> 64
+            }
+        };
+        Self {
+            head: head as u64,
+            content: Arc::new(Content::new::<S::Codec>(encoding, decoded)),
             set: PhantomData,
-        })
+        }
     }
 
     fn checked_sample(name: &str) -> Eval<Self> {
@@ -260,10 +264,8 @@ pub enum Format {
 impl<T, S> Opaque<T, S> {
     /// Returns a key that sorts like the element's name as a model value.
     fn key(&self) -> (bool, &[u8]) {
-        match &*self.content {
-            Content::Sample(name, _) => (false, name.as_bytes()),
-            Content::Value(encoded, ..) => (true, encoded),
-        }
+        let encoding = &self.content.encoding;
+        (!matches!(encoding, Encoding::Sample(_)), encoding.bytes())
     }
 }
 
@@ -333,24 +335,26 @@ impl<T, S> Hash for Opaque<T, S> {
 
 impl<T: Debug, S> Debug for Opaque<T, S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &*self.content {
-            Content::Sample(name, _) => f.write_str(name),
-            Content::Value(_, value, _) => value.fmt(f),
+        if let Encoding::Sample(name) = &self.content.encoding {
+            return f.write_str(name);
         }
+        (self.content.read)(&self.content).map_or(Ok(()), |value| value.fmt(f))
     }
 }
 
 impl<T, S: OpaqueSet<T>> Serialize for Opaque<T, S> {
     fn serialize<Z: Serializer>(&self, serializer: Z) -> Result<Z::Ok, Z::Error> {
-        match &*self.content {
+        match &self.content.encoding {
             _ if serializer.is_human_readable() && self.try_value().is_some() => {
                 S::Codec::serialize(&**self, serializer)
             }
-            Content::Sample(name, _) => name.serialize(serializer),
-            Content::Value(encoded, _, Some(cache)) => {
+            Encoding::Sample(name) => name.serialize(serializer),
+            Encoding::Shared(encoded, Some(cache)) => {
                 Self::parts(encoded).serialize_caching(cache, serializer)
             }
-            Content::Value(encoded, _, None) => Self::parts(encoded).serialize(serializer),
+            short @ (Encoding::Inline(..) | Encoding::Shared(_, None)) => {
+                Self::parts(short.bytes()).serialize(serializer)
+            }
         }
     }
 }
@@ -366,9 +370,7 @@ impl<'de, T: Debug + Send + Sync + 'static, S: OpaqueSet<T>> Deserialize<'de> fo
             deserializer.deserialize_bytes(NameVisitor(|encoded: Encoded<'_>| match encoded {
                 Encoded::Plain(name) => Self::checked_sample(name),
                 // The set's name is ignored, so that stored values survive a renaming of the constant.
-                Encoded::Opaque(parts) => {
-                    Self::decode(parts.format, Bytes::copy_from_slice(parts.payload))
-                }
+                Encoded::Opaque(parts) => Self::decode(parts.format, parts.payload),
             }));
         element?.map(interning::intern).map_err(de::Error::custom)
     }
@@ -378,8 +380,9 @@ impl<T: Debug + Send + Sync + 'static, S: OpaqueSet<T>> Data for Opaque<T, S> {
     const HAS_EXCERPTS: bool = true;
 
     #[inline]
-    fn sort_prefix(&self) -> Option<u128> {
-        Some(self.head.into())
+    fn sort_prefix(&self) -> SortPrefix<'_> {
+        let (is_value, bytes) = self.key();
+        SortPrefix::Bytes(if is_value { bytes } else { &[] })
     }
 
     fn to_value(&self) -> Value {
@@ -387,9 +390,11 @@ impl<T: Debug + Send + Sync + 'static, S: OpaqueSet<T>> Data for Opaque<T, S> {
             return stand_in;
         }
         readable::encode::<T, S::Codec>(|| self.try_value()).unwrap_or_else(|| {
-            match &*self.content {
-                Content::Sample(name, _) => Value::Model(name.clone()),
-                Content::Value(encoded, ..) => Value::Model(Self::parts(encoded).name()),
+            match &self.content.encoding {
+                Encoding::Sample(name) => Value::Model(name.clone()),
+                encoding @ (Encoding::Inline(..) | Encoding::Shared(..)) => {
+                    Value::Model(Self::parts(encoding.bytes()).name())
+                }
             }
         })
     }
@@ -407,7 +412,7 @@ impl<T: Debug + Send + Sync + 'static, S: OpaqueSet<T>> Data for Opaque<T, S> {
             ));
         };
         match Parts::of_name(name).filter(|parts| parts.set == S::NAME) {
-            Some(parts) => Self::decode(parts.format, parts.payload.into()),
+            Some(parts) => Self::decode(parts.format, &parts.payload),
             None => Self::checked_sample(name),
         }
     }

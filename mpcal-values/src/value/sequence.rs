@@ -181,7 +181,8 @@ impl<T: Data> Seq<T> {
     }
 
     pub(crate) fn compact_tree(&mut self) {
-        self.items.tree.compact();
+        // A sequence has no indexes of its own.
+        drop(self.items.tree.compact());
     }
 
     /// Iterates over the items in order.

@@ -390,6 +390,29 @@ mod tests {
     }
 
     #[test]
+    fn a_deferred_edit_can_replace_the_last_key_of_a_leaf_by_a_shorter_one() {
+        let pod = |number: usize| crate::Str::from(format!("registry/pods/{number:05}"));
+        let mut names = Set::new();
+        for name in (0..32)
+            .map(|n| format!("a{n:02}").into())
+            .chain((0..5_000).map(pod))
+        {
+            names.insert(name);
+        }
+
+        for number in 0..40 {
+            let mut edited = names.clone();
+            edited.remove(&pod(number));
+            edited.insert("b".into());
+            edited.apply_deferred_edits();
+            assert!(edited.iter().is_sorted() && edited.iter().all(|name| edited.contains(name)));
+
+            names.remove(&pod(number));
+            names.apply_deferred_edits();
+        }
+    }
+
+    #[test]
     fn bitset_and_sorted_representations_are_equal() {
         let mut sorted = set([-1, 3, 70]);
         sorted.remove(&-1);

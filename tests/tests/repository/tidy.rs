@@ -74,6 +74,7 @@ fn dependencies_are_confined_to_wrapper_modules() {
         ("lz4_flex::", &["mpcal-runtime/src/step_log/file.rs"]),
         ("vm_memory::", &["mpcal-runtime/src/step_log/file.rs"]),
         ("lz4_flex::", &["mpcal-check/src/trace/recording.rs"]),
+        ("triomphe::", &["mpcal-values/src/persistent/"]),
         ("smol_str::", &["mpcal-values/src/value/text.rs"]),
         ("simdutf8::", &["mpcal-values/src/value/text.rs"]),
         ("crc32fast::", &["mpcal-runtime/src/wal/record.rs"]),

@@ -6,6 +6,7 @@
 use std::borrow::Cow;
 
 use super::{dense_from, Function};
+use crate::persistent::derived::{IndexSlot, Indexes, Target};
 use crate::persistent::entries::Entries;
 use crate::persistent::list::List;
 use crate::persistent::sorted::Sorted;
@@ -19,7 +20,7 @@ const SWITCH_LEN: usize = 128;
 impl<K: Data, V: Data> Function<K, V> {
     /// Returns the tree that holds the values.
     #[inline]
-    pub(super) fn value_tree(&self) -> &Tree {
+    pub(crate) fn value_tree(&self) -> &Tree {
         match &self.values {
             Some(values) => &values.tree,
             None => &self.keys.sorted().list().tree,
@@ -42,49 +43,93 @@ impl<K: Data, V: Data> Function<K, V> {
         self.value_tree().get(self.search(key).ok()?)
     }
 
+    fn value_tree_mut(&mut self) -> &mut Tree {
+        match &mut self.values {
+            Some(values) => &mut values.tree,
+            None => self.keys.tree_mut(),
+        }
+    }
+
+    pub(crate) fn index_slot(&self) -> Option<&IndexSlot> {
+        self.value_tree().index_slot()
+    }
+
+    /// Takes out the indexes for an edit of `target`, after which they must be attached again.
+    #[inline]
+    fn indexes_for(&mut self, target: Target<'_>) -> Option<Indexes> {
+        let mut indexes = self.value_tree_mut().take_indexes()?;
+        indexes.before_change(self, target);
+        Some(indexes)
+    }
+
+    #[inline]
+    fn attach(&mut self, indexes: Option<Indexes>) {
+        if indexes.is_some() {
+            self.value_tree_mut().attach(indexes);
+        }
+    }
+
     /// Returns the value at a position that is within bounds.
     pub(super) fn value_mut(&mut self, at: usize) -> &mut V {
-        self.track_change(at);
+        self.track_change(at, true);
+        let indexes = self.indexes_for(Target::Existing(at));
+        self.untracked_value_mut(at, indexes)
+    }
+
+    fn untracked_value_mut(&mut self, at: usize, indexes: Option<Indexes>) -> &mut V {
         if Entries::<K, V>::IS_SUITABLE && self.values.is_none() {
-            return Entries::<K, V>::value_mut(self.keys.tree_mut(), at);
+            return Entries::<K, V>::value_mut(self.keys.tree_mut(), at, indexes);
         }
-        self.list_mut().get_mut(at).expect("each key has a value")
+        self.list_mut().at_mut(at, indexes)
     }
 
     /// Inserts a new key at the position that a search has returned for it.
     pub(super) fn insert_entry(&mut self, at: usize, key: K, value: V) {
-        self.track_change(at);
-        if Entries::<K, V>::IS_SUITABLE {
-            if self.len() == SWITCH_LEN {
-                self.switch_layout();
-            }
-            if self.values.is_none() {
-                return Entries::insert(self.keys.tree_mut(), at, key, value);
-            }
+        self.track_change(at, false);
+        let indexes = self.indexes_for(Target::New(&key));
+        if Entries::<K, V>::IS_SUITABLE && self.len() == SWITCH_LEN {
+            self.switch_layout();
         }
 
-        self.keys.insert_at(at, key);
-        self.list_mut().insert(at, value);
-        self.dense_from = dense_from(&self.keys);
+        if Entries::<K, V>::IS_SUITABLE && self.values.is_none() {
+            Entries::insert(self.keys.tree_mut(), at, key, value);
+        } else {
+            self.keys.insert_at(at, key);
+            self.list_mut().insert(at, value);
+            self.dense_from = dense_from(&self.keys);
+        }
+        self.attach(indexes);
     }
 
     /// Removes the entry at a position that is within bounds.
     pub(super) fn remove_entry(&mut self, at: usize) {
-        self.track_change(at);
-        if Entries::<K, V>::IS_SUITABLE && self.values.is_none() {
-            return Entries::<K, V>::remove(self.keys.tree_mut(), at);
-        }
+        self.track_change(at, false);
+        let indexes = self.indexes_for(Target::Existing(at));
 
-        self.keys.remove_at(at);
-        self.list_mut().remove(at);
-        self.dense_from = dense_from(&self.keys);
+        if Entries::<K, V>::IS_SUITABLE && self.values.is_none() {
+            Entries::<K, V>::remove(self.keys.tree_mut(), at);
+        } else {
+            self.keys.remove_at(at);
+            self.list_mut().remove(at);
+            self.dense_from = dense_from(&self.keys);
+        }
+        self.attach(indexes);
     }
 
     pub(crate) fn compact_trees(&mut self) {
-        self.keys.apply_deferred_edits();
-        if let Some(values) = &mut self.values {
-            values.tree.compact();
+        self.keys.compact_tree();
+        if self.value_tree().is_shared() {
+            return;
         }
+
+        let mut indexes = self.value_tree_mut().compact();
+        if let Some(at) = self.take_edited().filter(|_| V::HAS_NESTED_DELTAS) {
+            self.untracked_value_mut(at, None).apply_deferred_edits();
+        }
+        if let Some(indexes) = &mut indexes {
+            indexes.catch_up(self);
+        }
+        self.attach(indexes);
     }
 
     fn list_mut(&mut self) -> &mut List<V> {
@@ -134,10 +179,15 @@ mod tests {
 
     #[test]
     fn large_functions_match_btree_map_across_commits_and_rollbacks() {
-        // The sort prefixes of these keys are distinct, partly tied and all tied.
+        // The sort prefixes of these keys are distinct, partly tied, behind shared bytes, all tied, and mixed.
         compare(|n| Str::from(n.to_string()), |n| n);
         compare(|n| (n / 700 - 2, Str::from(n.to_string())), |n| (n, n));
         compare(|n| Str::from(format!("{n:030}")), |n| n);
+        compare(|n| Str::from(format!("{n:090}")), |n| n);
+        compare(
+            |n| Str::from(format!("{}/{n}", "ab".repeat(n as usize % 9))),
+            |n| n,
+        );
         compare(|n| (n - 2_000, 0, 0, 0, 0), |n| (n, 0, 0, 0, 0));
     }
 
@@ -172,6 +222,24 @@ mod tests {
         function.apply_deferred_edits();
         assert_eq!(function.get(&text(5_000)), Some(&-1));
         assert_eq!(function.address(), address);
+    }
+
+    #[test]
+    fn a_committed_update_of_an_inner_function_copies_no_branch() {
+        let inner: Function<i64, i64> = (0..50_000).map(|n| (n, n)).collect();
+        let mut outer = Function::unit(Str::from("tenant"), inner);
+        let inner_address =
+            |outer: &Function<_, Function<_, _>>| outer.values().next().unwrap().address();
+        let address = inner_address(&outer);
+
+        let before = outer.clone();
+        outer
+            .get_mut(&Str::from("tenant"))
+            .unwrap()
+            .insert(25_000, -1);
+        drop(before);
+        outer.apply_deferred_edits();
+        assert_eq!(inner_address(&outer), address);
     }
 
     /// Runs random steps on a function and a `BTreeMap`.

@@ -33,6 +33,22 @@ pub trait Codec<T> {
     /// Returns the reason why the bytes are not a `T`.
     fn decode(encoded: &Bytes) -> Result<T, String>;
 
+    /// Decodes a value like [`decode`](Self::decode), from bytes that it cannot share.
+    #[doc(hidden)]
+    fn decode_slice(encoded: &[u8]) -> Result<T, String> {
+        Self::decode(&Bytes::copy_from_slice(encoded))
+    }
+
+    /// `true` if a value is its own encoding, which [`borrow`](Self::borrow) then returns.
+    #[doc(hidden)]
+    const IS_BORROWED: bool = false;
+
+    /// Returns the value that `encoded` is.
+    #[doc(hidden)]
+    fn borrow(_encoded: &Bytes) -> Option<&T> {
+        None
+    }
+
     /// Returns a hash that encoding and decoding must preserve, or `None` if they cannot change a value.
     #[doc(hidden)]
     fn fingerprint(_value: &T) -> Option<Fingerprint> {
@@ -77,6 +93,12 @@ impl Codec<Bytes> for Raw {
 
     fn decode(encoded: &Bytes) -> Result<Bytes, String> {
         Ok(encoded.clone())
+    }
+
+    const IS_BORROWED: bool = true;
+
+    fn borrow(encoded: &Bytes) -> Option<&Bytes> {
+        Some(encoded)
     }
 
     fn stand_in(name: &str) -> Option<Bytes> {
@@ -131,6 +153,10 @@ impl<T: Serialize + DeserializeOwned> Codec<T> for MessagePack {
     }
 
     fn decode(encoded: &Bytes) -> Result<T, String> {
+        decode_message_pack(encoded)
+    }
+
+    fn decode_slice(encoded: &[u8]) -> Result<T, String> {
         decode_message_pack(encoded)
     }
 
@@ -220,6 +246,10 @@ impl io::Write for ExpectedBytes<'_> {
 
 /// Fails if `encoded` is nested too deeply. The decoder counts the levels of enums only when it skips them.
 fn check_depth(encoded: &[u8]) -> Result<(), rmp_serde::decode::Error> {
+    // Each level takes at least a byte.
+    if encoded.len() <= MAX_DEPTH {
+        return Ok(());
+    }
     let mut skipping = rmp_serde::Deserializer::from_read_ref(encoded);
     skipping.set_max_depth(MAX_DEPTH + 1);
     IgnoredAny::deserialize(&mut skipping).map(drop)

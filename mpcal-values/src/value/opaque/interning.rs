@@ -6,16 +6,37 @@
 use std::any::{Any, TypeId};
 use std::cell::RefCell;
 use std::collections::HashMap;
-use std::hash::BuildHasher;
-use std::sync::{Arc, Weak};
+use std::hash::{BuildHasher, BuildHasherDefault, Hasher, RandomState};
+use std::sync::{Arc, LazyLock, Weak};
 
-use xxhash_rust::xxh3::xxh3_64;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::Opaque;
 
 /// The contents of the deserialized values, by hash. A collision only prevents sharing. The references are weak,
 /// because replaying a log also deserializes values that later changes remove.
-type Table = HashMap<u64, Weak<dyn Any + Send + Sync>>;
+type Table = HashMap<u64, Weak<dyn Any + Send + Sync>, BuildHasherDefault<Prehashed>>;
+
+/// The seed of the hashes. It is random, so that a client cannot make its values collide.
+static SEED: LazyLock<u64> = LazyLock::new(|| RandomState::new().hash_one(0));
+
+/// A hasher for keys that are hashes already.
+#[derive(Default)]
+struct Prehashed(u64);
+
+impl Hasher for Prehashed {
+    fn finish(&self) -> u64 {
+        self.0
+    }
+
+    fn write(&mut self, bytes: &[u8]) {
+        self.0 = xxh3_64_with_seed(bytes, self.0);
+    }
+
+    fn write_u64(&mut self, hash: u64) {
+        self.0 ^= hash;
+    }
+}
 
 thread_local! {
     static TABLE: RefCell<Option<Table>> = const { RefCell::new(None) };
@@ -26,7 +47,7 @@ struct Scope(Option<Table>);
 
 impl Scope {
     fn enter() -> Self {
-        Self(TABLE.replace(Some(Table::new())))
+        Self(TABLE.replace(Some(Table::default())))
     }
 }
 
@@ -69,7 +90,8 @@ fn look_up(set: TypeId, key: (bool, &[u8])) -> Option<(u64, Option<Arc<dyn Any +
     TABLE.with_borrow(|table| {
         let table = table.as_ref()?;
         let (is_value, bytes) = key;
-        let hash = table.hasher().hash_one((set, is_value, xxh3_64(bytes)));
+        let seed = *SEED ^ table.hasher().hash_one(set) ^ u64::from(is_value);
+        let hash = xxh3_64_with_seed(bytes, seed);
         Some((hash, table.get(&hash).and_then(Weak::upgrade)))
     })
 }

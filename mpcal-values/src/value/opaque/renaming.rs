@@ -4,7 +4,7 @@
 
 use std::cell::RefCell;
 
-use super::{Bytes, Format, Opaque, OpaqueSet};
+use super::{Format, Opaque, OpaqueSet};
 
 /// An opaque set of the running program.
 #[derive(Clone, Copy, Debug)]
@@ -20,7 +20,7 @@ impl<T, S: OpaqueSet<T>> Opaque<T, S> {
     #[doc(hidden)]
     pub const SET: SetDescription = SetDescription {
         name: S::NAME,
-        accepts: |format, contents| Self::decode(format, Bytes::copy_from_slice(contents)).is_ok(),
+        accepts: |format, contents| Self::decode(format, contents).is_ok(),
     };
 }
 

@@ -4,10 +4,11 @@ use std::cmp::Ordering;
 use std::ops::Range;
 
 use super::{bit, Bits, Iter, Repr, Set};
+use crate::persistent::derived::{IndexSlot, Indexes, Target};
 use crate::persistent::sharing::Run;
 use crate::persistent::sorted::{Key, Sorted};
 use crate::persistent::tree::Tree;
-use crate::Data;
+use crate::{Data, SortPrefix};
 
 /// A part of the comparison of two versions of a set.
 pub(crate) enum Difference<'s, T> {
@@ -20,7 +21,7 @@ pub(crate) enum Difference<'s, T> {
 
 impl<T: Data> Key for T {
     #[inline]
-    fn prefix(&self) -> Option<u128> {
+    fn prefix(&self) -> SortPrefix<'_> {
         self.sort_prefix()
     }
 }
@@ -47,8 +48,37 @@ impl<T: Data> Set<T> {
     }
 
     pub(crate) fn compact_tree(&mut self) {
-        if let Repr::Sorted(sorted) = &mut self.0 {
-            sorted.tree_mut().compact();
+        let Repr::Sorted(sorted) = &mut self.0 else {
+            return;
+        };
+        if let Some(mut indexes) = sorted.tree_mut().compact() {
+            indexes.catch_up(self);
+            self.attach(Some(indexes));
+        }
+    }
+
+    pub(crate) fn index_slot(&self) -> Option<&IndexSlot> {
+        match &self.0 {
+            Repr::Word(_) => None,
+            Repr::Sorted(sorted) => sorted.list().tree.index_slot(),
+        }
+    }
+
+    /// Takes out the indexes for an edit of `target`, after which they must be [attached](Self::attach).
+    #[inline]
+    fn indexes_for(&mut self, target: Target<'_>) -> Option<Indexes> {
+        let Repr::Sorted(sorted) = &mut self.0 else {
+            return None;
+        };
+        let mut indexes = sorted.tree_mut().take_indexes()?;
+        indexes.before_change(self, target);
+        Some(indexes)
+    }
+
+    #[inline]
+    fn attach(&mut self, indexes: Option<Indexes>) {
+        if indexes.is_some() {
+            self.tree_mut().attach(indexes);
         }
     }
 
@@ -126,6 +156,7 @@ impl<T: Data> Set<T> {
 
     /// Inserts a new element at the position that a search has returned for it.
     pub(crate) fn insert_at(&mut self, at: usize, item: T) {
+        let indexes = self.indexes_for(Target::New(&item));
         match (&mut self.0, bit(&item)) {
             (Repr::Word(word), Some(bit)) => *word |= bit,
             (Repr::Word(_), None) => {
@@ -138,13 +169,16 @@ impl<T: Data> Set<T> {
             }
             (Repr::Sorted(sorted), _) => sorted.insert(at, item),
         }
+        self.attach(indexes);
     }
 
     pub(crate) fn remove_at(&mut self, at: usize) {
+        let indexes = self.indexes_for(Target::Existing(at));
         match &mut self.0 {
             Repr::Word(word) => *word &= !select(*word, at..at + 1),
             Repr::Sorted(sorted) => sorted.remove(at),
         }
+        self.attach(indexes);
     }
 
     /// Returns the number of leading positions of `run` at which this set and `old` have equal elements.
@@ -189,14 +223,15 @@ impl<T: Data> Set<T> {
         let mut old = 0;
         let mut new = 0;
         loop {
+            let len = (earlier.len() - old).min(self.len() - new);
+            let len = self.count_equal(earlier, Run { old, new, len });
+            if len > 0 {
+                visit(Difference::Kept(Run { old, new, len }));
+                old += len;
+                new += len;
+            }
+
             match (earlier.get(old), self.get(new)) {
-                (Some(before), Some(after)) if before == after => {
-                    let len = (earlier.len() - old).min(self.len() - new);
-                    let len = self.count_equal(earlier, Run { old, new, len });
-                    visit(Difference::Kept(Run { old, new, len }));
-                    old += len;
-                    new += len;
-                }
                 (Some(before), after) if after.is_none_or(|after| before < after) => {
                     visit(Difference::Removed(before));
                     old += 1;
