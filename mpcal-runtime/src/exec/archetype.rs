@@ -132,6 +132,10 @@ pub trait Archetype: Send + 'static {
     #[doc(hidden)]
     fn apply_deferred_edits(_state: &mut Self::State) {}
 
+    /// Runs after each commit, once the copy of the state for a rollback is gone.
+    #[doc(hidden)]
+    fn after_commit(&mut self) {}
+
     /// Returns the archetype's `ref` parameters for inspection. Each is a pair of the parameter's name and the current
     /// [value](crate::MappingMacro::value) of the resource bound to it, if the resource reports one.
     fn parameters(&self) -> Vec<(&'static str, Option<Value>)> {

@@ -287,6 +287,7 @@ impl<A: Archetype> Stepper<A> {
         (self.before, self.has_run) = (None, false);
 
         // Without the copy for rollback, the state's collections can be edited in place.
+        self.archetype.after_commit();
         let state = self.archetype.state_mut();
         match &self.store {
             Some(store) => store.apply_deferred_edits(state),

@@ -124,6 +124,10 @@ impl<A: Archetype, T: Data> Archetype for Mirrored<A, T> {
         A::apply_deferred_edits(state);
     }
 
+    fn after_commit(&mut self) {
+        self.archetype.after_commit();
+    }
+
     fn write_state_delta(state: &A::State, earlier: &A::State, sink: &mut impl DeltaSink) {
         A::write_state_delta(state, earlier, sink);
     }

@@ -92,6 +92,11 @@ impl<T: Data> Durable<T> {
         drop(watched.sleep(&Arc::default()).await);
         header.version()
     }
+
+    /// See [`DurableHandle::apply_deferred_edits`].
+    pub(crate) fn apply_deferred_edits(&self, copy: &mut T) {
+        self.0.apply_deferred_edits(copy);
+    }
 }
 
 impl<T: Data> DurableLog<T> {
@@ -150,6 +155,7 @@ impl<T: Data> Cell for DurableVariableCell<T> {
 
     fn commit(&self, staged: &mut DurableStaging<T>) {
         if staged.is_written {
+            staged.value = None;
             self.header.changed();
         }
     }

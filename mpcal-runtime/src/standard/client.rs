@@ -18,7 +18,7 @@ use crate::host::{self, Warnings};
 use crate::resource::{input, AnswerError, Backlog, Client, Input, InputSender, SizeLimit};
 use crate::txn::mapping::{Durability, MappingMacro};
 use crate::txn::section::Section;
-use crate::value::{Data, Schema, Str, Value};
+use crate::value::{Data, Schema, Value};
 
 /// The record field that pairs a reply with its request.
 const ID_FIELD: &str = "requestId";
@@ -130,10 +130,8 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
         let (replies, receiver) = Backlog::open("the replies of a client".to_owned(), capacity);
 
         let reply_may_have_id = may_have_id::<Reply>();
-        let id_of = move |reply: &Reply| {
-            let id = reply_may_have_id.then(|| reply.to_value().field(ID_FIELD).ok().cloned());
-            id.flatten()
-        };
+        let id_of =
+            move |reply: &Reply| reply_may_have_id.then(|| reply.dynamic_field(ID_FIELD))?;
 
         let dropped_count = Arc::<AtomicU64>::default();
         let counter = dropped_count.clone();
@@ -288,20 +286,18 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
     }
 
     /// Chooses the correlation key of `request`, and stores the key in the request if its `requestId` is 0.
-    pub(super) fn with_key(&self, request: Request) -> (Value, Request) {
+    pub(super) fn with_key(&self, mut request: Request) -> (Value, Request) {
         let key = Value::Int(self.state.next_key.fetch_add(1, Ordering::Relaxed));
-        let Some(Value::Function(mut fields)) = self.state.may_have_id.then(|| request.to_value())
-        else {
-            return (key, request);
-        };
-        match fields.get_mut(&Value::Str(Str::literal(ID_FIELD))) {
+        let id = self
+            .state
+            .may_have_id
+            .then(|| request.dynamic_field(ID_FIELD));
+        match id.flatten() {
             None => (key, request),
-            Some(id) if *id != Value::Int(0) => (id.clone(), request),
-            Some(id) => {
-                *id = key.clone();
-                let numbered = Request::from_value(&Value::Function(fields));
-                numbered.map_or((Value::Int(0), request), |numbered| (key, numbered))
+            Some(Value::Int(0)) if request.set_dynamic_field(ID_FIELD, &key).is_some() => {
+                (key, request)
             }
+            Some(id) => (id, request),
         }
     }
 }

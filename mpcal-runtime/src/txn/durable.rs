@@ -10,7 +10,7 @@ use std::panic::{catch_unwind, resume_unwind, AssertUnwindSafe};
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
-use parking_lot::Mutex;
+use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
 
 use crate::base::error::StepResult;
 use crate::txn::cell::{Cell, CellHeader};
@@ -165,7 +165,7 @@ impl<C: DurableCell> DurableHandle<C> {
             };
             state.mark();
             let cell = restore(&state);
-            let baseline = Mutex::new(DeltaBaseline { state, is_stored });
+            let baseline = Mutex::new(Some(DeltaBaseline { state, is_stored }));
             Ok(Arc::new(LoggedCell {
                 cell,
                 wal: wal.clone(),
@@ -200,7 +200,24 @@ impl<C: DurableCell> DurableHandle<C> {
     /// Returns the last committed state, which may not be on disk yet.
     #[must_use]
     pub fn state(&self) -> C::State {
-        self.0.baseline.lock().state.clone()
+        self.0.baseline().state.clone()
+    }
+
+    /// Applies in place the deferred edits of `copy`, if it is the committed state. The cell must have no other writer.
+    pub(crate) fn apply_deferred_edits(&self, copy: &mut C::State) {
+        let mut slot = self.0.baseline.lock();
+        let Some(DeltaBaseline { state, is_stored }) = slot.take_if(|it| it.state == *copy) else {
+            return;
+        };
+
+        // The baseline shares the collections, so it is dropped meanwhile. The lock keeps readers and compaction out.
+        drop(state);
+        copy.apply_deferred_edits();
+        copy.mark();
+        *slot = Some(DeltaBaseline {
+            state: copy.clone(),
+            is_stored,
+        });
     }
 }
 
@@ -220,7 +237,17 @@ struct LoggedCell<C: DurableCell> {
     name: Arc<str>,
     /// `true` if the state has a schema, which nested deltas need.
     has_schema: bool,
-    baseline: Mutex<DeltaBaseline<C::State>>,
+    /// The baseline. It is taken out for an edit in place, so that a panic cannot leave a half-edited state to compaction.
+    baseline: Mutex<Option<DeltaBaseline<C::State>>>,
+}
+
+impl<C: DurableCell> LoggedCell<C> {
+    fn baseline(&self) -> MappedMutexGuard<'_, DeltaBaseline<C::State>> {
+        MutexGuard::map(self.baseline.lock(), |slot| {
+            slot.as_mut()
+                .expect("no edit of the committed state has panicked")
+        })
+    }
 }
 
 /// A copy of a durable cell's last committed state. The next commit compares its new state with this copy, so that it
@@ -272,7 +299,7 @@ impl<C: DurableCell> Cell for LoggedCell<C> {
         }
         // Read the version first: a commit replaces the baseline before it increments the version.
         let base_version = self.core().version();
-        let baseline = self.baseline.lock().clone();
+        let baseline = self.baseline().clone();
         staged.update = self
             .cell
             .next_state(&staged.changes, &baseline.state)
@@ -315,7 +342,7 @@ impl<C: DurableCell> Cell for LoggedCell<C> {
         };
         // Start change tracking, so that the next delta is cheap to compute.
         state.mark();
-        *self.baseline.lock() = DeltaBaseline {
+        *self.baseline() = DeltaBaseline {
             state,
             is_stored: true,
         };
@@ -327,6 +354,13 @@ impl<C: DurableCell> Cell for LoggedCell<C> {
             self.core().changed();
         }
         result.unwrap_or_else(|panic| resume_unwind(panic));
+
+        // If the cell has dropped its staged copy, the state's collections can be edited in place.
+        let mut slot = self.baseline.lock();
+        *slot = slot.take().map(|mut baseline| {
+            baseline.state.apply_deferred_edits();
+            baseline
+        });
     }
 
     fn clear(&self, staged: &mut Self::Staged) {
@@ -369,7 +403,7 @@ impl<C: DurableCell> LoggedResource for LoggedCell<C> {
     }
 
     fn capture(&self) -> Option<ChangeEmitter> {
-        let DeltaBaseline { state, is_stored } = self.baseline.lock().clone();
+        let DeltaBaseline { state, is_stored } = self.baseline().clone();
         is_stored.then(|| {
             Box::new(move |emit: &mut dyn FnMut(&[u8])| encode_in_chunks(&state, emit))
                 as ChangeEmitter
@@ -379,8 +413,8 @@ impl<C: DurableCell> LoggedResource for LoggedCell<C> {
 
 impl<C: DurableCell> Drop for LoggedCell<C> {
     fn drop(&mut self) {
-        let baseline = self.baseline.get_mut();
         self.wal.release(&self.name, || {
+            let baseline = self.baseline();
             baseline
                 .is_stored
                 .then(|| ResourceContent::of(&baseline.state))

@@ -129,6 +129,9 @@ pub trait MappingMacro: Send + 'static {
     ///
     /// An indexed resource returns a function over the indices that it holds. The simulator evaluates the model's
     /// invariants on these values.
+    ///
+    /// A status with variables also calls this method, on the process's task. During that call, the runtime's own resources
+    /// return excerpts of their collections, which a wrapper must pass on unchanged.
     fn value(&self) -> Option<Value> {
         None
     }

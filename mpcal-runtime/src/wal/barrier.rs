@@ -1,5 +1,7 @@
 //! Flush barriers, which hold output back until the records that it depends on are on disk.
 
+use smallvec::SmallVec;
+
 use super::Wal;
 use crate::host::inspection::LogPosition;
 
@@ -8,7 +10,7 @@ use crate::host::inspection::LogPosition;
 /// A barrier holds at most one position for each write-ahead log. A cell receives its barrier in
 /// [`Cell::depends`](crate::Cell::depends).
 #[derive(Clone, Default)]
-pub struct FlushBarrier(Vec<(Wal, u64)>);
+pub struct FlushBarrier(SmallVec<[(Wal, u64); 1]>);
 
 impl FlushBarrier {
     /// Returns `true` if the barrier holds no positions, so there is nothing to wait for.

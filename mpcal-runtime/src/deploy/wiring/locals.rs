@@ -24,11 +24,15 @@ trait Local<S>: Send {
     fn load(&mut self, state: &mut S, section: &mut Section) -> StepResult<()>;
 
     fn store(&mut self, state: &mut S, section: &mut Section) -> StepResult<()>;
+
+    fn after_commit(&mut self, state: &mut S);
 }
 
 struct Field<S, T: Data> {
     stored: Durable<T>,
     of: fn(&mut S) -> &mut T,
+    /// `true` if the last attempt has changed the variable.
+    is_changed: bool,
 }
 
 impl<S, T: Data> Local<S> for Field<S, T> {
@@ -40,10 +44,17 @@ impl<S, T: Data> Local<S> for Field<S, T> {
 
     fn store(&mut self, state: &mut S, section: &mut Section) -> StepResult<()> {
         let value = (self.of)(state);
-        if *value == self.stored.read(section, &())? {
+        self.is_changed = *value != self.stored.read(section, &())?;
+        if !self.is_changed {
             return Ok(());
         }
         self.stored.write(section, &(), value.clone())
+    }
+
+    fn after_commit(&mut self, state: &mut S) {
+        if self.is_changed {
+            self.stored.apply_deferred_edits((self.of)(state));
+        }
     }
 }
 
@@ -71,7 +82,11 @@ impl<A: Archetype> DurableLocals<A> {
             *value = stored.load();
             self.archetype.on_recovery()?;
             core.provide(process.position, name, Variable::of_durable(&stored));
-            self.locals.push(Box::new(Field { stored, of }));
+            self.locals.push(Box::new(Field {
+                stored,
+                of,
+                is_changed: false,
+            }));
         }
         Ok(self)
     }
@@ -110,6 +125,13 @@ impl<A: Archetype> Archetype for DurableLocals<A> {
 
     fn apply_deferred_edits(state: &mut A::State) {
         A::apply_deferred_edits(state);
+    }
+
+    fn after_commit(&mut self) {
+        self.archetype.after_commit();
+        for local in &mut self.locals {
+            local.after_commit(self.archetype.state_mut());
+        }
     }
 
     fn write_state_delta(state: &A::State, earlier: &A::State, sink: &mut impl DeltaSink) {

@@ -1,6 +1,7 @@
 //! Durable archetypes, whose steps log the changes of their label, local variables and procedure stack.
 
 use std::io;
+use std::panic::{catch_unwind, resume_unwind, AssertUnwindSafe};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
@@ -59,7 +60,12 @@ impl<A: Archetype> StateStore<A> for Arc<StateCell<A::State>> {
         // The cell's copy shares the collections, so it is dropped meanwhile. The lock is held throughout, because a
         // compaction that found no state would leave the archetype out of the log.
         *last = None;
-        A::apply_deferred_edits(state);
+        if let Err(panic) = catch_unwind(AssertUnwindSafe(|| A::apply_deferred_edits(state))) {
+            // For the same reason, the log must stop if the state is lost. Its records are intact.
+            self.wal
+                .halt(format!("an edit of `{}` has panicked", self.name));
+            resume_unwind(panic);
+        }
         *last = Some(state.clone());
     }
 }
