@@ -635,6 +635,16 @@ impl Compilation {
             .collect()
     }
 
+    /// Returns what the label at `span` costs besides CPU time, as clauses such as `waits for the disk if …`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn label_notes(&self, span: Span) -> &[String] {
+        let label = self
+            .rust_module()
+            .and_then(|module| module.costs.iter().find(|label| label.span == span));
+        label.map_or(&[], |label| &label.notes)
+    }
+
     fn rust_module(&self) -> Option<&crate::back::rust::Module> {
         let find = |out: &mut Diagnostics| {
             let typed = self.typed()?;

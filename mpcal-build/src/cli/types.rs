@@ -15,7 +15,7 @@ const MERGED_TYPES: &str =
 ///
 /// Types are written in Apalache's notation. `Value` is the dynamic type, which is used where no single static type
 /// fits; a warning then shows the two uses that conflict. A cost is in the sizes of the variables, without logarithmic
-/// factors.
+/// factors. Below it stand the indexes that the label searches, and what it writes to the disk.
 #[derive(clap::Args)]
 #[command(after_help = "\
 Example:
@@ -36,12 +36,14 @@ fn type_count(compilation: &Compilation) -> usize {
 /// Returns the section of the listing that has the cost of each label.
 fn costs(compilation: &Compilation) -> String {
     let labels = compilation.label_costs();
-    let separator = if labels.is_empty() { "" } else { "\n" };
-    labels
-        .iter()
-        .fold(separator.to_owned(), |text, (name, _, cost)| {
-            text + &format!("{name} costs {cost}\n")
-        })
+    let mut text = String::from(if labels.is_empty() { "" } else { "\n" });
+    for (name, span, cost) in labels {
+        text += &format!("{name} costs {cost}\n");
+        for note in compilation.label_notes(span) {
+            text += &format!("  {note}\n");
+        }
+    }
+    text
 }
 
 impl Types {

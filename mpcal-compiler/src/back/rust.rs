@@ -39,6 +39,7 @@ mod environment;
 mod expr;
 mod expression;
 mod idioms;
+mod indexes;
 mod interface;
 mod intrinsics;
 mod kinds;

@@ -8,8 +8,10 @@
 
 mod calls;
 mod depth;
+mod disk;
 mod expr;
 mod growth;
+mod indexes;
 mod operators;
 mod polynomial;
 mod size;
@@ -23,7 +25,7 @@ use crate::front::community::built_in_name;
 use crate::ir::production;
 use crate::ir::resolved::{BoundId, Expr, ExprId, LetDefinition, VariableId};
 use crate::middle::infer::TypedModel;
-use crate::middle::plan::SmallNames;
+use crate::middle::plan::ListedNames;
 
 pub(crate) use polynomial::Cost;
 use polynomial::Excess;
@@ -36,6 +38,8 @@ pub(crate) struct LabelCost {
     pub(crate) name: String,
     pub(crate) span: Span,
     pub(crate) cost: Cost,
+    /// A clause for each index that the label searches, and one if the label can wait for the disk.
+    pub(crate) notes: Vec<String>,
 }
 
 /// The expressions whose values the back end converts.
@@ -59,10 +63,11 @@ pub(crate) fn analyze(
         plan,
         converted,
         unmapped: super::specialize::plain_parameters(&plan.model),
-        small: SmallNames::new(sources),
+        small: ListedNames::small(sources),
         names: HashMap::new(),
         local_operators: HashMap::new(),
         calls: calls::Calls::default(),
+        indexes: BTreeSet::new(),
         flows: Vec::new(),
         growing: BTreeSet::new(),
         findings: BTreeMap::new(),
@@ -77,6 +82,11 @@ pub(crate) fn analyze(
     analysis.find_growth();
     if !analysis.growing.is_empty() {
         costs = analysis.labels();
+    }
+
+    let disk_notes = disk::notes(plan);
+    for label in &mut costs {
+        label.notes.extend(disk_notes.get(&label.span).cloned());
     }
 
     for (span, (excess, cost)) in analysis.findings {
@@ -143,10 +153,12 @@ struct Analysis<'p> {
     /// The `ref` parameters that are plain variables.
     unmapped: HashSet<VariableId>,
     /// The variables and bound names that the author declares to stay small.
-    small: SmallNames<'p>,
+    small: ListedNames<'p>,
     names: HashMap<BoundId, Size>,
     local_operators: HashMap<BoundId, &'p LetDefinition>,
     calls: calls::Calls,
+    /// The notes on the indexes that the current label searches.
+    indexes: BTreeSet<String>,
     flows: Vec<growth::Flow>,
     /// The paths of the collections and counters that a step extends.
     growing: BTreeSet<String>,
@@ -197,6 +209,7 @@ impl<'p> Analysis<'p> {
                     name: format!("{owner}.{}", section.label),
                     span: section.span,
                     cost: self.section(&section.block),
+                    notes: Vec::from_iter(std::mem::take(&mut self.indexes)),
                 });
                 self.growing = growing;
             }

@@ -9,6 +9,7 @@
 //! 3. `hoist` moves invariant scans out of loops.
 //! 4. `lower` limits each loop to the elements that can match (`ranges`), and gives each operation the type of its
 //!    stored collection (`coercions`).
+//! 5. `indexes` lets the loops that still scan a stored collection search an index of it.
 //!
 //! ```text
 //! Min({x \in DOMAIN f : x > k})   ⇒   CHOOSE x \in Within(DOMAIN f, x, k + 1, Highest) : x > k
@@ -26,9 +27,11 @@ mod effects;
 mod extrema;
 mod folds;
 mod hoist;
+mod indexes;
 mod inline;
 mod intrinsic;
 mod library;
+mod listed_names;
 mod lower;
 mod membership;
 mod orders;
@@ -37,7 +40,6 @@ mod ranges;
 pub(crate) mod recursion;
 mod sets;
 mod simplify;
-mod small;
 mod statements;
 pub(crate) mod terms;
 mod unbuilt;
@@ -54,7 +56,7 @@ use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, OperatorId, VariableId
 use crate::middle::infer::{TypedModel, Types};
 
 pub(crate) use intrinsic::Intrinsic;
-pub(crate) use small::SmallNames;
+pub(crate) use listed_names::ListedNames;
 
 /// The number of nodes that inlining may add to one expression, which keeps the output linear in the model.
 const INLINING_BUDGET: usize = 1_500;
@@ -79,7 +81,7 @@ pub(crate) fn plan(
         model: RefCell::new(written.model.clone()),
         types: RefCell::new(written.types.clone()),
         fixed_domains: updates::fixed_domains(written),
-        small: SmallNames::new(sources),
+        small: ListedNames::small(sources),
         operators: RefCell::default(),
         local_operators: RefCell::default(),
         summaries: RefCell::default(),
@@ -124,6 +126,7 @@ pub(crate) fn plan(
     for body in &mut normal.procedures {
         planner.body(body, true);
     }
+    planner.use_indexes(&mut normal);
 
     let types = Types {
         mappings,
@@ -155,7 +158,7 @@ struct Planner<'m> {
     types: RefCell<Types>,
     /// The local functions whose domain is always the same constant set.
     fixed_domains: HashMap<VariableId, &'m Expr>,
-    small: SmallNames<'m>,
+    small: ListedNames<'m>,
     /// The operators after the first phase. `None` marks one that is in that phase, or that takes an operator.
     operators: RefCell<HashMap<OperatorId, Option<Rc<Callee>>>>,
     /// The `LET` operators that have come into scope.

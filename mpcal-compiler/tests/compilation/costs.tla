@@ -2,6 +2,7 @@
 \* Each statement that is followed by a cost must be stated so. `!` marks a warning.
 EXTENDS Integers, Sequences, FiniteSets, TLC, Bags, SequencesExt
 \* @small: few, brief;
+\* @unindexed: pairs, s;
 
 Nil == CHOOSE x : x \notin Int
 Limit == 50000

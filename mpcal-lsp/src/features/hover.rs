@@ -91,6 +91,9 @@ fn describe(snapshot: &Snapshot, d: &Declaration) -> String {
         if let Some((.., cost)) = costs.iter().find(|(_, label, _)| *label == d.span) {
             let _ = write!(text, "  \ncosts `{cost}`");
         }
+        for note in compilation.label_notes(d.span) {
+            let _ = write!(text, "  \n{note}");
+        }
     }
     let comment = comment_above(file, d.whole);
     if !comment.is_empty() {

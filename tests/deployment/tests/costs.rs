@@ -23,6 +23,10 @@ mod second {
     mpcal_runtime::include_model!("costs_next");
 }
 
+mod indexes {
+    mpcal_runtime::include_model!("indexes");
+}
+
 #[global_allocator]
 static ALLOCATOR: &StatsAlloc<System> = &INSTRUMENTED_SYSTEM;
 
@@ -137,6 +141,30 @@ fn no_label_costs_more_than_the_compiler_states() {
     judge(2, |size| {
         second::Operations::new(1, &Arc::new(second::Constants { size })).unwrap()
     });
+    assert_indexes_follow_edits();
+}
+
+/// Checks that no label scans, or builds an index again, once each index exists.
+fn assert_indexes_follow_edits() {
+    const SIZE: usize = 8_000;
+    const WARM_UP_ROUNDS: usize = 10;
+
+    let constants = Arc::new(indexes::Constants { size: SIZE as i64 });
+    let labels = indexes::Searches::labels().iter().copied();
+    let labels: Vec<_> = labels.filter(|label| *label != "Done").collect();
+    let steps = labels.repeat(5 * WARM_UP_ROUNDS);
+    let measures = measure(indexes::Searches::new(1, &constants).unwrap(), &steps);
+
+    for (label, [visits, bytes, _]) in steps
+        .iter()
+        .zip(measures)
+        .skip(WARM_UP_ROUNDS * labels.len())
+    {
+        assert!(
+            visits < SIZE / 8 && bytes < 8 * SIZE,
+            "{label} visits {visits} elements and allocates {bytes} bytes"
+        );
+    }
 }
 
 fn judge<A: Archetype>(edition: u32, archetype: fn(i64) -> A) {

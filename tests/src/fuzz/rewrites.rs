@@ -69,11 +69,13 @@ pub fn compare(cases: &[Case]) -> Vec<FuzzOutcome> {
 
 /// Translates the cases that have no outcome yet, and bisects a model to find those that the compiler rejects.
 fn translate(cases: &[Case], outcomes: &mut BTreeMap<usize, FuzzOutcome>) -> Vec<Batch> {
-    let open: Vec<_> = (0..cases.len())
+    let mut open: Vec<_> = (0..cases.len())
         .filter(|index| !outcomes.contains_key(index))
         .collect();
-    let editions = open.chunk_by(|one, other| cases[*one].edition == cases[*other].edition);
-    let mut pending: Vec<_> = editions
+    let kind = |index: &usize| (cases[*index].edition, cases[*index].is_large());
+    open.sort_by_key(kind);
+    let mut pending: Vec<_> = open
+        .chunk_by(|one, other| kind(one) == kind(other))
         .flat_map(|run| run.chunks(CASES_PER_MODEL))
         .collect();
 

@@ -64,7 +64,7 @@ impl Emitter<'_> {
                 let second = self.keyed(&operands[1], scope).collection.into_ref();
                 return Code::owned(rust!(rt::common_keys(#first, #second)), ty);
             }
-            Intrinsic::Within | Intrinsic::Among => {
+            Intrinsic::Within | Intrinsic::Among | Intrinsic::Indexed => {
                 let scan = self.scan(e, &key, true, scope);
                 rust!(#scan.filter(|_| Ok(true))).tried()
             }
@@ -82,8 +82,10 @@ impl Emitter<'_> {
                 };
                 return self.fold(&operands[0], &operands[1], names, next, scope);
             }
-            Intrinsic::Least | Intrinsic::Descending => {
-                unreachable!("a ranking is generated with its `CHOOSE`")
+            Intrinsic::Descending => self.owned(&operands[0], &ty, scope).negated(),
+            Intrinsic::Least => unreachable!("a ranking is generated with its `CHOOSE`"),
+            Intrinsic::From | Intrinsic::UpTo => {
+                unreachable!("a bound is generated with its index")
             }
             Intrinsic::Without => {
                 let function = self.owned(&operands[0], &ty, scope);

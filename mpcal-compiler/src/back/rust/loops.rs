@@ -12,7 +12,9 @@ use super::Emitter;
 use crate::base::operators::Op;
 use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind};
 use crate::ir::types::{Type, MAX_TUPLE};
-use crate::middle::plan::terms::{builtin, is_name, is_path, is_same, Ranking};
+use crate::middle::plan::terms::{
+    builtin, conjuncts, is_name, is_path, is_same, IndexSearch, Ranking,
+};
 use crate::middle::plan::Intrinsic;
 use crate::syntax::ast::Quantifier;
 
@@ -105,6 +107,9 @@ impl Emitter<'_> {
         is_exhaustive: bool,
         scope: &Scope,
     ) -> Rust {
+        if let Some(search) = IndexSearch::of(set) {
+            return self.index_scan(&search, scope);
+        }
         match Intrinsic::of(set) {
             Some((Intrinsic::Reversed, [ascending])) => {
                 let scan = self.scan(ascending, element, is_exhaustive, scope);
@@ -185,7 +190,11 @@ impl Emitter<'_> {
             let is_part = matches!(
                 Intrinsic::of(&binding.set),
                 Some((
-                    Intrinsic::Within | Intrinsic::Reversed | Intrinsic::Common | Intrinsic::Try,
+                    Intrinsic::Within
+                        | Intrinsic::Indexed
+                        | Intrinsic::Reversed
+                        | Intrinsic::Common
+                        | Intrinsic::Try,
                     _
                 ))
             );
@@ -295,6 +304,11 @@ impl Emitter<'_> {
     /// Generates `Cardinality(set)`, or returns `None` if the set must be built.
     pub(super) fn cardinality(&self, set: &Expr, scope: &Scope) -> Option<Rust> {
         if let ExprKind::Filter(binding, predicate) = &set.kind {
+            let search = IndexSearch::of(&binding.set);
+            if let Some(search) = search.filter(|_| conjuncts(predicate).is_empty()) {
+                let scan = self.index_scan(&search, scope);
+                return Some(rust!(#scan.cardinality()));
+            }
             return Some(self.test_loop("count", binding, predicate, scope));
         }
         let collection = self.set_view(set, scope)?.collection.into_receiver();
@@ -309,6 +323,21 @@ impl Emitter<'_> {
         let Some(Ranking { is_unique, .. }) = Ranking::of(predicate) else {
             return Code::owned(self.test_loop("choose", binding, predicate, scope), ty);
         };
+
+        // An index has the ranks itself, so a ranking only says that a tie is a failure.
+        if IndexSearch::of(&binding.set).is_some() {
+            let mut guards: Vec<_> = conjuncts(predicate).into_iter().cloned().collect();
+            guards.pop();
+            let kind = match guards.is_empty() {
+                true => ExprKind::Bool(true),
+                false => ExprKind::And(guards),
+            };
+            let guard = Expr {
+                kind,
+                ..predicate.clone()
+            };
+            return Code::owned(self.test_loop("choose_unique", binding, &guard, scope), ty);
+        }
 
         let closure = |predicate: &Expr, inner: &Scope, pattern: &Rust| {
             let Ranking { guards, keys, .. } =
@@ -513,7 +542,7 @@ impl Emitter<'_> {
     }
 
     /// Generates the closure parameter for `bound`, and adds it to `inner` as a reference.
-    fn pattern(&self, bound: BoundId, inner: &mut Scope) -> Rust {
+    pub(super) fn pattern(&self, bound: BoundId, inner: &mut Scope) -> Rust {
         let name = self.name(&self.model.bound(bound).name);
         let ty = self.types.bounds[bound.index()].clone();
         inner

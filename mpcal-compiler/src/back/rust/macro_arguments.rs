@@ -338,6 +338,7 @@ impl Emitter<'_> {
                     Some((
                         Intrinsic::Within
                             | Intrinsic::Among
+                            | Intrinsic::Indexed
                             | Intrinsic::Reversed
                             | Intrinsic::Descending,
                         _
@@ -353,6 +354,15 @@ impl Emitter<'_> {
                 needs_syntax,
             });
         }
+
+        // The key function of an index cannot capture an argument.
+        if let Some((Intrinsic::Indexed, [_, key, ..])) = Intrinsic::of(e) {
+            found.extend(key.any(&mut |e| e.span == span).then_some(Occurrence {
+                expr: key,
+                needs_syntax: true,
+            }));
+        }
+
         let set = match &e.kind {
             ExprKind::Builtin(op, operands) if matches!(op.id, Op::In | Op::NotIn) => {
                 operands.get(1).map(|set| set.id)

@@ -136,6 +136,8 @@ impl Emitter<'_> {
         let uses = |e: &Expr| self.uses(e, bound, assume_nonempty);
         match Intrinsic::of(e) {
             Some((Intrinsic::Either | Intrinsic::Within, operands)) => return uses(&operands[0]),
+            // The search may fail at once, so only its fallback decides.
+            Some((Intrinsic::Indexed, _)) => return true,
             Some((Intrinsic::Try, operands)) => return operands.iter().all(uses),
             _ => {}
         }

@@ -26,6 +26,7 @@ enum Keyword {
     Specialize,
     Type,
     TypeAlias,
+    Unindexed,
 }
 
 /// The spelling and the correct use of an annotation.
@@ -37,7 +38,7 @@ struct Form {
     place: &'static str,
 }
 
-static FORMS: [Form; 12] = [
+static FORMS: [Form; 13] = [
     Form {
         keyword: Keyword::Contract,
         name: "contract",
@@ -108,6 +109,12 @@ static FORMS: [Form; 12] = [
         keyword: Keyword::TypeAlias,
         name: "typeAlias",
         value: ": id = Int;",
+        place: "in the model",
+    },
+    Form {
+        keyword: Keyword::Unindexed,
+        name: "unindexed",
+        value: ": jobs;",
         place: "in the model",
     },
 ];
@@ -477,7 +484,7 @@ impl Context<'_> {
                         .any(|variable| variable.span == name)
                     || starts_with_declaration(&file.text[file.range(name).start..], true)
             }),
-            Keyword::Small | Keyword::TypeAlias => after.starts_with(':'),
+            Keyword::Small | Keyword::TypeAlias | Keyword::Unindexed => after.starts_with(':'),
         }
     }
 }

@@ -5,7 +5,7 @@ use super::{Analysis, Cost, Size};
 use crate::base::operators::Op;
 use crate::ir::resolved::{Binding, Expr, ExprKind, PathStep};
 use crate::ir::types::Type;
-use crate::middle::plan::terms::{as_loop, builtin, children, conjuncts, is_same};
+use crate::middle::plan::terms::{as_loop, builtin, children, conjuncts, is_same, IndexSearch};
 use crate::middle::plan::Intrinsic;
 use crate::syntax::ast::Quantifier;
 
@@ -52,6 +52,10 @@ fn is_decided_at_once(set: &Expr, predicate: &Expr) -> bool {
     match Intrinsic::of(set) {
         Some((Intrinsic::Reversed, [set])) => is_decided_at_once(set, predicate),
         Some((Intrinsic::Within, [.., is_exact])) => matches!(is_exact.kind, ExprKind::Bool(true)),
+        Some((Intrinsic::Indexed, _)) => conjuncts(predicate).iter().all(|test| {
+            matches!(test.kind, ExprKind::Bool(_))
+                || matches!(Intrinsic::of(test), Some((Intrinsic::Least, _)))
+        }),
         _ => conjuncts(predicate).is_empty(),
     }
 }
@@ -127,6 +131,9 @@ impl<'p> Analysis<'p> {
 
     /// Evaluates a set that is searched or scanned, and so is built only if it is not a view.
     pub(super) fn source(&mut self, set: &'p Expr, cost: &mut Cost) -> Size {
+        if let Some(search) = IndexSearch::of(set) {
+            return self.index_search(&search, cost);
+        }
         match (builtin(set), Intrinsic::of(set)) {
             (Some((Op::Domain, [function])), _) => {
                 let whole = self.expr(function, cost);

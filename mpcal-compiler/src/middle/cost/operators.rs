@@ -5,6 +5,7 @@ use super::{Analysis, Cost, Excess, Size};
 use crate::base::operators::Op;
 use crate::ir::resolved::{Expr, ExprKind};
 use crate::ir::types::Type;
+use crate::middle::plan::terms::{as_emptiness_test, as_filter, conjuncts, IndexSearch};
 use crate::middle::plan::Intrinsic;
 
 /// Returns `true` if a sequence operator may visit all of a value of type `ty`.
@@ -40,7 +41,18 @@ impl<'p> Analysis<'p> {
                 }
                 return size;
             }
-            Op::Cardinality => return self.source(&operands[0], cost).length(),
+            Op::Cardinality => {
+                // An index counts its elements without visiting them.
+                let set = match as_filter(&operands[0]) {
+                    Some((_, set, test))
+                        if IndexSearch::of(set).is_some() && conjuncts(test).is_empty() =>
+                    {
+                        set
+                    }
+                    _ => &operands[0],
+                };
+                return self.source(set, cost).length();
+            }
             Op::Product => return self.product(e, cost),
             Op::In | Op::NotIn => {
                 let element = self.expr(&operands[0], cost);
@@ -52,7 +64,7 @@ impl<'p> Analysis<'p> {
             }
             _ => {}
         }
-        if let Some((set, _)) = crate::middle::plan::terms::as_emptiness_test(e) {
+        if let Some((set, _)) = as_emptiness_test(e) {
             return self.source(set, cost);
         }
 
@@ -189,12 +201,13 @@ impl<'p> Analysis<'p> {
             I::Either | I::HasFields | I::Lowest | I::Highest | I::Least | I::Descending => {
                 self.joined(e, cost)
             }
+            I::From | I::UpTo => Size::default(),
             I::Has => {
                 let key = self.expr(&operands[0], cost);
                 cost.add(&self.comparison(&key, self.type_of(&operands[0])));
                 self.source(&operands[1], cost)
             }
-            I::Within => {
+            I::Within | I::Indexed => {
                 let size = self.source(e, cost);
                 cost.add(&size.count);
                 size

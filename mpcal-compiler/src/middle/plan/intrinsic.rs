@@ -37,6 +37,15 @@ intrinsics! {
     /// `Among(keyed, LAMBDA x : key, wanted)`: at least the elements whose key is in the keyed set `wanted`. The key is
     /// the first component of the sort order.
     Among(3),
+    /// `Indexed(collection, LAMBDA x, entry : <<filter, <<groups>>, <<ranks>>>>, <<wanted>>, <<bounds>>)`: the set of
+    /// a loop that searches an index. It has the elements of a set, or the keys of a function, that pass `filter`, whose
+    /// `groups` are `wanted` and whose first rank is within `bounds`, by ascending ranks. The `LAMBDA` has no free name.
+    /// The loop may fail for no reason, so it is the first operand of a `Try`.
+    Indexed(4),
+    /// `From(LAMBDA rank : test)`: a bound of `Indexed` whose test holds from some rank upwards.
+    From(1),
+    /// `UpTo(LAMBDA rank : test)`: a bound of `Indexed` whose test holds up to some rank.
+    UpTo(1),
     /// The lower limit of a range that has none.
     Lowest(0),
     /// The upper limit of a range that has none.
@@ -48,7 +57,7 @@ intrinsics! {
     /// `Least(<<keys>>, is_unique)`: as the last conjunct of a `CHOOSE`, selects the first element with the least keys.
     /// With `is_unique`, a tie is a failure.
     Least(2),
-    /// `Descending(key)`: a key of `Least` that sorts in reverse.
+    /// `Descending(key)`: a key of `Least` that sorts in reverse. Elsewhere it is `-1 - key`, which cannot overflow.
     Descending(1),
     /// `Fold(set, initial, LAMBDA x, accumulator : next)`.
     Fold(3),

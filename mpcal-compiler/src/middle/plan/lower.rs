@@ -166,8 +166,13 @@ impl Planner<'_> {
 
         let mut narrowed = e.clone();
         *as_loop_mut(&mut narrowed)?.0[0].set = source;
+        self.unless_vacuous(e, &deciding, narrowed)
+    }
 
-        let conditions = self.preconditions(name, set, &deciding);
+    /// Returns `narrowed`, which stands for the loop `e`, behind the [preconditions](Self::preconditions) of `deciding`.
+    pub(super) fn unless_vacuous(&self, e: &Expr, deciding: &Expr, narrowed: Expr) -> Option<Expr> {
+        let (name, set, _) = as_simple_loop(e)?;
+        let conditions = self.preconditions(name, set, deciding);
         let vacuous = match e.kind {
             _ if conditions.is_empty() => return Some(narrowed),
             ExprKind::Quantified(quantifier, ..) => self.boolean(quantifier == Quantifier::ForAll),

@@ -119,6 +119,39 @@ impl<'e> Ranking<'e> {
     }
 }
 
+/// The operands of [`Intrinsic::Indexed`].
+pub(crate) struct IndexSearch<'e> {
+    pub(crate) collection: &'e Expr,
+    /// The names of the element and of its value, which the next three fields use.
+    pub(crate) names: &'e [BoundId],
+    pub(crate) filter: &'e Expr,
+    pub(crate) groups: Vec<&'e Expr>,
+    pub(crate) ranks: Vec<&'e Expr>,
+    pub(crate) wanted: Vec<&'e Expr>,
+    pub(crate) bounds: Vec<&'e Expr>,
+}
+
+impl<'e> IndexSearch<'e> {
+    pub(crate) fn of(set: &'e Expr) -> Option<Self> {
+        let (Intrinsic::Indexed, [collection, key, wanted, bounds]) = Intrinsic::of(set)? else {
+            return None;
+        };
+        let ExprKind::Lambda(names, key) = &key.kind else {
+            return None;
+        };
+        let [filter, groups, ranks] = children(key).try_into().ok()?;
+        Some(Self {
+            collection,
+            names,
+            filter,
+            groups: children(groups),
+            ranks: children(ranks),
+            wanted: children(wanted),
+            bounds: children(bounds),
+        })
+    }
+}
+
 pub(crate) fn is_name(e: &Expr, name: BoundId) -> bool {
     matches!(e.kind, ExprKind::Bound(bound) if bound == name)
 }

@@ -7,6 +7,8 @@ use std::sync::LazyLock;
 
 use mpcal_test_support::{Generator, Grammar, RandomSource, Shape};
 
+use super::model::LARGE;
+
 static GRAMMAR: LazyLock<Grammar> = LazyLock::new(|| {
     let shape = Shape {
         early_leaf: 33,
@@ -17,7 +19,9 @@ static GRAMMAR: LazyLock<Grammar> = LazyLock::new(|| {
 });
 
 /// The sorts that describe a bound name, and so cannot stand alone.
-const BODIES: [&str; 5] = ["Key", "Atom", "Test", "PairTest", "RowTest"];
+const BODIES: [&str; 8] = [
+    "Key", "Atom", "Test", "PairTest", "RowTest", "JobKey", "JobAtom", "JobTest",
+];
 
 /// The variable that can store each sort. An assignment lets generated code update it in place.
 const TARGETS: [(&str, &str); 9] = [
@@ -59,6 +63,12 @@ impl Case {
     #[must_use]
     pub fn round_length() -> u64 {
         roots().count() as u64
+    }
+
+    /// Returns `true` if the case uses a collection that is large enough for an index.
+    #[must_use]
+    pub fn is_large(&self) -> bool {
+        LARGE.iter().any(|name| self.text.contains(name))
     }
 
     /// Generates the case for `seed`.

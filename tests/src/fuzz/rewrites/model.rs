@@ -7,8 +7,14 @@ use mpcal_compiler::{Compilation, Options, Source};
 /// The number of processes.
 const INPUT_COUNT: usize = 120;
 
+/// The number of processes of a model with the [`LARGE`] variables, on which the interpreter is slow.
+const LARGE_INPUT_COUNT: usize = 24;
+
+/// The variables that are large enough for an index. A model has them only if one of its steps does.
+pub(super) const LARGE: [&str; 2] = ["jobs", "leases"];
+
 /// The variables, each with its possible values. They include empty collections, absent keys, zeros and ties.
-const VARIABLES: [(&str, &[&str]); 17] = [
+const VARIABLES: [(&str, &[&str]); 19] = [
     ("k", &["-1", "0", "1", "2", "3", "4", "6"]),
     ("j", &["0", "1", "2", "3", "5"]),
     (
@@ -82,12 +88,33 @@ const VARIABLES: [(&str, &[&str]); 17] = [
         "store",
         &["<<>>", "name :> 1", r#"[e \in {"c", "b", name} |-> 2]"#],
     ),
+    (
+        "jobs",
+        &["{}", "Jobs(5, 7)", "Jobs(70, 3)", "Jobs(139, 139)"],
+    ),
+    (
+        "leases",
+        &[
+            r"[e \in 0..135 |-> Job(e, 5, 7)]",
+            r"[e \in 0..135 |-> Job(e, 139, 139)]",
+        ],
+    ),
 ];
 
 /// Compiles a model whose first step chooses one of the labels `case0`, `case1` and so on.
 pub(super) fn compile(steps: &[&str], edition: u64) -> Compilation {
+    let is_large = LARGE.iter().any(|name| steps.concat().contains(name));
+    let input_count = if is_large {
+        LARGE_INPUT_COUNT
+    } else {
+        INPUT_COUNT
+    };
+
     let mut variables = String::new();
-    for ((name, values), position) in VARIABLES.iter().zip(1..) {
+    let declared = VARIABLES
+        .iter()
+        .filter(|(name, _)| is_large || !LARGE.contains(name));
+    for ((name, values), position) in declared.zip(1..) {
         // A quadratic hash keeps the variables' choices apart.
         let hash = format!("((self * (self + 31) * {}) % 1009)", position * 37);
         let arms = values
@@ -123,7 +150,7 @@ CONSTANT Nil
     start: either {jumps}{{ await FALSE; }};
 {labels}  }}
   variables out = ToString(-99);
-  process (worker \in 1..{INPUT_COUNT}) == instance A(ref out);
+  process (worker \in 1..{input_count}) == instance A(ref out);
 }} *)
 ===="#
     );

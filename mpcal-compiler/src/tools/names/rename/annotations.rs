@@ -21,9 +21,13 @@ pub(super) fn uses(names: &Names, file: &Source) -> Vec<Use> {
         }
     };
 
-    let is_small = |d: &Declaration| d.kind.is_variable() || d.kind == Kind::Bound;
-    let small = words_after(file, 0, "@small:", &[';', '\n', '*']);
-    add(small, Spelling::Exact, &|name| names.called(name, is_small));
+    let is_value = |d: &Declaration| d.kind.is_variable() || d.kind == Kind::Bound;
+    for marker in ["@small:", "@unindexed:"] {
+        let listed = words_after(file, 0, marker, &[';', '\n', '*']);
+        add(listed, Spelling::Exact, &|name| {
+            names.called(name, is_value)
+        });
+    }
 
     for marker in ["@pin", "@ghost"] {
         let listed = words_after(file, 0, marker, &[';', '\n', '*']);

@@ -15,7 +15,7 @@ mod model {
     mpcal_runtime::include_model!("jobs");
 }
 
-/// The size of a batch of `take`. It is small because the model scans its jobs, where the hand-written code has a heap.
+/// The size of a batch of `take`. It is small, so that a run with `@unindexed` ends too.
 const TAKE_COUNT: usize = 40;
 
 #[derive(Clone)]

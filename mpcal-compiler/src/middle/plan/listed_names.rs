@@ -1,6 +1,4 @@
-//! The names that annotations such as `@small: votes, members;` declare to stay small.
-//!
-//! The planner does not substitute such a name, because the cost analysis must still find it.
+//! The names that annotations such as `@small: votes, members;` list.
 
 use std::collections::HashSet;
 
@@ -8,16 +6,26 @@ use crate::base::source::Sources;
 use crate::front::community::built_in_name;
 use crate::ir::resolved::Bound;
 
-pub(crate) struct SmallNames<'s> {
+pub(crate) struct ListedNames<'s> {
     sources: &'s Sources,
     names: HashSet<&'s str>,
 }
 
-impl<'s> SmallNames<'s> {
-    pub(crate) fn new(sources: &'s Sources) -> Self {
+impl<'s> ListedNames<'s> {
+    /// Returns the names that stay small. The planner does not substitute one, because the cost analysis must find it.
+    pub(crate) fn small(sources: &'s Sources) -> Self {
+        Self::after(sources, "@small:")
+    }
+
+    /// Returns the names of the collections that get no index.
+    pub(super) fn unindexed(sources: &'s Sources) -> Self {
+        Self::after(sources, "@unindexed:")
+    }
+
+    fn after(sources: &'s Sources, marker: &'static str) -> Self {
         let annotations = sources
             .files()
-            .flat_map(|file| file.text.split("@small:").skip(1));
+            .flat_map(|file| file.text.split(marker).skip(1));
         let lists = annotations.filter_map(|rest| rest.split([';', '\n', '*']).next());
         let names = lists.flat_map(|list| list.split(',')).map(str::trim);
         Self {
@@ -30,7 +38,7 @@ impl<'s> SmallNames<'s> {
         self.names.contains(variable)
     }
 
-    /// Returns the written name of `bound` if it is small. A copy of a name may have a suffix.
+    /// Returns the written name of `bound` if it is listed. A copy of a name may have a suffix.
     pub(crate) fn find(&self, bound: &Bound) -> Option<&'s str> {
         self.names
             .get(&*bound.name)
