@@ -714,12 +714,25 @@ mod model {
                                     }
                                     all.into_iter().collect::<rt::Set<Decision>>()
                                 },
-                                |decision| rt::for_all(
-                                    &agreement.decided,
-                                    |other| Ok(
-                                        !(other.place == decision.place)
-                                            || other.command == decision.command,
-                                    ),
+                                |decision| rt::or_else(
+                                    || -> rt::Eval<bool> {
+                                        rt::scan_index(
+                                                &agreement.decided,
+                                                0x41d5_7618_9122_8c0c,
+                                                |element, _| Ok(Some((element.place, []))),
+                                                decision.place,
+                                            )?
+                                            .for_all(|other| Ok(other.command == decision.command))
+                                    },
+                                    || -> rt::Eval<bool> {
+                                        rt::for_all(
+                                            &agreement.decided,
+                                            |other| Ok(
+                                                !(other.place == decision.place)
+                                                    || other.command == decision.command,
+                                            ),
+                                        )
+                                    },
                                 ),
                             )?,
                             &agreement.decided,

@@ -35,7 +35,7 @@ fn each_label_has_the_cost_and_the_warning_in_its_comment() {
 #[test]
 fn notes_name_the_indexes_and_the_logged_state() {
     let model = r#"---- MODULE m ----
-EXTENDS Integers, FiniteSets
+EXTENDS Integers, Sequences, FiniteSets
 \* @unindexed: archive;
 Owned(all, owner) == \E job \in all : job.owner = owner
 (* --mpcal m {

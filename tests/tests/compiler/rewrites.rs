@@ -8,20 +8,15 @@ use mpcal_tests::tier::scale;
 fn rewritten_steps_have_the_interpreters_results() {
     // These seeds start with each production in each edition.
     let seeds = (0..2 * Case::round_length()).step_by(scale(9, 1));
-    assert_equal_results(&Vec::from_iter(seeds.map(Case::new)));
-}
+    let mut cases: Vec<_> = seeds.map(Case::new).collect();
 
-#[test]
-fn searches_of_indexes_have_the_interpreters_results() {
-    let seeds = 2 * Case::round_length()..scale(4, 24) * Case::round_length();
-    let searches = seeds.map(Case::new).filter(Case::is_large);
-    assert_equal_results(&Vec::from_iter(searches));
-}
+    // Few productions search an index, so they get further rounds.
+    let later = 2 * Case::round_length()..scale(4, 24) * Case::round_length();
+    cases.extend(later.map(Case::new).filter(Case::is_large));
 
-fn assert_equal_results(cases: &[Case]) {
     let mut equal_count = 0;
     let mut differences = Vec::new();
-    for (case, outcome) in cases.iter().zip(compare(cases)) {
+    for (case, outcome) in cases.iter().zip(compare(&cases)) {
         match outcome {
             FuzzOutcome::Equal => equal_count += 1,
             FuzzOutcome::Errors | FuzzOutcome::Skipped => {}
