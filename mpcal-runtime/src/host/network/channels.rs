@@ -291,7 +291,11 @@ impl ChannelListener {
 
     pub(super) fn reserve_for(&self, members: &Arc<Members>) {
         let mut all = self.port.table.members.lock();
-        all.retain(|members| members.strong_count() > 0);
+
+        // Removing the ended entries only before the vector grows takes constant time for each call.
+        if all.len() == all.capacity() {
+            all.retain(|members| members.strong_count() > 0);
+        }
         all.push(Arc::downgrade(members));
     }
 }
