@@ -1,12 +1,18 @@
 //! Compiles the models of the selected benchmarks.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
 
-fn main() -> Result<(), mpcal_build::Error> {
+fn main() -> Result<(), Box<dyn std::error::Error>> {
     if cfg!(feature = "services") {
         mpcal_build::compile("ledger.tla")?;
         mpcal_build::compile("jobs.tla")?;
         mpcal_build::compile("sessions.tla")?;
+    }
+
+    if cfg!(feature = "orders") {
+        mpcal_build::compile("orders.tla")?;
+        mpcal_build::compile(write_reliable_orders()?)?;
     }
 
     if cfg!(feature = "pgo") {
@@ -16,4 +22,23 @@ fn main() -> Result<(), mpcal_build::Error> {
         mpcal_build::compile(Path::new(&checkout).join("systems/raftkvs/raftkvs.tla"))?;
     }
     Ok(())
+}
+
+/// Writes a copy of `orders.tla` that has the other link, and returns its path.
+fn write_reliable_orders() -> io::Result<PathBuf> {
+    let directory = std::env::var_os("OUT_DIR").expect("cargo sets OUT_DIR");
+    let path = Path::new(&directory).join("reliable.tla");
+
+    let model = fs::read_to_string("orders.tla")?
+        .replace("DurableLink", "ReliableLink")
+        .replace("MODULE orders", "MODULE reliable");
+    let configuration = fs::read_to_string("orders.cfg")?;
+
+    // cargo watches these files, so writing them again would rebuild the benchmark each time.
+    for (path, text) in [(&path, model), (&path.with_extension("cfg"), configuration)] {
+        if fs::read_to_string(path).ok().as_ref() != Some(&text) {
+            fs::write(path, text)?;
+        }
+    }
+    Ok(path)
 }
