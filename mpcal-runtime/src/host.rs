@@ -60,7 +60,7 @@ pub(crate) use self::network::{
 #[doc(hidden)]
 pub use self::os::raise_open_file_limit;
 use self::os::Os;
-pub(crate) use self::os::{create_private_file, on_each_tick};
+pub(crate) use self::os::{create_private_file, handoff, on_each_tick};
 pub(crate) use crate::base::warning::log_warning;
 
 /// A boxed future that can be sent to another thread.
@@ -287,7 +287,7 @@ pub(crate) fn spawn(future: impl Future<Output = ()> + Send + 'static) -> AbortH
     clippy::disallowed_methods,
     reason = "the wrapper lets the host schedule the task"
 )]
-fn spawn_boxed(future: Boxed<()>) -> AbortHandle {
+pub(crate) fn spawn_boxed(future: Boxed<()>) -> AbortHandle {
     tokio::spawn(task(future)).abort_handle()
 }
 

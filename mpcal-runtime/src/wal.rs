@@ -16,6 +16,7 @@
 //! and variant name, [migrated](Wal::migrate) or refused.
 
 mod barrier;
+mod batch;
 mod byte_migration;
 mod catalog;
 mod claims;
@@ -67,7 +68,6 @@ pub use self::entry::Entry;
 use self::files::LogFiles;
 use self::log_file::{LogFile, Observer};
 use self::read::LogContents;
-use self::record::RecordBody;
 use self::schema::Migrations;
 pub(crate) use self::schema::{resolve, Converter, Layout, ResourceTypes, PAYLOAD};
 use self::watermark::WatermarkFile;
@@ -105,7 +105,7 @@ pub struct WalConfig {
     pub schema: u32,
     /// The hook that converts a log with a different schema number. If it is `None`, opening such a log fails.
     pub migrate: Option<Migration>,
-    /// The number of bytes of new records that triggers a compaction. Default: 64 MiB.
+    /// The number of bytes of new records, before compression, that triggers a compaction. Default: 64 MiB.
     ///
     /// If the last snapshot is larger, its size is the threshold instead. Compaction writes a snapshot of the current
     /// values in the background, while the log continues in a new file.
@@ -147,6 +147,9 @@ type BoxedFuture<'s> = Pin<Box<dyn Future<Output = ()> + Send + 's>>;
 
 /// A [`Storage`] that can discard obsolete records by compaction.
 trait CompactingStorage: Storage {
+    /// Notes that records were appended whose length without packing is `plain_length`.
+    fn record_growth(&mut self, _plain_length: u64) {}
+
     /// Notes that the records up to `position` are on disk, before any output that depends on them is released.
     fn record_flush(&mut self, _position: u64) -> io::Result<()> {
         Ok(())
@@ -297,6 +300,7 @@ struct WalInner {
 /// mutex protects.
 #[derive(Default)]
 struct WriteBuffer {
+    /// The length-prefixed bodies of the records up to `last`.
     bytes: Vec<u8>,
     /// `true` if the writer thread has been notified of the buffered bytes.
     is_notified: bool,
@@ -463,8 +467,9 @@ impl Wal {
     /// This method is cancel safe.
     #[doc(hidden)]
     pub async fn sync(&self) -> io::Result<()> {
-        // A binding that blocks on this call must not wait for the end of the node's start.
+        // A binding that blocks on this call must not wait for the end of the node's start, or of its archetype's turn.
         self.set_paused(false);
+        self.0.notify_writer_if_needed();
         if self.0.wait_flushed(self.0.committed()).await {
             Ok(())
         } else {
@@ -593,11 +598,15 @@ impl Wal {
         self.add(entries, true)
     }
 
-    /// Appends a record like [`append`](Self::append), for a caller that may flush the log itself. The writer thread is
-    /// woken only if other records are buffered too. The caller must later use the returned [`DeferredNotify`] either
-    /// to flush the record or to wake that thread.
-    pub(crate) fn append_without_notify(&self, entries: &[Entry]) -> (u64, DeferredNotify) {
-        (self.add(entries, false), DeferredNotify::new(self))
+    /// Appends a record like [`append`](Self::append), for a caller that may flush the log itself. The caller must later
+    /// use `notify` either to flush the record or to wake the writer thread.
+    pub(crate) fn append_without_notify(
+        &self,
+        entries: &[Entry],
+        notify: &mut DeferredNotify,
+    ) -> u64 {
+        notify.defer(self);
+        self.add(entries, false)
     }
 
     /// Appends the log entries that were held back when the resources were opened. These entries record the resources'
@@ -619,23 +628,17 @@ impl Wal {
     }
 
     fn add_record(&self, deferred: &[Entry], entries: &[Entry], notify: bool) -> u64 {
-        let body = RecordBody::new(
-            self.0.nonce,
-            deferred
-                .iter()
-                .chain(entries)
-                .map(|entry| (&*entry.name, &*entry.change)),
-        );
+        let all = deferred.iter().chain(entries);
+        let changes = all.map(|entry| (&*entry.name, &*entry.change));
 
         // One lock covers the position and the bytes, because recovery takes records that are out of order for damage.
         let mut pending = self.0.pending.lock();
-        let notify = !pending.is_notified && (notify || !pending.bytes.is_empty());
+        let notify = notify && !pending.is_notified;
         pending.is_notified |= notify;
         pending.last += 1;
         pending.committed = pending.last;
         let position = pending.last;
-        let durable = self.flushed();
-        body.write(self.0.nonce, position, durable, &mut pending.bytes);
+        batch::push(&mut pending.bytes, changes);
         drop(pending);
         if notify {
             self.0.work.notify_one();
@@ -772,5 +775,7 @@ impl std::fmt::Debug for Wal {
 mod nested_tests;
 #[cfg(test)]
 mod output_commit;
+#[cfg(test)]
+mod packed_tests;
 #[cfg(test)]
 mod tests;

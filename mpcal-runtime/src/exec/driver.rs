@@ -17,11 +17,13 @@ use futures_util::future::BoxFuture;
 
 use crate::base::error::Error;
 use crate::exec::archetype::Archetype;
+use crate::exec::deferral::Deferral;
+use crate::exec::gathering::Gathering;
 use crate::exec::probe::{Activity, Probe, Report};
 use crate::exec::stepper::{Outcome, Stepper};
 use crate::exec::turn::Turn;
 use crate::host::inspection::{Inspection, StepEffects};
-use crate::host::{self, Host};
+use crate::host::{self, handoff, Host};
 use crate::measure::{CounterKind, Meter};
 use crate::step_log::StepLog;
 use crate::txn::explanation::{Detail, Explanation};
@@ -117,18 +119,11 @@ pub struct Driver<A: Archetype> {
     counters: Counters,
     meter: Meter,
     turn: Turn,
+    gathering: Gathering,
     /// The number of upcoming steps that lock their shared state in advance (pessimistic locking). A conflict with
     /// another archetype sets it to `PESSIMISTIC_STEPS`, and each step decrements it.
     pessimistic_steps: u32,
-    /// `true` if the driver predicts that the archetype will have nothing to do after its next step. It predicts this
-    /// if the archetype blocked after one of its last two steps.
-    ///
-    /// The prediction decides who flushes the write-ahead log. An idle archetype has time to flush the log itself,
-    /// which saves waking the log's writer thread.
-    expects_idle: bool,
-    /// `true` if the archetype has committed a step since it last went to sleep. This flag is used to update
-    /// `expects_idle`.
-    has_stepped: bool,
+    deferral: Deferral,
 }
 
 impl<A: Archetype> Driver<A> {
@@ -154,6 +149,7 @@ impl<A: Archetype> Driver<A> {
         Self {
             meter: Meter::new(stepper.archetype().name()),
             turn: Turn::new(host::is_os().then_some(host::now)),
+            gathering: Gathering::default(),
             stepper,
             host,
             is_observed,
@@ -161,8 +157,7 @@ impl<A: Archetype> Driver<A> {
             on_failure: None,
             counters: Counters::default(),
             pessimistic_steps: 0,
-            expects_idle: true,
-            has_stepped: false,
+            deferral: Deferral::default(),
         }
     }
 
@@ -202,8 +197,8 @@ impl<A: Archetype> Driver<A> {
     /// This method is cancel safe. Each step commits atomically or not at all, so dropping the future loses nothing.
     pub async fn run(&mut self) -> Result<(), Error> {
         let mut calls = WakePermits::default();
+        self.deferral.restart(&mut self.stepper.section);
         loop {
-            self.stepper.section.set_expects_idle(self.expects_idle);
             let is_probed = self.probe.is_requested();
             if is_probed {
                 self.stepper.section.explanation = Some(self.probe.new_explanation());
@@ -223,20 +218,27 @@ impl<A: Archetype> Driver<A> {
 
             match progress {
                 Progress::Committed => {
-                    self.expects_idle &= !self.has_stepped;
-                    self.has_stepped = true;
+                    self.deferral.after_commit(&mut self.stepper.section);
                     self.maybe_yield(true).await;
                 }
                 Progress::Blocked => {
-                    self.expects_idle |= self.has_stepped;
-                    self.has_stepped = false;
-                    self.stepper.section.deferred_notify().write_inline();
+                    if self.stepper.section.deferred_notify().is_pending() {
+                        // The I/O tasks may have output that needs no flush, such as a leader's new entries.
+                        handoff::yield_to_io_tasks().await;
+                        self.stepper.section.deferred_notify().write_inline();
+                    }
                     self.counters.sleeps += 1;
                     self.meter.publish();
                     let has_slept;
-                    let sleep = pin!(self.stepper.section.watch_set().sleep(&self.probe.alarm));
-                    (has_slept, calls) = self.probe.interrupt(sleep).await;
+                    (has_slept, calls) = {
+                        let sleep = self.stepper.section.watch_set().sleep(&self.probe.alarm);
+                        self.probe.interrupt(pin!(sleep)).await
+                    };
                     if has_slept {
+                        if handoff::is_active() {
+                            self.gathering.wait(self.stepper.section.watch_set()).await;
+                        }
+                        self.deferral.restart(&mut self.stepper.section);
                         self.turn.restart();
                     }
                 }
@@ -250,6 +252,7 @@ impl<A: Archetype> Driver<A> {
         if self.turn.count_attempt(has_committed) {
             self.meter.publish();
             self.stepper.section.deferred_notify().notify();
+            handoff::return_to_tokio();
             tokio::task::yield_now().await;
             self.turn.restart();
         }
@@ -263,6 +266,7 @@ impl<A: Archetype> Driver<A> {
     /// # Cancel safety
     /// This method is cancel safe: the step commits atomically or not at all.
     pub async fn step(&mut self) -> Result<Progress, Error> {
+        self.stepper.section.set_defers_notify(false);
         self.next_step().await.map_err(|error| *error)
     }
 

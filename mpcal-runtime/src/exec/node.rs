@@ -27,7 +27,7 @@ use crate::exec::archetype::{Archetype, Spawn};
 use crate::exec::driver::{Counters, Driver};
 use crate::exec::probe::Activity;
 use crate::exec::stepper::Stepper;
-use crate::host;
+use crate::host::{self, handoff};
 use crate::measure;
 use crate::resource::{Mailboxes, Message};
 use crate::step_log::StepLog;
@@ -274,7 +274,8 @@ impl Node {
     /// Spawns `task`, which runs an archetype, on this node. The future is boxed so that tokio's generic spawning code
     /// is compiled once, instead of once for each archetype type.
     fn start(&mut self, task: Pin<Box<dyn Future<Output = Result<Counters, Error>> + Send>>) {
-        self.tasks.spawn(host::task(task.in_current_span()));
+        let task = handoff::archetype(Box::pin(task.in_current_span()));
+        self.tasks.spawn(host::task(task));
     }
 
     /// Starts the archetype that `make` creates, and replaces it with a new one whenever it fails.

@@ -4,9 +4,11 @@ mod blocking;
 #[cfg(target_os = "linux")]
 mod deletion;
 mod files;
+pub(crate) mod handoff;
 mod open_files;
 mod resolver;
 mod ticker;
+mod watchdog;
 
 use std::io;
 use std::net::SocketAddr;

@@ -180,9 +180,8 @@ pub(crate) struct Footprint {
     /// A pending wake-up of the log's writer thread. It is set when a commit appends a record without waking that
     /// thread.
     deferred_notify: DeferredNotify,
-    /// `true` if the archetype is likely to block after this critical section. The commit then does not wake the writer
-    /// thread of the write-ahead log, because the archetype may be able to flush the log itself.
-    expects_idle: bool,
+    /// `true` if a commit sets `deferred_notify` instead of waking the writer thread.
+    pub(crate) defers_notify: bool,
 }
 
 /// The number of cells whose buffers may always stay cached for reuse by the next critical section. If the last section
@@ -507,8 +506,6 @@ impl Footprint {
     /// Returns `Conflict` if a concurrent commit has invalidated the section, and `Fatal` if a cell panics. After a
     /// panic during validation, nothing is committed. After a later panic, all other cells are committed.
     pub(crate) fn commit(&mut self, marks: &mut FlushBarrier) -> StepResult<()> {
-        self.deferred_notify.notify();
-
         // For a small section, taking the locks is cheaper than checking whether it is read-only.
         if self.order.len() > LINEAR_SCAN_LIMIT {
             if let Some(still_holds) = self.validate_read_only() {
@@ -542,13 +539,13 @@ impl Footprint {
 
         let applied = {
             let _applying = ApplyGuard::start(&self.headers, &self.order);
-            let untold = self.expects_idle.then_some(&mut self.deferred_notify);
+            let deferred_notify = self.defers_notify.then_some(&mut self.deferred_notify);
             apply(
                 &mut self.entries,
                 &self.order,
                 &mut self.intended,
                 marks,
-                untold,
+                deferred_notify,
             )
         };
         drop(gates);
@@ -629,17 +626,7 @@ impl Footprint {
         }
     }
 
-    /// Records whether the archetype is likely to block after this critical section. Such an archetype may be able to
-    /// flush the write-ahead log itself.
-    ///
-    /// If `expects_idle` is `true`, the commit therefore does not wake the log's writer thread. The caller must then
-    /// use [`deferred_notify`](Self::deferred_notify) to flush the commit's log record or to wake that thread.
-    #[inline]
-    pub(crate) fn set_expects_idle(&mut self, expects_idle: bool) {
-        self.expects_idle = expects_idle;
-    }
-
-    /// Returns the handle through which the archetype gets its last commit flushed to the write-ahead log. A commit may
+    /// Returns the handle through which the archetype gets its commits flushed to the write-ahead log. A commit may
     /// append its record without waking the log's writer thread. The archetype then uses this handle to flush the
     /// record itself, or to wake the thread.
     #[inline]

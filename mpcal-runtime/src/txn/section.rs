@@ -326,7 +326,6 @@ impl Section {
             recorder.log_commit(&self.process, label);
         }
         if self.footprint.is_empty() {
-            self.footprint.deferred_notify().notify();
             self.footprint.release();
         } else if let Err(abort) = self.footprint.commit(&mut self.barrier) {
             // A footprint that is not empty means that nothing was committed.
@@ -410,14 +409,14 @@ impl Section {
         self.discard_output();
     }
 
-    /// Sets whether the archetype is likely to block after this critical section. If so, the commit does not wake the
-    /// writer thread of the write-ahead log, because the archetype may be able to flush the log itself.
+    /// Sets whether commits leave it to the caller to have their log records flushed, through
+    /// [`deferred_notify`](Self::deferred_notify).
     #[inline]
-    pub(crate) fn set_expects_idle(&mut self, expects_idle: bool) {
-        self.footprint.set_expects_idle(expects_idle);
+    pub(crate) fn set_defers_notify(&mut self, defers_notify: bool) {
+        self.footprint.defers_notify = defers_notify;
     }
 
-    /// Returns the handle through which the archetype gets its last commit flushed to the write-ahead log. A commit may
+    /// Returns the handle through which the archetype gets its commits flushed to the write-ahead log. A commit may
     /// append its record without waking the log's writer thread. The archetype then uses this handle to flush the
     /// record itself, or to wake the thread.
     #[inline]

@@ -9,8 +9,28 @@ use crate::host::inspection::LogPosition;
 ///
 /// A barrier holds at most one position for each write-ahead log. A cell receives its barrier in
 /// [`Cell::depends`](crate::Cell::depends).
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub struct FlushBarrier(SmallVec<[(Wal, u64); 1]>);
+
+// A commit copies its barrier for each cell and message, and all threads share the reference count of a log.
+impl Clone for FlushBarrier {
+    #[inline]
+    fn clone(&self) -> Self {
+        match &self.0[..] {
+            [] => Self::default(),
+            [only] => Self(SmallVec::from_buf([only.clone()])),
+            _ => Self(self.0.clone()),
+        }
+    }
+
+    fn clone_from(&mut self, source: &Self) {
+        match (&mut self.0[..], &source.0[..]) {
+            ([], []) => {}
+            ([(wal, position)], [(other, newer)]) if wal.ptr_eq(other) => *position = *newer,
+            _ => *self = source.clone(),
+        }
+    }
+}
 
 impl FlushBarrier {
     /// Returns `true` if the barrier holds no positions, so there is nothing to wait for.
@@ -36,16 +56,21 @@ impl FlushBarrier {
         }
     }
 
+    /// Adds those of `other`'s positions that are not on disk yet.
     pub(crate) fn merge(&mut self, other: &Self) {
-        other
-            .0
-            .iter()
-            .for_each(|(wal, position)| self.add(wal, *position));
+        for (wal, position) in &other.0 {
+            if wal.flushed() < *position {
+                self.add(wal, *position);
+            }
+        }
     }
 
     /// Stops tracking the log records that have reached the disk, since nothing needs to wait for them.
+    #[inline]
     pub(crate) fn prune(&mut self) {
-        self.0.retain(|(wal, position)| wal.flushed() < *position);
+        if !self.is_empty() {
+            self.0.retain(|(wal, position)| wal.flushed() < *position);
+        }
     }
 
     /// Waits until all the barrier's positions are on disk. Never completes if a log fails first.

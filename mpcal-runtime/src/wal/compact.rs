@@ -17,7 +17,7 @@ use tokio::sync::oneshot;
 use super::catalog::CatalogEntry;
 use super::entry::Entry;
 use super::files::LogFiles;
-use super::record::{FileHeader, RecordBody, FILE_HEADER_LEN};
+use super::record::{self, FileHeader, FILE_HEADER_LEN};
 use super::{Wal, WalInner};
 use crate::host::{self, Access, DiskFile};
 
@@ -219,12 +219,7 @@ impl SnapshotWriter<'_> {
         if self.failed.is_some() {
             return;
         }
-        RecordBody::new(self.nonce, [(name, change)]).write(
-            self.nonce,
-            position,
-            position,
-            &mut self.bytes,
-        );
+        record::write_snapshot([(name, change)], self.nonce, position, &mut self.bytes);
         if self.bytes.len() >= WRITE_BATCH_BYTES {
             self.failed = self.write().err();
         }

@@ -49,6 +49,9 @@ pub(super) const DESCRIPTOR: u8 = b't';
 /// The approximate size of the chunks into which large values are split, both in the log and in memory.
 pub(super) const CHUNK_BYTES: usize = 256 << 10;
 
+/// The capacity in bytes with which a change starts, so that a typical one is never reallocated.
+const INITIAL_CAPACITY: usize = 240;
+
 /// One resource's part of a log record: the resource's name and an encoded change to its value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
@@ -103,9 +106,11 @@ impl Entry {
     ///
     /// If `replaces_all` is `true`, applying the entry first clears the map.
     pub(crate) fn entries(name: &Arc<str>, replaces_all: bool) -> Self {
+        let mut change = Vec::with_capacity(INITIAL_CAPACITY);
+        change.push(if replaces_all { ALL_ENTRIES } else { ENTRIES });
         Self {
             name: name.clone(),
-            change: vec![if replaces_all { ALL_ENTRIES } else { ENTRIES }],
+            change,
         }
     }
 
@@ -263,6 +268,7 @@ impl<O: ChangeOutput> DeltaEncoder<O> {
 
     fn begin(&mut self, kind: u8) {
         self.end();
+        self.change.reserve(INITIAL_CAPACITY);
         self.change.extend(&self.path);
         self.change.push(kind);
     }
@@ -365,8 +371,18 @@ fn insert_long_prefix(out: &mut Vec<u8>, start: usize, length: usize) {
 
 /// Appends `bytes` to `out`, prefixed with their length.
 pub(super) fn frame(out: &mut Vec<u8>, bytes: &[u8]) {
-    encode_into(out, &(bytes.len() as u64));
+    push_length(out, bytes.len());
     out.extend(bytes);
+}
+
+/// Appends the prefix for `length` bytes to `out`.
+pub(super) fn push_length(out: &mut Vec<u8>, length: usize) {
+    encode_into(out, &(length as u64));
+}
+
+/// Returns the number of bytes that `length` bytes take with their prefix, which has seven bits in each byte.
+pub(super) fn framed_length(length: usize) -> usize {
+    length + (length | 1).ilog2() as usize / 7 + 1
 }
 
 /// Removes a length-prefixed slice from the front of `bytes`, and returns it.

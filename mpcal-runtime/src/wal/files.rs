@@ -60,7 +60,7 @@ pub(super) struct OpenedLog {
     pub(super) contents: LogContents,
     /// The length in bytes of the snapshot in the first file.
     pub(super) snapshot_length: u64,
-    /// The total length in bytes of the records after the snapshot.
+    /// The total length in bytes of the records after the snapshot, without packing.
     pub(super) bytes_since_snapshot: u64,
     /// `true` if opening the log migrated stored data. This happens if any of the log's files was written with a schema
     /// number other than `WalConfig::schema`.
@@ -226,7 +226,6 @@ impl LogFiles {
         let mut obsolete = vec![self.temporary_path()];
         let mut parts = self.parts(&numbers, config, &mut obsolete)?;
         let mut contents = LogContents::default();
-        let mut bytes_since_snapshot = 0;
         let mut end = 0;
         let afters: Vec<u64> = parts.iter().skip(1).map(|part| part.header.after).collect();
         for (
@@ -242,7 +241,6 @@ impl LogFiles {
             end = contents
                 .read(reader, &file, header, afters.get(n).copied())
                 .map_err(with_path(path))?;
-            bytes_since_snapshot += end - FILE_HEADER_LEN as u64 - header.snapshot_length;
         }
 
         let first = &parts[0];
@@ -272,9 +270,9 @@ impl LogFiles {
             active,
             active_path: last.path.clone(),
             obsolete,
+            bytes_since_snapshot: contents.plain_length,
             contents,
             snapshot_length,
-            bytes_since_snapshot,
             is_migrated,
         })
     }

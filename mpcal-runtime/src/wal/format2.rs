@@ -16,7 +16,7 @@ use serde::Deserialize;
 use super::entry::{frame, Entry, ITEMS, WHOLE};
 use super::files::LogFiles;
 use super::read::{check_schema_number, damaged};
-use super::record::{crc32, number, FileHeader, RecordBody, MAGIC};
+use super::record::{self, crc32, number, FileHeader, MAGIC};
 use super::schema::FORMAT_2;
 use super::WalConfig;
 use crate::base::encoding::{decode, encode_into};
@@ -204,12 +204,8 @@ fn segment(log: &Log, nonce: u64) -> Vec<u8> {
             }
         };
         let descriptor = Entry::descriptor(name, FORMAT_2).change;
-        RecordBody::new(nonce, [(&name[..], &descriptor[..]), (name, &change)]).write(
-            nonce,
-            last,
-            last,
-            &mut records,
-        );
+        let changes = [(&name[..], &descriptor[..]), (name, &change)];
+        record::write_snapshot(changes, nonce, last, &mut records);
     }
     let snapshot_length = records.len() as u64;
     let header = FileHeader {

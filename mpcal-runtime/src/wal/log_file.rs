@@ -36,7 +36,7 @@ pub(super) struct LogFile {
     /// preallocate space for further records.
     allocated_length: u64,
     compact_at: u64,
-    /// The number of bytes of records written since the last compaction started.
+    /// The number of bytes of records written since the last compaction started, without packing.
     bytes_since_snapshot: u64,
     /// The value of `bytes_since_snapshot` that triggers the next compaction.
     compaction_threshold: u64,
@@ -247,7 +247,6 @@ impl Storage for LogFile {
         }
         self.presence.record_append(bytes);
         self.active.length += bytes.len() as u64;
-        self.bytes_since_snapshot += bytes.len() as u64;
         let ahead = PREALLOCATED_BYTES.min(self.compact_at);
         if self.active.length > self.allocated_length {
             self.allocated_length = self.active.length;
@@ -280,6 +279,10 @@ fn write_zeros(file: &mut dyn host::DiskFile, length: usize) -> io::Result<()> {
 }
 
 impl CompactingStorage for LogFile {
+    fn record_growth(&mut self, plain_length: u64) {
+        self.bytes_since_snapshot += plain_length;
+    }
+
     fn record_flush(&mut self, position: u64) -> io::Result<()> {
         self.watermark
             .as_mut()

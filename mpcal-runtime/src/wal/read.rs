@@ -7,11 +7,14 @@ use std::collections::BTreeMap;
 use std::io::{self, Read};
 use std::sync::Arc;
 
+use super::batch;
 use super::byte_migration::{flatten_all, migrate_content};
 use super::content::ResourceContent;
-use super::extent::{FileOffset, SourceFile};
+use super::entry::take_framed;
+use super::extent::{FileOffset, Source, SourceFile, Span};
 use super::record::{
-    is_torn, is_zero, take_entry, FileHeader, RecordHeader, FILE_HEADER_LEN, RECORD_HEADER_LEN,
+    is_torn, is_zero, take_entry, total_length, FileHeader, Positions, RecordHeader,
+    FILE_HEADER_LEN, RECORD_HEADER_LEN,
 };
 use super::WalConfig;
 use crate::base::shard_name;
@@ -25,6 +28,8 @@ pub(super) struct LogContents {
     pub(super) last: u64,
     /// The number of bytes at the end of the log that are discarded, because a crash left them partly written.
     pub(super) torn: u64,
+    /// The length in bytes that the records after the snapshot would have without packing.
+    pub(super) plain_length: u64,
 }
 
 /// The minimum number of bytes per read from a file.
@@ -33,6 +38,10 @@ const READ_BUFFER_BYTES: usize = 1 << 20;
 /// Returns an `InvalidData` error for a corrupt log.
 pub(super) fn damaged(message: impl Into<String>) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, message.into())
+}
+
+fn unreadable(position: u64) -> io::Error {
+    damaged(format!("cannot decode the record at position {position}"))
 }
 
 /// Checks that this program can read a log that was written with the schema number `stored`. The number must equal
@@ -156,8 +165,8 @@ impl<R: Read> LogReader<R> {
             let at = self.at;
             let is_snapshot = at < snapshot_end;
             match self.record(header.nonce)? {
-                Ok((head, length)) if is_snapshot || head.position == position + 1 => {
-                    position += u64::from(!is_snapshot);
+                Ok((head, length)) if is_snapshot || head.positions.first == position + 1 => {
+                    position += if is_snapshot { 0 } else { head.positions.count };
                     self.skip(length);
                 }
                 Ok(_) | Err(_) => return Err(damaged(format!("byte {at} starts no valid record"))),
@@ -226,6 +235,7 @@ impl LogContents {
     ) -> io::Result<u64> {
         let snapshot_end = FILE_HEADER_LEN as u64 + header.snapshot_length;
         self.last = header.after;
+        let mut unpacked = Vec::new();
         let end = loop {
             let at = reader.at;
 
@@ -236,20 +246,32 @@ impl LogContents {
             }
 
             match reader.record(header.nonce)? {
-                Ok((head, total_length)) if at < snapshot_end || head.position == self.last + 1 => {
+                Ok((head, total_length))
+                    if at < snapshot_end || head.positions.first == self.last + 1 =>
+                {
                     let record = reader.peek(total_length)?;
+                    let body = &record[RECORD_HEADER_LEN..][..head.length as usize];
+                    let start = at + RECORD_HEADER_LEN as u64;
                     let is_snapshot = at < snapshot_end;
-                    self.record(
-                        &record[RECORD_HEADER_LEN..RECORD_HEADER_LEN + head.length as usize],
-                        FileOffset {
-                            file,
-                            offset: at + RECORD_HEADER_LEN as u64 + head.length,
-                        },
-                        head.position,
-                        is_snapshot,
-                    )?;
+
+                    let plain_length = if head.positions.count == 1 {
+                        let end = FileOffset {
+                            source: Source::File(file),
+                            offset: start + head.length,
+                        };
+                        self.record(body, end, head.positions.first, is_snapshot)?;
+                        total_length as u64
+                    } else {
+                        batch::unpack(body, &mut unpacked)
+                            .filter(|()| !is_snapshot)
+                            .ok_or_else(|| unreadable(head.positions.first))?;
+                        let span = Arc::new(Span::new(file, start, body));
+                        self.packed_records(&unpacked, &span, head.positions)?
+                    };
+
                     if !is_snapshot {
-                        self.last = head.position;
+                        self.last = head.positions.last();
+                        self.plain_length += plain_length;
                     }
                     reader.skip(total_length);
                 }
@@ -296,6 +318,31 @@ impl LogContents {
         Ok(())
     }
 
+    /// Replays the records whose `bodies` were unpacked from `span`. Returns their length without packing.
+    fn packed_records(
+        &mut self,
+        bodies: &[u8],
+        span: &Arc<Span>,
+        positions: Positions,
+    ) -> io::Result<u64> {
+        let mut rest = bodies;
+        let mut length = 0;
+        for position in positions.first..=positions.last() {
+            let body = take_framed(&mut rest).ok_or_else(|| unreadable(position))?;
+            let end = FileOffset {
+                source: Source::Packed(span),
+                offset: (bodies.len() - rest.len()) as u64,
+            };
+            self.record(body, end, position, false)?;
+            length += total_length(body);
+        }
+
+        if !rest.is_empty() {
+            return Err(unreadable(positions.last()));
+        }
+        Ok(length)
+    }
+
     /// Replays one log record: appends each change in the record to the data read so far for the changed resource.
     /// `rest` is the record's body, which ends at `end`, and `position` is its sequence number.
     ///
@@ -309,7 +356,7 @@ impl LogContents {
         is_snapshot: bool,
     ) -> io::Result<()> {
         while !rest.is_empty() {
-            let unreadable = || damaged(format!("cannot decode the record at position {position}"));
+            let unreadable = || unreadable(position);
             let (name, change) = take_entry(&mut rest).ok_or_else(unreadable)?;
             if !self.resources.contains_key(name) {
                 self.resources

@@ -2,9 +2,12 @@
 //!
 //! A file header is followed by records, each aligned to 8 bytes, and optionally by preallocated zeros. A record has a
 //! 32-byte header: the body's length, the record's position, the last position that was flushed when the record was
-//! created, the body's checksum, and a checksum of these fields. The body is a list of entries, each a length-prefixed
+//! written, the body's checksum, and a checksum of these fields. The body is a list of entries, each a length-prefixed
 //! name and a length-prefixed change. Record checksums are seeded with the log's nonce, so stored data cannot be
 //! mistaken for a record.
+//!
+//! A [packed](super::batch) record holds several records, and has the position of the first. The upper 16 bits of its
+//! length field are their number minus one.
 //!
 //! A crash can leave *torn* records at the end: either the file ends early, or 512-byte sectors that were never written
 //! read as zeros. Torn records were never flushed, and are discarded. Any other invalid data is reported as corruption:
@@ -22,8 +25,11 @@ use super::entry::{frame, take_framed};
 pub(super) const MAGIC: &[u8; 8] = b"mpcalwal";
 
 /// The version of the log's file format that this release writes. Each version extends the previous one: 5 added
-/// the descriptions of types, and 6 added nested deltas.
-const VERSION: u32 = 6;
+/// the descriptions of types, 6 added nested deltas, and 7 added packed records.
+const VERSION: u32 = 7;
+
+/// The number of bits that a body's length has in the first field of a record header.
+const LENGTH_BITS: u32 = 48;
 
 /// The length of a file header: the magic bytes, the format version, the fields of a [`FileHeader`] and a checksum.
 pub(super) const FILE_HEADER_LEN: usize = 64;
@@ -89,7 +95,7 @@ impl FileHeader {
         // Other formats keep their checksum elsewhere, so trust a small version number without verifying it.
         if bytes.starts_with(MAGIC) && !(4..=VERSION).contains(&version) && version < 16 {
             return Err(format!(
-                "the log has format {version}, but this program reads only formats 2, 4, 5 and {VERSION}"
+                "the log has format {version}, but this program reads only formats 2 and 4 to {VERSION}"
             ));
         }
         let whole = || {
@@ -134,46 +140,72 @@ fn checksum(nonce: u64, bytes: &[u8]) -> [u8; 4] {
     hasher.finalize().to_le_bytes()
 }
 
-/// The body of a log record: its encoded entries, with their checksum. The body does not contain the record's sequence
-/// number, so it can be encoded before that number is assigned.
-#[derive(Debug, Default)]
-pub(super) struct RecordBody {
-    bytes: Vec<u8>,
-    checksum: [u8; 4],
+/// The consecutive positions that a record covers. Only a packed record has more than one.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Positions {
+    pub(super) first: u64,
+    pub(super) count: u64,
 }
 
-impl RecordBody {
-    /// Encodes the body of a log record. Each item of `changes` is a resource's name and an encoded change to that
-    /// resource. `nonce` seeds the body's checksum.
-    pub(super) fn new<'e>(
-        nonce: u64,
-        changes: impl IntoIterator<Item = (&'e str, &'e [u8])>,
-    ) -> Self {
-        let mut bytes = Vec::new();
-        for (name, change) in changes {
-            frame(&mut bytes, name.as_bytes());
-            frame(&mut bytes, change);
-        }
-        Self {
-            checksum: checksum(nonce, &bytes),
-            bytes,
-        }
+impl Positions {
+    pub(super) fn last(self) -> u64 {
+        self.first.saturating_add(self.count - 1)
     }
+}
 
-    /// Appends this body to `out` as a complete log record, with its header and padding. `position` is the record's
-    /// sequence number. `durable` is the sequence number of the last record that is known to be on disk.
-    pub(super) fn write(&self, nonce: u64, position: u64, durable: u64, out: &mut Vec<u8>) {
-        let start = out.len();
-        let length = self.bytes.len();
-        for number in [length as u64, position, durable] {
-            out.extend(number.to_le_bytes());
-        }
-        out.extend(self.checksum);
-        let head = checksum(nonce, &out[start..]);
-        out.extend(head);
-        out.extend(&self.bytes);
-        out.resize(start + RECORD_HEADER_LEN + length.next_multiple_of(8), 0);
+/// Appends the body of a record to `out`. Each item of `changes` is a resource's name and an encoded change to it.
+pub(super) fn encode_body<'e>(
+    changes: impl IntoIterator<Item = (&'e str, &'e [u8])>,
+    out: &mut Vec<u8>,
+) {
+    for (name, change) in changes {
+        frame(out, name.as_bytes());
+        frame(out, change);
     }
+}
+
+/// Returns the length in bytes of the record that has `body`.
+pub(super) fn total_length(body: &[u8]) -> u64 {
+    (RECORD_HEADER_LEN + body.len().next_multiple_of(8)) as u64
+}
+
+/// Appends `body` to `out` as a complete record, with its header and padding. `durable` is the position of the last
+/// record that is known to be on disk.
+pub(super) fn write(
+    body: &[u8],
+    nonce: u64,
+    positions: Positions,
+    durable: u64,
+    out: &mut Vec<u8>,
+) {
+    let start = out.len();
+    let size = body.len() as u64 | (positions.count - 1) << LENGTH_BITS;
+    for number in [size, positions.first, durable] {
+        out.extend(number.to_le_bytes());
+    }
+    out.extend(checksum(nonce, body));
+    let head = checksum(nonce, &out[start..]);
+    out.extend(head);
+
+    out.extend(body);
+    out.resize(start + total_length(body) as usize, 0);
+}
+
+/// Appends a record of a snapshot to `out`. Its `changes` include those of the records up to `position`.
+pub(super) fn write_snapshot<'e>(
+    changes: impl IntoIterator<Item = (&'e str, &'e [u8])>,
+    nonce: u64,
+    position: u64,
+    out: &mut Vec<u8>,
+) {
+    let mut body = Vec::new();
+    encode_body(changes, &mut body);
+
+    let positions = Positions {
+        first: position,
+        count: 1,
+    };
+    write(&body, nonce, positions, position, out);
 }
 
 /// Removes the next entry from the front of a record body, and returns its name and change.
@@ -188,7 +220,7 @@ pub(super) fn take_entry<'b>(body: &mut &'b [u8]) -> Option<(&'b str, &'b [u8])>
 pub(super) struct RecordHeader {
     /// The length of the record's body in bytes.
     pub(super) length: u64,
-    pub(super) position: u64,
+    pub(super) positions: Positions,
     checksum: [u8; 4],
 }
 
@@ -196,16 +228,20 @@ impl RecordHeader {
     /// Parses a record header. Returns `None` if it is truncated or its checksum is wrong.
     pub(super) fn read(nonce: u64, bytes: &[u8]) -> Option<Self> {
         let bytes = bytes.get(..RECORD_HEADER_LEN)?;
+        let size = u64::from_le_bytes(number(bytes, 0)?);
         (checksum(nonce, &bytes[..RECORD_HEADER_LEN - 4]) == bytes[RECORD_HEADER_LEN - 4..])
             .then_some(Self {
-                length: u64::from_le_bytes(number(bytes, 0)?),
-                position: u64::from_le_bytes(number(bytes, 8)?),
+                length: size & ((1 << LENGTH_BITS) - 1),
+                positions: Positions {
+                    first: u64::from_le_bytes(number(bytes, 8)?),
+                    count: (size >> LENGTH_BITS) + 1,
+                },
                 checksum: number(bytes, 24)?,
             })
     }
 
     /// Returns `true` if `bytes` start with a valid record header that proves that the log was flushed beyond the
-    /// sequence number `last`. Every record header stores how far the log had been flushed when the record was created.
+    /// sequence number `last`. Every record header stores how far the log had been flushed when the record was written.
     pub(super) fn reports_flush(nonce: u64, bytes: &[u8], last: u64) -> bool {
         let number = |at| number(bytes, at).map_or(0, u64::from_le_bytes);
         let position = number(8);

@@ -2,7 +2,7 @@
 //!
 //! A process reads the page cache, not the disk. When `fsync` fails, Linux marks the pages clean without writing them,
 //! so the next process can read records that no later `fsync` will make durable. Each record holds the last position
-//! that was flushed when it was made. The records after the highest such position are the *tail*, and recovery writes
+//! that was flushed when it was written. The records after the highest such position are the *tail*, and recovery writes
 //! them again.
 //!
 //! The tail may be durable and acknowledged, so it is never overwritten in place, where a crash could tear it. It goes
@@ -166,19 +166,20 @@ fn find_tail(window: &[u8], header: &FileHeader, last: u64) -> Option<(usize, u6
     };
     while !is_flushed(position, last_record) {
         let end = start;
-        let is_record = |offset: &usize| {
-            let record = &window[*offset..end];
-            RecordHeader::read(header.nonce, record).is_some_and(|head| {
-                (head.position, head.total_length()) == (position, Some(record.len() as u64))
-                    && head.body(header.nonce, record).is_some()
-            })
+        let record_at = |offset: usize| {
+            let record = &window[offset..end];
+            let head = RecordHeader::read(header.nonce, record)?;
+            let is_next = (head.positions.last(), head.total_length())
+                == (position, Some(record.len() as u64));
+            (is_next && head.body(header.nonce, record).is_some()).then_some((offset, head))
         };
-        start = (0..=end.checked_sub(RECORD_HEADER_LEN)?)
+        let head;
+        (start, head) = (0..=end.checked_sub(RECORD_HEADER_LEN)?)
             .rev()
             .step_by(8)
-            .find(is_record)?;
+            .find_map(record_at)?;
         last_record.get_or_insert(&window[start..]);
-        position -= 1;
+        position -= head.positions.count;
     }
     Some((start, position))
 }

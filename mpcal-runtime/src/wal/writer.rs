@@ -2,7 +2,7 @@
 //!
 //! The writer thread repeatedly writes and fsyncs all buffered records. Waking that thread, and being woken by it,
 //! costs more than any other part of a commit except the fsync. An archetype that is about to block therefore flushes
-//! its own record inline, provided that no other record is buffered, the disk is fast, and another thread can run the
+//! the log inline, provided that the writer thread has not been woken, the disk is fast, and another thread can run the
 //! remaining tasks.
 
 use std::io;
@@ -12,13 +12,15 @@ use std::sync::Arc;
 use std::task::Waker;
 use std::time::Duration;
 
+use futures_util::task::ArcWake;
 use futures_util::FutureExt;
 use parking_lot::MutexGuard;
 use tokio::time::Instant;
 
+use super::batch;
 use super::cut::LogEnd;
 use super::files::is_shortage;
-use super::record::RecordBody;
+use super::record::{self, Positions};
 use super::{CompactingStorage, Wal, WalInner, WriteBuffer};
 use crate::base::error::panic_text;
 use crate::host;
@@ -36,6 +38,9 @@ const RETAINED_CAPACITY: usize = 4 << 20;
 /// storage.
 pub(super) struct WalWriter {
     storage: Box<dyn CompactingStorage>,
+    /// The length-prefixed bodies of the batch.
+    bodies: Vec<u8>,
+    /// The records of the batch.
     bytes: Vec<u8>,
     flushes: FlushHistogram,
     /// `true` if the previous flush took at most [`MAX_INLINE_FLUSH`]. Only then may an archetype flush the log itself,
@@ -47,6 +52,7 @@ impl WalWriter {
     pub(super) fn new(storage: impl CompactingStorage) -> Self {
         Self {
             storage: Box::new(storage),
+            bodies: Vec::new(),
             bytes: Vec::new(),
             flushes: FlushHistogram::new(),
             is_quick: false,
@@ -61,6 +67,7 @@ impl WalWriter {
     /// batch's last record.
     async fn write(&mut self, log: &Arc<WalInner>, last: u64) -> io::Result<()> {
         let start = *log.write_began_at.lock().insert(host::now());
+        self.seal(log, last);
         append(&mut *self.storage, &self.bytes).await?;
         host::pause().await;
         self.flush(log, last, start)?;
@@ -68,16 +75,51 @@ impl WalWriter {
         // A compaction starts a segment after the flushed position. The marker has the next position, so it must go
         // into that segment.
         self.storage.compact(log)?;
-        append(&mut *self.storage, &log.flush_marker()).await
+        let marker = self.flush_marker(log);
+        append(&mut *self.storage, &marker).await
     }
 
     /// Writes and flushes the buffered records on the calling thread. Unlike [`write`](Self::write), it never yields
     /// and never starts a compaction.
     fn write_inline(&mut self, log: &WalInner, last: u64) -> io::Result<()> {
         let start = *log.write_began_at.lock().insert(host::now());
+        self.seal(log, last);
         self.storage.append(&self.bytes)?;
         self.flush(log, last, start)?;
-        self.storage.append(&log.flush_marker())
+        let marker = self.flush_marker(log);
+        self.storage.append(&marker)
+    }
+
+    /// Turns the bodies of the batch into records.
+    fn seal(&mut self, log: &WalInner, last: u64) {
+        self.bytes.clear();
+        let length = batch::seal(
+            &self.bodies,
+            log.nonce,
+            last,
+            log.flushed(),
+            &mut self.bytes,
+        );
+        self.storage.record_growth(length);
+    }
+
+    /// Encodes a flush marker, which tells recovery that the preceding log records have reached the disk. The marker is
+    /// a record with an empty body, and does not itself need an immediate flush.
+    ///
+    /// Returns an empty vector instead if other records are waiting to be written.
+    fn flush_marker(&mut self, log: &WalInner) -> Vec<u8> {
+        let (mut pending, mut marker) = (log.pending.lock(), Vec::new());
+        if pending.bytes.is_empty() {
+            pending.last += 1;
+            let positions = Positions {
+                first: pending.last,
+                count: 1,
+            };
+            record::write(&[], log.nonce, positions, log.flushed(), &mut marker);
+        }
+
+        self.storage.record_growth(marker.len() as u64);
+        marker
     }
 
     fn flush(&mut self, log: &WalInner, last: u64, start: Instant) -> io::Result<()> {
@@ -165,7 +207,7 @@ impl WalInner {
                 let is_over = is_idle && pending.closed || self.failed.load(Ordering::Acquire);
                 if let Some(mut writer) = slot.take_if(|_| !is_over && !is_idle && !self.is_held())
                 {
-                    let last = pending.take(&mut writer.bytes);
+                    let last = pending.take(&mut writer.bodies);
                     return Some((writer, last));
                 }
                 if is_over && slot.is_some() {
@@ -214,7 +256,7 @@ impl WalInner {
             drop(slot);
             return self.notify_writer(pending);
         };
-        let last = pending.take(&mut writer.bytes);
+        let last = pending.take(&mut writer.bodies);
         drop((slot, pending));
         let written = catch_unwind(AssertUnwindSafe(|| writer.write_inline(self, last)));
         self.finish_write(
@@ -234,8 +276,10 @@ impl WalInner {
     /// `result` is the outcome of the write. If it is `Err`, the log is marked as failed first.
     fn finish_write(&self, mut writer: WalWriter, result: io::Result<()>) {
         *self.write_began_at.lock() = None;
-        if writer.bytes.capacity() > RETAINED_CAPACITY {
-            writer.bytes = Vec::new();
+        for buffer in [&mut writer.bodies, &mut writer.bytes] {
+            if buffer.capacity() > RETAINED_CAPACITY {
+                *buffer = Vec::new();
+            }
         }
 
         // No thread may write after a failure. A second fsync could succeed without the pages that the first has lost.
@@ -259,29 +303,18 @@ impl WalInner {
     }
 
     /// Wakes the writer thread if records are buffered and it has not been notified of them.
-    fn notify_writer_if_needed(&self) {
+    pub(super) fn notify_writer_if_needed(&self) {
         let pending = self.pending.lock();
         if !pending.bytes.is_empty() && !pending.is_notified {
             self.notify_writer(pending);
         }
     }
+}
 
-    /// Encodes a flush marker, which tells recovery that the preceding log records have reached the disk. The marker is
-    /// a record with an empty body, and does not itself need an immediate flush.
-    ///
-    /// Returns an empty vector instead if other records are waiting to be written.
-    fn flush_marker(&self) -> Vec<u8> {
-        let (mut pending, mut marker) = (self.pending.lock(), Vec::new());
-        if pending.bytes.is_empty() {
-            pending.last += 1;
-            RecordBody::new(self.nonce, []).write(
-                self.nonce,
-                pending.last,
-                self.flushed(),
-                &mut marker,
-            );
-        }
-        marker
+/// Waking a log wakes its writer thread, if that has work.
+impl ArcWake for WalInner {
+    fn wake_by_ref(log: &Arc<Self>) {
+        log.notify_writer_if_needed();
     }
 }
 
@@ -292,16 +325,26 @@ fn panicked(panic: &(dyn std::any::Any + Send)) -> io::Error {
 /// A postponed wake-up of a log's writer thread.
 ///
 /// A critical section can append its record to the log without waking the writer thread. The archetype then holds this
-/// value until it either flushes the record itself or wakes the thread. Dropping this value also wakes the thread.
+/// value until it either flushes its records itself or wakes the thread. Dropping this value also wakes the thread.
 #[derive(Default)]
 pub(crate) struct DeferredNotify(Option<Wal>);
 
 impl DeferredNotify {
-    pub(super) fn new(wal: &Wal) -> Self {
-        Self(Some(wal.clone()))
+    /// Postpones a wake-up for `wal`. Wakes the writer of any other log first.
+    pub(super) fn defer(&mut self, wal: &Wal) {
+        if !self.0.as_ref().is_some_and(|known| known.ptr_eq(wal)) {
+            self.notify();
+            self.0 = Some(wal.clone());
+            host::handoff::after_poll(|| futures_util::task::waker(wal.0 .0.clone()));
+        }
     }
 
-    /// Flushes the pending log record on the calling thread if possible, and otherwise wakes the writer thread. Call
+    #[inline]
+    pub(crate) fn is_pending(&self) -> bool {
+        self.0.is_some()
+    }
+
+    /// Flushes the pending records on the calling thread if possible, and otherwise wakes the writer thread. Call
     /// this when the archetype is about to block.
     pub(crate) fn write_inline(&mut self) {
         if let Some(wal) = self.0.take() {
@@ -309,10 +352,8 @@ impl DeferredNotify {
         }
     }
 
-    /// Wakes the writer thread so that it flushes the pending log record.
-    ///
-    /// Call this if the archetype keeps running instead of blocking. Also call it before the archetype waits for an
-    /// event that may depend on the flush.
+    /// Wakes the writer thread so that it flushes the pending records. Call this before the archetype yields, or waits
+    /// for an event that may depend on the flush.
     #[inline]
     pub(crate) fn notify(&mut self) {
         if let Some(wal) = self.0.take() {

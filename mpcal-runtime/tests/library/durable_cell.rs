@@ -179,6 +179,8 @@ async fn a_crash_keeps_both_changes_of_a_section_or_neither() {
     let mut account = Account::open(&wal);
     for amount in [5, 7, 11] {
         account.deposit(amount).await.unwrap();
+        // Records that share a write are lost together.
+        wal.sync().await.unwrap();
     }
     wal.close().await.unwrap();
     assert_eq!(
@@ -223,6 +225,7 @@ async fn sections_stay_atomic_across_a_compaction() {
     let mut account = Account::open(&wal);
     for amount in [5, 7] {
         account.deposit(amount).await.unwrap();
+        wal.sync().await.unwrap();
     }
     wal.close().await.unwrap();
     let count = count as usize;

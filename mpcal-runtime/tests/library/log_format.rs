@@ -1,4 +1,4 @@
-//! A golden test of the bytes of write-ahead log format 6.
+//! A golden test of the bytes of write-ahead log format 7.
 //!
 //! If it fails, users' logs may no longer open. Either keep the old encoding, or raise the format version, keep reading
 //! the old version, and add a log in that version to `tests/compat`.
@@ -25,15 +25,27 @@ record!(All { f = "f", n = "n", q = "q", s = "s" });
 fn bodies(mut records: &[u8]) -> Vec<String> {
     let mut bodies = Vec::new();
     while let Some((head, rest)) = records.split_first_chunk::<32>() {
-        let length = u64::from_le_bytes(head[..8].try_into().unwrap()) as usize;
-        bodies.extend((length > 0).then(|| rest[..length].escape_ascii().to_string()));
+        let length = u32::from_le_bytes(head[..4].try_into().unwrap()) as usize;
+        let packed_count = u16::from_le_bytes([head[6], head[7]]);
+        if packed_count == 0 {
+            bodies.extend((length > 0).then(|| rest[..length].escape_ascii().to_string()));
+        } else {
+            let unpacked = lz4_flex::block::decompress_size_prepended(&rest[..length]).unwrap();
+            let mut unpacked = &unpacked[..];
+            for _ in 0..=packed_count {
+                let body: &[u8];
+                (body, unpacked) = postcard::take_from_bytes(unpacked).unwrap();
+                bodies.push(body.escape_ascii().to_string());
+            }
+            assert!(unpacked.is_empty());
+        }
         records = &rest[length.next_multiple_of(8)..];
     }
     bodies
 }
 
 #[tokio::test]
-async fn the_encoding_of_format_6_is_stable() {
+async fn the_encoding_of_format_7_is_stable() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("wal");
     let wal = Wal::open(
@@ -63,7 +75,7 @@ async fn the_encoding_of_format_6_is_stable() {
     wal.close().await.unwrap();
 
     let bytes = std::fs::read(path).unwrap();
-    assert_eq!(bytes[..16], *b"mpcalwal\x06\0\0\0\x07\0\0\0");
+    assert_eq!(bytes[..16], *b"mpcalwal\x07\0\0\0\x07\0\0\0");
     let expected = [
         r"\x04slot\x1at\x01\x01\x01\n\x02\x0b\x03\x10defaultInitValue\x02\x04slot\x03w\x01\x03",
         concat!(
@@ -108,4 +120,28 @@ async fn the_encoding_of_nested_deltas_is_stable() {
         r"\x08p\x02p\x05i\x01\xc7\x01",
     );
     assert_eq!(bodies(&std::fs::read(path).unwrap()[64..])[1], expected);
+}
+
+#[tokio::test]
+async fn the_encoding_of_packed_records_is_stable() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("wal");
+    let open = || Wal::open(&path, &WalConfig::default()).unwrap();
+    open().close().await.unwrap();
+    let mut bytes = std::fs::read(&path).unwrap();
+    let checksum = |data: &[u8]| crc32fast::hash(&[&bytes[24..32], data].concat()).to_le_bytes();
+
+    // The unpacked length, and an LZ4 block of 18 literals: two bodies that each append an item to `q`.
+    let body = b"\x12\0\0\0\xf0\x03\x08\x01q\x05i\0\0\x01\x02\x08\x01q\x05i\0\x01\x01\x04";
+    let mut record = [24 | 1 << 48, 1, 0].map(u64::to_le_bytes).concat();
+    record.extend(checksum(body));
+    record.extend(checksum(&record));
+    record.extend(body);
+    bytes.extend(record);
+    std::fs::write(&path, bytes).unwrap();
+
+    let wal = open();
+    assert_eq!(wal.flushed(), 2);
+    let items = Durable::new(&wal, "q", Seq::<i64>::new()).unwrap().load();
+    assert_eq!(items, Seq::from_iter([1, 2]));
 }

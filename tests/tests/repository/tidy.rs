@@ -71,7 +71,13 @@ fn dependencies_are_confined_to_wrapper_modules() {
                 "mpcal-values/src/value/opaque/",
             ],
         ),
-        ("lz4_flex::", &["mpcal-runtime/src/step_log/file.rs"]),
+        (
+            "lz4_flex::",
+            &[
+                "mpcal-runtime/src/step_log/file.rs",
+                "mpcal-runtime/src/wal/batch.rs",
+            ],
+        ),
         ("vm_memory::", &["mpcal-runtime/src/step_log/file.rs"]),
         ("lz4_flex::", &["mpcal-check/src/trace/recording.rs"]),
         ("triomphe::", &["mpcal-values/src/persistent/"]),

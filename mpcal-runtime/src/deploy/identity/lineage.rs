@@ -136,8 +136,7 @@ impl Lineage {
     fn includes(&self, sighting: &Sighting) -> bool {
         let is_sighted = |start: &RunStart| Some(start.id) == sighting.run;
 
-        // A run that is not listed must have ended before the first one that is. The log may have forgotten it, or have
-        // lost its lineage in a return to release 0.1.4.
+        // A run that is not listed must have ended before the first one that is. The log may have forgotten it.
         let next = self
             .runs
             .iter()

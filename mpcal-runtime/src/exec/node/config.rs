@@ -76,7 +76,7 @@ pub struct NodeConfig<K> {
     pub local: BTreeSet<K>,
     /// The path of the write-ahead log, or `None` if the node has no log.
     pub log: Option<PathBuf>,
-    /// The size in bytes at which the write-ahead log is compacted.
+    /// The size in bytes, before compression, at which the write-ahead log is compacted.
     pub compact_at: u64,
     /// The network settings from the `[mailboxes]` table.
     pub mailboxes: MailboxConfig,

@@ -148,6 +148,13 @@ struct PendingKey<Request, Answer> {
     caller: Option<(u64, oneshot::Sender<Answer>)>,
 }
 
+/// The call that a response answers.
+enum Recipient<Answer> {
+    Waiting(oneshot::Sender<Answer>),
+    Abandoned,
+    Unknown,
+}
+
 impl<K: Eq + Hash + Clone, Request: PartialEq + Clone, Answer> PendingCalls<K, Request, Answer> {
     /// Registers a call, and returns the call's id and the receiver for its response.
     fn register(
@@ -181,16 +188,21 @@ impl<K: Eq + Hash + Clone, Request: PartialEq + Clone, Answer> PendingCalls<K, R
         Ok((self.calls, receiver))
     }
 
-    /// Counts one request with the correlation key `key` as answered. Returns the channel on which to deliver the
-    /// response, or `None` if no caller is waiting for it.
-    fn on_answer(&mut self, key: &K) -> Option<oneshot::Sender<Answer>> {
-        let pending = self.pending.get_mut(key)?;
+    /// Counts one request with the correlation key `key` as answered, and returns the recipient of the response.
+    fn on_answer(&mut self, key: K) -> Recipient<Answer> {
+        let Entry::Occupied(mut entry) = self.pending.entry(key) else {
+            return Recipient::Unknown;
+        };
+
+        let pending = entry.get_mut();
         let caller = pending.caller.take();
         pending.unanswered -= 1;
         if pending.unanswered == 0 {
-            self.pending.remove(key);
+            entry.remove();
         }
-        caller.map(|(_, sender)| sender)
+        caller.map_or(Recipient::Abandoned, |(_, sender)| {
+            Recipient::Waiting(sender)
+        })
     }
 
     /// Cleans up after a caller has stopped waiting for its response, for example after a timeout. `call` is the id of
@@ -270,8 +282,10 @@ impl<K: Eq + Hash + Clone + Send + 'static, Request: Data, Answer: Data>
             dispatcher: Mutex::new(None),
         });
         let weak = Arc::downgrade(&state);
-        let task = host::spawn(async move {
+        let dispatcher = host::handoff::io_task(Box::pin(async move {
             loop {
+                // Without this, a stream of responses could keep one poll from ending.
+                tokio::task::coop::consume_budget().await;
                 let answer = answers.receive().await;
                 let Some(state) = weak.upgrade() else { return };
                 let Ok(key) = catch_unwind(AssertUnwindSafe(|| key(&answer))) else {
@@ -281,20 +295,16 @@ impl<K: Eq + Hash + Clone + Send + 'static, Request: Data, Answer: Data>
                     return keys.pending.clear();
                 };
 
-                let caller = {
-                    let mut keys = state.keys.lock();
-                    if !keys.pending.contains_key(&key) {
-                        on_unmatched(&answer);
-                    }
-                    keys.on_answer(&key)
-                };
-                if let Some(caller) = caller {
+                let recipient = state.keys.lock().on_answer(key);
+                match recipient {
                     // The caller may have just stopped waiting, in which case the response is dropped.
-                    let _ = caller.send(answer);
+                    Recipient::Waiting(caller) => drop(caller.send(answer)),
+                    Recipient::Abandoned => {}
+                    Recipient::Unknown => on_unmatched(&answer),
                 }
             }
-        });
-        *state.dispatcher.lock() = Some(task);
+        }));
+        *state.dispatcher.lock() = Some(host::spawn_boxed(dispatcher));
         Self { requests, state }
     }
 
@@ -319,7 +329,7 @@ impl<K: Eq + Hash + Clone + Send + 'static, Request: Data, Answer: Data>
         let (call, receiver) = self.state.keys.lock().register(&key, &request)?;
         let mut guard = CallGuard {
             state: &self.state,
-            key,
+            key: Some(key),
             call,
             submitted: false,
         };
@@ -329,7 +339,10 @@ impl<K: Eq + Hash + Clone + Send + 'static, Request: Data, Answer: Data>
             receiver.await
         };
         match host::timeout(limit, exchange).await {
-            Ok(Ok(answer)) => Ok(answer),
+            Ok(Ok(answer)) => {
+                guard.key = None;
+                Ok(answer)
+            }
             Ok(Err(_)) => Err(AnswerError::KeyPanicked),
             Err(_) => Err(AnswerError::TimedOut),
         }
@@ -340,7 +353,8 @@ impl<K: Eq + Hash + Clone + Send + 'static, Request: Data, Answer: Data>
 /// `PendingCalls` that the caller has stopped waiting.
 struct CallGuard<'w, K: Eq + Hash + Clone, Request: PartialEq + Clone, Answer> {
     state: &'w ClientState<K, Request, Answer>,
-    key: K,
+    /// The key, until the call is answered.
+    key: Option<K>,
     call: u64,
     submitted: bool,
 }
@@ -349,9 +363,11 @@ impl<K: Eq + Hash + Clone, Request: PartialEq + Clone, Answer> Drop
     for CallGuard<'_, K, Request, Answer>
 {
     fn drop(&mut self) {
-        self.state
-            .keys
-            .lock()
-            .cancel(&self.key, self.call, self.submitted);
+        if let Some(key) = &self.key {
+            self.state
+                .keys
+                .lock()
+                .cancel(key, self.call, self.submitted);
+        }
     }
 }

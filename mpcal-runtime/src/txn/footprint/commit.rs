@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 use std::sync::Arc;
 
 use parking_lot::{ArcMutexGuard, MutexGuard, RawMutex};
-use smallvec::SmallVec;
+use smallvec::{smallvec, SmallVec};
 
 use super::ErasedCell;
 use crate::base::error::{catch_panic, Error, StepResult};
@@ -171,7 +171,7 @@ pub(super) fn apply(
         .for_each(|at| marks.merge(&entries[*at].core().barrier.lock()));
 
     // Each log gets a single record, so that a crash keeps all of the changes in that log or none.
-    let mut records: Vec<(Wal, Vec<wal::Entry>)> = Vec::new();
+    let mut records: SmallVec<[(Wal, SmallVec<[wal::Entry; 4]>); 1]> = SmallVec::new();
     let is_decided = !intended.is_empty();
     let staged = touched
         .iter()
@@ -182,16 +182,14 @@ pub(super) fn apply(
     for (log, entry) in intended.drain(..).chain(journal) {
         match records.iter_mut().find(|(known, _)| known.ptr_eq(&log)) {
             Some((_, entries)) => entries.push(entry),
-            None => records.push((log, vec![entry])),
+            None => records.push((log, smallvec![entry])),
         }
     }
 
     // Append before any cell changes: whatever the cells send or publish must carry this record's position.
     match (&records[..], deferred_notify) {
         ([(log, entries)], Some(deferred_notify)) => {
-            let position;
-            (position, *deferred_notify) = log.append_without_notify(entries);
-            marks.add(log, position);
+            marks.add(log, log.append_without_notify(entries, deferred_notify));
         }
         _ => records
             .iter()

@@ -130,6 +130,29 @@ async fn an_idle_archetype_flushes_inline() {
     }
 }
 
+/// The second step waits for the reply of the first, which needs the first one's record on disk.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_record_does_not_wait_for_a_step_that_blocks() {
+    let wal = Wal::on(LatencyDisk::default());
+    let mut number = crate::resource::Durable::new(&wal, "number", 0_i64).unwrap();
+    let (mut answer, answers) = output(1);
+    let (report, reports) = mpsc::channel();
+
+    let mut node = Node::new();
+    node.spawn(archetype(move |section| {
+        if number.read(section, &())? == 0 {
+            number.write(section, &(), 1)?;
+            answer.write(section, &(), 1_i64)?;
+            return Ok(false);
+        }
+        assert_eq!(reports.recv_timeout(TIMEOUT), Ok(1));
+        Ok(true)
+    }));
+
+    report.send(answers.receive().await).unwrap();
+    node.join().await.unwrap();
+}
+
 #[tokio::test]
 async fn a_single_threaded_runtime_never_flushes_inline() {
     let disk = LatencyDisk::default();
@@ -242,11 +265,8 @@ async fn a_large_record_does_not_keep_its_buffer() {
     while wal.0.writer.lock().is_none() {
         tokio::task::yield_now().await;
     }
-    let writing = wal
-        .0
-        .writer
-        .lock()
-        .as_ref()
-        .map_or(0, |writer| writer.bytes.capacity());
+    let writing = wal.0.writer.lock().as_ref().map_or(0, |writer| {
+        writer.bodies.capacity() + writer.bytes.capacity()
+    });
     assert!(writing + wal.0.pending.lock().bytes.capacity() < RETAINED_CAPACITY);
 }

@@ -120,10 +120,15 @@ impl Scenario {
             return Err(format!("the counter went back from {promised} to {found}"));
         }
         *promised = found;
+        let mut extra = Durable::new(&wal, "extra", 0_i64).map_err(|error| error.to_string())?;
         // The clock is paused, so the sleep ends only once the log's writer is idle.
         sleep(Duration::from_millis(1)).await;
         for count in found + 1..=found + increments {
             let flushed = wal.flushed();
+            // These share a write with the counter, so every other write has a packed record.
+            for number in (1..=2).filter(|_| count % 2 == 0) {
+                let _ = commit(|section| extra.write(section, &(), number)).await;
+            }
             let committed = commit(|section| counter.write(section, &(), padded(count))).await;
             sleep(Duration::from_millis(1)).await;
             if committed.is_err() || wal.flushed() == flushed {

@@ -96,7 +96,7 @@ impl<T: Data> Set<T> {
 
     /// Searches like [`search`](Self::search), but with a single comparison if `item` exceeds all elements.
     pub(crate) fn search_from_end(&self, item: &T) -> Result<usize, usize> {
-        match self.iter().next_back() {
+        match self.len().checked_sub(1).and_then(|at| self.get(at)) {
             Some(last) if last >= item => self.search(item),
             _ => Err(self.len()),
         }

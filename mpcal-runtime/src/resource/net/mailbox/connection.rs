@@ -365,7 +365,7 @@ impl<'n> Connection<'n> {
         }
         self.waker = Some(cx.waker().clone());
         self.heartbeat_timer.wake(cx);
-        if let Some(incoming) = &mut self.incoming {
+        if let Some(incoming) = self.incoming.as_mut().filter(|half| half.timer_runs) {
             incoming.timer.wake(cx);
         }
     }

@@ -341,7 +341,7 @@ impl Endpoint {
                 let channel = listener.channel_name();
                 let reached = stage.clone();
                 let is_member = self.members.recognizes(from.ip());
-                let task = connections.spawn(host::boxed_task(async move {
+                let connection = host::handoff::io_task(Box::pin(async move {
                     if let Err(error) = this
                         .serve_accepted(stream, from, channel.as_deref(), &reached)
                         .await
@@ -350,6 +350,7 @@ impl Endpoint {
                         this.warn(&error, &from.ip(), is_member);
                     }
                 }));
+                let task = connections.spawn(host::task(connection));
                 pending.add(from.ip(), is_member, stage, task);
             }
         })

@@ -108,6 +108,17 @@ impl Outbox {
                 Payload::Encoding => return SendStatus::Idle,
                 encoded @ (Payload::Ready(_) | Payload::Unsendable) => *payload = encoded,
             }
+
+            // Most messages are sent as they are. The first clone of their bytes would allocate a reference count.
+            let is_direct =
+                |bytes: &&Bytes| bytes.len() <= queue.max_payload && target.translator.is_none();
+            if let Some(bytes) = payload.ready().filter(is_direct) {
+                self.meter.count_message(Direction::Sent, bytes);
+                put_message(out, to, sequence, bytes);
+                self.advance(queue);
+                continue;
+            }
+
             // Only a relaxed outbox is done with the message once it is sent.
             let bytes = match payload {
                 Payload::Ready(bytes) if self.delivery == Delivery::Relaxed => {
@@ -117,15 +128,7 @@ impl Outbox {
             };
             match self.prepare(queue, bytes, target) {
                 Some(payload) if payload.len() <= queue.max_payload => {
-                    wire::put(
-                        out,
-                        &Frame::Message {
-                            to,
-                            sequence,
-                            extension: &[],
-                            payload: &payload,
-                        },
-                    );
+                    put_message(out, to, sequence, &payload);
                 }
                 Some(payload) => {
                     queue.transfer = Some(Transfer::new(payload));
@@ -265,4 +268,15 @@ impl Outbox {
         });
         spawned.is_ok()
     }
+}
+
+/// Appends the frame of a whole message to `out`.
+fn put_message(out: &mut BytesMut, to: u32, sequence: u64, payload: &[u8]) {
+    let frame = Frame::Message {
+        to,
+        sequence,
+        extension: &[],
+        payload,
+    };
+    wire::put(out, &frame);
 }
