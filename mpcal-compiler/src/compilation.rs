@@ -36,7 +36,7 @@ use std::sync::OnceLock;
 use crate::back::pluscal;
 use crate::back::rust::RustAttributes;
 use crate::base::diagnostic::{Diagnostic, Diagnostics, Severity};
-use crate::base::edition::{self, Edition};
+use crate::base::edition::Edition;
 use crate::base::source::{MappedText, Source, Sources, Span};
 use crate::base::stack::with_stack;
 use crate::base::symbol::Symbol;
@@ -886,7 +886,7 @@ fn parse(
         sources
             .files()
             .for_each(|file| crate::syntax::portability::warn_legacy_strings(file, out));
-        edition::check(sources, out);
+        crate::front::edition::check(sources, out);
         let seams = block
             .iter()
             .flat_map(|block| crate::front::seam::parse(block, &modules, sources, out))

@@ -12,6 +12,7 @@ pub(crate) mod community;
 pub(crate) mod configuration;
 pub(crate) mod crashes;
 pub(crate) mod durable;
+pub(crate) mod edition;
 pub(crate) mod imports;
 pub(crate) mod load;
 pub(crate) mod modules;

@@ -7,6 +7,7 @@
 //! In a file without an MPCal block, a plain PlusCal algorithm (`--algorithm`) takes the block's place. [`options`],
 //! [`expand`] and [`label`] rewrite the tree of either as `pcal.trans` does.
 
+pub(crate) mod annotations;
 pub(crate) mod ast;
 pub(crate) mod block;
 mod brackets;

@@ -2,6 +2,8 @@
 //!
 //! They are integration tests because unit tests would compile the whole compiler a second time.
 
+#[path = "compilation/annotations.rs"]
+mod annotations;
 #[path = "compilation/costs.rs"]
 mod costs;
 #[path = "compilation/generated_names.rs"]

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use mpcal_compiler::proof::ProofOptions;
+use mpcal_compiler::proof::{annotated_names, ProofOptions};
 use mpcal_compiler::{Source, SpecOptions};
 
 /// The options of a proof, which correspond to the flags of `mpcal-build prove`.
@@ -123,25 +123,4 @@ impl Options {
         names.extend(pins.map(|name| name.trim().to_owned()));
         names
     }
-}
-
-/// Returns the names in the comments of the form `\* @marker: a, b;`.
-pub(crate) fn annotated_names(configuration: Option<&Source>, marker: &str) -> Vec<String> {
-    let text = configuration.map_or("", |file| &file.text);
-    let mut names = Vec::new();
-
-    for (start, _) in text.match_indices(marker) {
-        if !text[..start].trim_end().ends_with(['*', ';']) {
-            continue;
-        }
-
-        let mut parts = text[start + marker.len()..].split([';', '\n', '*']);
-        let list = parts
-            .next()
-            .unwrap_or_default()
-            .trim_start_matches([':', ' ']);
-        let items = list.split(',').map(str::trim);
-        names.extend(items.filter(|name| !name.is_empty()).map(str::to_owned));
-    }
-    names
 }

@@ -22,7 +22,7 @@ use mpcal_values::Value;
 
 pub(crate) use self::properties::Property;
 pub(crate) use self::types::Type;
-use crate::options::{annotated_names, Options};
+use crate::options::Options;
 use crate::report::Error;
 use crate::terms::{outside_subscript, span};
 
@@ -133,7 +133,7 @@ impl Problem {
         constants::separate_model_values(&mut problem, compilation);
         sentinels::declare(&mut problem, chosen, compilation);
 
-        let ghosts = annotated_names(configuration, "@ghost");
+        let ghosts = mpcal_compiler::proof::annotated_names(configuration, "@ghost");
         for ghost in &ghosts {
             let names = spec.variables.iter().map(|name| &**name);
             require_known("`@ghost`", "variable", ghost, names.collect())?;

@@ -7,7 +7,7 @@ mod encoding;
 mod source_map;
 
 use std::ops::Range;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 pub use encoding::DecodeError;
 use source_map::LibraryMap;
@@ -71,6 +71,8 @@ pub struct Source {
     libraries: Vec<LibraryMap>,
     /// `true` for the standard library, which is no input of the compilation.
     is_bundled: bool,
+    /// The cache of `syntax::annotations`: each mention's span, its declaration, and `true` if it is in a translation.
+    pub(crate) mentions: OnceLock<Vec<(Span, Option<Span>, bool)>>,
 }
 
 /// A run of generated lines that replaces some lines of a file. Lines are counted from 0.
@@ -112,6 +114,7 @@ impl Source {
             mappings: Vec::new(),
             libraries: Vec::new(),
             is_bundled: false,
+            mentions: OnceLock::new(),
         };
         match encoding::replace_lone_returns(&source.text) {
             Some(text) if !keeps_returns(&source) => Self {
@@ -406,7 +409,9 @@ pub const MAX_BYTES: usize = 1 << 30;
 impl Sources {
     /// Creates a collection that contains only the model's file.
     #[must_use]
-    pub fn new(model: Source) -> Self {
+    pub fn new(mut model: Source) -> Self {
+        // `text` is public, so the caller may have edited a file from an earlier compilation.
+        model.mentions.take();
         Self { files: vec![model] }
     }
 
@@ -435,6 +440,8 @@ impl Sources {
         file.base = u32::try_from(last)
             .ok()
             .filter(|_| last + file.text.len() < MAX_BYTES)?;
+        // The cached spans would point into another file.
+        file.mentions.take();
         self.files.push(file);
         self.files.last()
     }

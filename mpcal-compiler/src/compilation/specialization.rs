@@ -55,7 +55,7 @@ impl Compilation {
         model.edition = edition;
         model.specializes_operators = self.specializes_operators
             || model.edition >= Edition::Second
-            || self.sources.model().text.lines().any(has_annotation);
+            || crate::middle::annotations::specialize::is_requested(&self.sources);
 
         let written_count = model.operators.len();
         specialize(&mut model, &mut normal);
@@ -114,18 +114,4 @@ fn passes(process: &Process, wanted: &RefArgument) -> bool {
             matches!(argument, Argument::Ref(global, ..) if *global == wanted.variable)
                 && *mapping == wanted.mapping
         })
-}
-
-/// Returns `true` if `line` ends with a comment that consists of `@specialize`.
-fn has_annotation(line: &str) -> bool {
-    let Some(before) = line
-        .trim_end()
-        .trim_end_matches([';', ' ', '*', ')'])
-        .strip_suffix("@specialize")
-    else {
-        return false;
-    };
-    ["\\*", "(*"]
-        .iter()
-        .any(|marker| before.trim_end().ends_with(marker))
 }

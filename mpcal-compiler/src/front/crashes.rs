@@ -3,42 +3,30 @@
 //! In: a model's file or a configuration. Out: the number, and a warning for each malformed or repeated annotation.
 
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
-use crate::base::source::Source;
-use crate::syntax::region::{find_region, PLUSCAL, TLA};
-
-const MARKER: &str = "@crashes";
+use crate::base::source::{Source, Span};
+use crate::syntax::annotations::keywords::CRASHES;
+use crate::syntax::annotations::mentions;
 
 /// Returns the number in the annotation of `source`, or `None` if it has none.
 pub(crate) fn annotated_count(source: &Source, out: &mut Diagnostics) -> Option<u8> {
     let mut count = None;
-    for (start, _) in source.text.to_ascii_lowercase().match_indices("@crash") {
-        // A translation copies the comments of its model.
-        let is_copy = [PLUSCAL, TLA]
-            .iter()
-            .filter_map(|markers| find_region(source, *markers))
-            .any(|region| region.contains(&start));
-        let before = source.text[..start].rsplit('\n').next().unwrap_or_default();
-        if is_copy || before.ends_with(|c: char| c.is_alphanumeric() || "`\"@".contains(c)) {
+    for mention in mentions(source).filter(|mention| !mention.is_copy) {
+        // A check without the intended crashes would pass silently, so anything like the keyword gets a warning.
+        let is_attempt = mention.word.to_ascii_lowercase().starts_with("crash");
+        let is_joined = |c: char| c.is_alphanumeric() || "`\"@".contains(c);
+        if !is_attempt || mention.before.ends_with(is_joined) {
             continue;
         }
 
-        let text = source.text[start..]
-            .split([';', '\n', '*'])
-            .next()
-            .unwrap_or_default()
-            .trim_end();
-        let value = text
-            .strip_prefix(MARKER)
-            .and_then(|rest| rest.trim_start_matches([':', ' ']).parse().ok());
-        let starts_comment = before.trim().is_empty() || before.trim_end().ends_with('*');
-
-        if value.is_some() && starts_comment && count.is_none() {
+        let annotation = CRASHES.read(mention);
+        let value = annotation.and_then(|it| it.argument.parse().ok());
+        if value.is_some() && count.is_none() {
             count = value;
         } else {
             out.push(
                 Diagnostic::warning(
                     "unchecked-crash",
-                    source.span(start..start + text.len()),
+                    mention.clause_span(),
                     "this annotation is ignored",
                 )
                 .help("write one comment such as `\\* @crashes: 1;`, with a number from 0 to 255"),
@@ -46,4 +34,12 @@ pub(crate) fn annotated_count(source: &Source, out: &mut Diagnostics) -> Option<
         }
     }
     count
+}
+
+/// Returns the mentions in `file` that take effect or that `unchecked-crash` covers. A plain module has none.
+pub(crate) fn claims(file: &Source, is_model_or_library: bool) -> impl Iterator<Item = Span> + '_ {
+    let is_read = is_model_or_library || !file.path.ends_with(".tla");
+    CRASHES
+        .mentions(file)
+        .filter_map(move |it| is_read.then_some(it.span))
 }

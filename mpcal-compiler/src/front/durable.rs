@@ -4,15 +4,19 @@
 
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Source, Span};
+use crate::syntax::annotations::keywords::DURABLE;
 use crate::syntax::ast::{Block, ProcessKind};
 use crate::syntax::lex::Token;
 
-const MARKER: &str = "@durable";
-
 /// Marks each declaration of `block` that follows a `@durable` comment. Returns the markers that took effect.
 pub(crate) fn annotate(block: &mut Block, source: &Source, out: &mut Diagnostics) -> Vec<Span> {
-    let markers = markers(source, block.span);
-    if markers.is_empty() {
+    // Outside the block, a marker that further words follow is the author's prose.
+    let inside = source.range(block.span);
+    let mut annotations: Vec<_> = DURABLE.find(source).collect();
+    annotations.retain(|it| {
+        inside.contains(&it.mention.offset) || !it.argument.contains(char::is_alphanumeric)
+    });
+    if annotations.is_empty() {
         return Vec::new();
     }
 
@@ -21,15 +25,12 @@ pub(crate) fn annotate(block: &mut Block, source: &Source, out: &mut Diagnostics
     let mut errors = Vec::new();
     let mut is_intended =
         !block.imports.is_empty() || block.mapping_macros.iter().any(|it| it.standard.is_some());
-    for marker in markers {
+    for annotation in annotations {
+        let marker = annotation.marker;
         let next = tokens.partition_point(|token| token.span.end <= marker.start);
-        if tokens
-            .get(next)
-            .is_some_and(|string| string.span.start <= marker.start)
-        {
-            continue;
-        }
-        is_intended |= !starts_prose(source, marker);
+        // A word after the marker may be prose, as in `@durable: written to disk`.
+        let after = annotation.argument.trim_start_matches([' ', ':', ',', '-']);
+        is_intended |= !after.starts_with(char::is_alphanumeric);
         let error = Diagnostic::error("durable-annotation", marker, "`@durable` belongs to no declaration")
             .help("write it directly above a global variable, an archetype, or a local variable of an archetype");
         if is_trailing(source, marker, &tokens[..next], tokens.get(next)) {
@@ -62,42 +63,6 @@ pub(crate) fn annotate(block: &mut Block, source: &Source, out: &mut Diagnostics
         out.push(error);
     }
     applied
-}
-
-/// Returns `true` if a word follows `marker` in its comment, as in `@durable: written to disk`.
-fn starts_prose(source: &Source, marker: Span) -> bool {
-    let after = &source.text[source.range(marker).end..];
-    after
-        .trim_start_matches([' ', ':', ',', '-'])
-        .starts_with(char::is_alphanumeric)
-}
-
-/// Returns the occurrences of `@durable` that start a comment, start a line of one, or follow another annotation.
-///
-/// Outside the block, a marker that further words follow is the author's prose.
-fn markers(source: &Source, block: Span) -> Vec<Span> {
-    let is_annotation = |at: &usize| {
-        let before = source.text[..*at]
-            .rsplit('\n')
-            .next()
-            .unwrap_or_default()
-            .trim_end();
-        let after = source.text[at + MARKER.len()..]
-            .lines()
-            .next()
-            .unwrap_or_default();
-        let is_first = before.is_empty()
-            || before.ends_with('*')
-            || before.ends_with(';') && before.contains('@');
-        let is_alone = !after.contains(char::is_alphanumeric);
-        let is_word = !after.starts_with(|c: char| c.is_alphanumeric() || c == '_');
-        is_first && is_word && (is_alone || source.range(block).contains(at))
-    };
-    let offsets = source.text.match_indices(MARKER).map(|(at, _)| at);
-    offsets
-        .filter(is_annotation)
-        .map(|at| source.span(at..at + MARKER.len()))
-        .collect()
 }
 
 /// Returns `true` if the comment with `marker` ends a line of code, as in `x = 0; \* @durable`. The author then means

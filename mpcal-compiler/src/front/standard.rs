@@ -4,7 +4,7 @@
 //! finds its items, and extracts their documentation for editors.
 
 use crate::ir::resolved::Standard;
-use crate::syntax::contract;
+use crate::syntax::annotations::keywords::CONTRACT;
 
 /// The name of the library's module.
 pub(crate) const MODULE: &str = "Standard";
@@ -93,7 +93,7 @@ impl Importable {
         let lines = comment
             .iter()
             .map(|line| line.trim_start_matches("\\*").trim_start())
-            .take_while(|line| *line != contract::MARKER);
+            .take_while(|line| *line != CONTRACT.marker);
         lines.collect::<Vec<_>>().join("\n")
     }
 }

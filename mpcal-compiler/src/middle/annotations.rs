@@ -7,6 +7,7 @@ pub(crate) mod ignored;
 pub(crate) mod opaque;
 pub(crate) mod open;
 pub(crate) mod resource;
+pub(crate) mod specialize;
 
 use std::collections::{HashMap, HashSet};
 
@@ -15,25 +16,9 @@ use crate::base::source::{Source, Sources, Span};
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::{Annotations, Model};
 use crate::middle::infer::check_annotation;
+use crate::syntax::annotations::keywords::{TYPE, TYPE_ALIAS};
+use crate::syntax::annotations::{join_comment_lines, Mention, DECLARATION_PREFIXES};
 use crate::syntax::ast::Block;
-
-/// The tokens that may stand between a `@type` comment and the name that it annotates, such as `VARIABLE` in
-/// `(* @type: Int; *) VARIABLE x`.
-const DECLARATION_PREFIXES: &[&str] = &[
-    "VARIABLE",
-    "VARIABLES",
-    "CONSTANT",
-    "CONSTANTS",
-    "LOCAL",
-    "RECURSIVE",
-    "variable",
-    "variables",
-    "ref",
-    ",",
-];
-
-/// The marker that starts a type annotation.
-const WORD: &str = "@type:";
 
 /// Collects the type aliases and the annotations of all declarations in `model`.
 ///
@@ -62,11 +47,11 @@ pub(crate) fn find(
     spans.sort();
     spans.dedup();
     for span in spans {
-        let file = sources.file(span);
-        let Some((text, at)) = annotation_above(&file.text[..file.range(span).start], WORD) else {
+        let Some(annotation) = TYPE.above(sources, span) else {
             continue;
         };
-        attached.insert(file.span(at..at + WORD.len()));
+        attached.insert(annotation.marker);
+        let text = annotation.value();
         match check_annotation(&text, &annotations.aliases) {
             Ok(()) => {
                 annotations.types.insert(span, text.into());
@@ -77,8 +62,9 @@ pub(crate) fn find(
 
     inherit_types(sources, model, block, &mut annotations, out);
 
-    for (span, declared) in find_markers(sources.model(), block.span) {
-        if !declared && !attached.contains(&span) {
+    for annotation in TYPE.find(sources.model()) {
+        let span = annotation.marker;
+        if !attached.contains(&span) && is_stray(&annotation.mention, block.span) {
             out.push(
                 Diagnostic::error("type-annotation", span, "this type annotation belongs to no declaration")
                     .because("what follows is not a declaration of a constant, variable, parameter or operator")
@@ -89,21 +75,33 @@ pub(crate) fn find(
     annotations
 }
 
+/// Returns the `@type` annotations in `file` that belong to a declaration.
+fn claims(file: &Source, model: &Model, block: Span) -> Vec<Span> {
+    // Name resolution skips the declarations that the block does not use.
+    let is_attached = |mention: &Mention<'_>| {
+        TYPE.declaration_of(mention).is_some_and(|name| {
+            !(block.start..block.end).contains(&mention.span.start)
+                || model.variables.iter().any(|variable| variable.span == name)
+                || starts_with_declaration(&file.text[file.range(name).start..], true)
+        })
+    };
+    let attached = TYPE.mentions(file).filter(is_attached);
+    attached.map(|mention| mention.span).collect()
+}
+
 /// Returns the annotated type of a declaration in any module, or a message if the annotation is malformed.
 #[cfg(feature = "interpret")]
 pub(crate) fn type_of(
     sources: &Sources,
     declaration: Span,
 ) -> Result<Option<super::infer::AnnotatedType>, String> {
-    let file = sources.file(declaration);
-    let Some((text, _)) = annotation_above(&file.text[..file.range(declaration).start], WORD)
-    else {
+    let Some(annotation) = TYPE.above(sources, declaration) else {
         return Ok(None);
     };
 
     let mut annotations = Annotations::default();
     collect_all_aliases(sources, &mut annotations, &mut Diagnostics::default());
-    super::infer::AnnotatedType::parse(&text, &annotations.aliases).map(Some)
+    super::infer::AnnotatedType::parse(&annotation.value(), &annotations.aliases).map(Some)
 }
 
 /// Returns the declarations of the libraries' constants that `name` replaces.
@@ -125,9 +123,7 @@ fn inherit_types(
 
     for (name, span) in constants.chain(operators) {
         for parameter in replaced_by(&block.linkage.parameters, name) {
-            let file = sources.file(parameter);
-            let Some((text, _)) = annotation_above(&file.text[..file.range(parameter).start], WORD)
-            else {
+            let Some(text) = TYPE.above(sources, parameter).map(|it| it.value()) else {
                 continue;
             };
 
@@ -193,32 +189,19 @@ fn reject_captured_aliases(
     }
 }
 
-/// Returns the span of each `@type:` marker in `file`, with a flag that is `true` if a declaration follows the marker's
-/// comment.
+/// Returns `true` if `mention` starts a comment that no declaration follows.
 ///
 /// The test is textual, so it also recognizes declarations that name resolution skipped because the model does not use
 /// them.
-fn find_markers(file: &Source, block: Span) -> Vec<(Span, bool)> {
-    let inside = file.range(block);
-    let mut found = Vec::new();
-    for (at, _) in file.text.match_indices(WORD) {
-        let line = file.text[..at].rsplit('\n').next().unwrap_or_default();
-        let by_line = line.trim_end().ends_with("\\*");
-        let by_block = line.trim_end().ends_with("(*");
-        if by_line || by_block {
-            let rest = &file.text[at..];
-            let rest = if by_line {
-                skip_line_comments(rest)
-            } else {
-                rest.split_once("*)").map_or("", |(_, rest)| rest)
-            };
-            found.push((
-                file.span(at..at + WORD.len()),
-                starts_with_declaration(rest, inside.contains(&at)),
-            ));
-        }
-    }
-    found
+fn is_stray(mention: &Mention<'_>, block: Span) -> bool {
+    let rest = &mention.file.text[mention.offset..];
+    let code = if mention.before.trim_end().ends_with("\\*") {
+        skip_line_comments(rest)
+    } else {
+        rest.split_once("*)").map_or("", |(_, rest)| rest)
+    };
+    let in_block = mention.file.range(block).contains(&mention.offset);
+    mention.starts_comment() && !starts_with_declaration(code, in_block)
 }
 
 /// Skips the current line and any line comments that follow it, and returns the remaining text.
@@ -274,17 +257,14 @@ struct Alias {
 /// Adds every `@typeAlias: name = type;` in `file` to `found`, and reports the malformed ones.
 /// Returns the added aliases.
 fn collect_aliases(file: &Source, found: &mut Annotations, out: &mut Diagnostics) -> Vec<Alias> {
-    const WORD: &str = "@typeAlias:";
-    let offsets: Vec<usize> = file.text.match_indices(WORD).map(|(at, _)| at).collect();
     let mut added = Vec::new();
-    for at in offsets {
-        let rest = &file.text[at + WORD.len()..];
-        let span = file.span(at..at + WORD.len());
-        let Some((text, _)) = rest.split_once(';') else {
+    for annotation in TYPE_ALIAS.find(file) {
+        let span = annotation.marker;
+        let Some((text, _)) = annotation.argument.split_once(';') else {
             out.push(malformed(span, "it does not end with `;`"));
             continue;
         };
-        let text = strip_comment_markers(text);
+        let text = join_comment_lines(text);
         match text.split_once('=') {
             Some((name, value)) => {
                 let name = name.trim();
@@ -310,59 +290,17 @@ fn collect_aliases(file: &Source, found: &mut Annotations, out: &mut Diagnostics
     added
 }
 
-/// Finds the annotation in the comment directly above a declaration. `before` is the text up to the declared name.
-///
-/// Returns the text from the marker `word` to the next `;`, and the byte offset of the marker.
-fn annotation_above(before: &str, word: &str) -> Option<(String, usize)> {
-    let mut rest = before.trim_end();
-    while let Some(shorter) = DECLARATION_PREFIXES
-        .iter()
-        .find_map(|w| rest.strip_suffix(w))
-    {
-        rest = shorter.trim_end();
-    }
-    let start = if let Some(inside) = rest.strip_suffix("*)") {
-        let start = inside.rfind("(*")? + 2;
-        let comment = &inside[start..];
-        // The block is itself a TLA+ comment, but its annotations apply to the declarations inside it.
-        if ["--mpcal", "--algorithm", "--fair"]
-            .iter()
-            .any(|word| comment.contains(word))
-        {
-            return None;
-        }
-        start
-    } else {
-        let lines = rest
-            .split_inclusive('\n')
-            .rev()
-            .take_while(|l| l.trim_start().starts_with("\\*"));
-        rest.len() - lines.map(str::len).sum::<usize>()
-    };
-    let at = start + rest[start..].find(word)?;
-    let text = &rest[at + word.len()..];
-    let text = text.strip_suffix("*)").unwrap_or(text);
-    Some((
-        strip_comment_markers(text.split(';').next().unwrap_or(text)),
-        at,
-    ))
-}
-
-/// Joins the lines of a comment into one, removing the `\*` that starts each line.
-fn strip_comment_markers(text: &str) -> String {
-    let lines = text
-        .lines()
-        .map(|l| l.trim().trim_start_matches("\\*").trim());
-    lines.collect::<Vec<_>>().join(" ").trim().to_owned()
-}
-
 #[cfg(test)]
 mod tests {
-    use super::{annotation_above, starts_with_declaration};
+    use super::{starts_with_declaration, Source, Sources, TYPE};
 
     #[test]
     fn finds_annotation_in_preceding_comment() {
-        let type_above = |text: &str| annotation_above(text, "@type:").map(|(text, _)| text);
+        let type_above = |text: &str| {
+            let sources = Sources::new(Source::new("m.tla", text));
+            let name = sources.model().end();
+            TYPE.above(&sources, name).map(|it| it.value())
+        };
         assert_eq!(
             type_above("\\* @type: Int;\nVARIABLE ").as_deref(),
             Some("Int")
@@ -381,8 +319,8 @@ mod tests {
             None
         );
         assert_eq!(
-            annotation_above("\\* What it is.\n\\* @type: Int;\n", "@type:"),
-            Some(("Int".to_owned(), 18))
+            type_above("\\* What it is.\n\\* @type: Int;\n").as_deref(),
+            Some("Int")
         );
     }
 

@@ -26,6 +26,7 @@ use crate::ir::production;
 use crate::ir::resolved::{BoundId, Expr, ExprId, LetDefinition, VariableId};
 use crate::middle::infer::TypedModel;
 use crate::middle::plan::ListedNames;
+use crate::syntax::annotations::keywords::SMALL;
 
 pub(crate) use polynomial::Cost;
 use polynomial::Excess;
@@ -63,7 +64,7 @@ pub(crate) fn analyze(
         plan,
         converted,
         unmapped: super::specialize::plain_parameters(&plan.model),
-        small: ListedNames::small(sources),
+        small: ListedNames::after(sources, &SMALL),
         names: HashMap::new(),
         local_operators: HashMap::new(),
         calls: calls::Calls::default(),

@@ -54,6 +54,7 @@ use crate::base::source::{Sources, Span};
 use crate::ir::production::constants_of;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, OperatorId, VariableId};
 use crate::middle::infer::{TypedModel, Types};
+use crate::syntax::annotations::keywords::SMALL;
 
 pub(crate) use intrinsic::Intrinsic;
 pub(crate) use listed_names::ListedNames;
@@ -81,7 +82,7 @@ pub(crate) fn plan(
         model: RefCell::new(written.model.clone()),
         types: RefCell::new(written.types.clone()),
         fixed_domains: updates::fixed_domains(written),
-        small: ListedNames::small(sources),
+        small: ListedNames::after(sources, &SMALL),
         operators: RefCell::default(),
         local_operators: RefCell::default(),
         summaries: RefCell::default(),
@@ -158,6 +159,7 @@ struct Planner<'m> {
     types: RefCell<Types>,
     /// The local functions whose domain is always the same constant set.
     fixed_domains: HashMap<VariableId, &'m Expr>,
+    /// The names that stay small. The planner does not substitute one, because the cost analysis must find it.
     small: ListedNames<'m>,
     /// The operators after the first phase. `None` marks one that is in that phase, or that takes an operator.
     operators: RefCell<HashMap<OperatorId, Option<Rc<Callee>>>>,

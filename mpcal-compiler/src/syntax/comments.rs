@@ -1,5 +1,6 @@
 //! The comments that describe a declaration, a statement or a branch, for the back ends to quote.
 
+use super::annotations::keywords::CONTRACT;
 use super::contract;
 use crate::base::source::{Sources, Span};
 
@@ -84,7 +85,7 @@ fn prose<'t>(comments: impl Iterator<Item = &'t str>) -> Vec<String> {
             .trim_matches('*')
             .trim();
 
-        in_contract = line == contract::MARKER || (in_contract && !contract::ends_clauses(line));
+        in_contract = line == CONTRACT.marker || (in_contract && !contract::ends_clauses(line));
         if in_contract {
             continue;
         }

@@ -11,14 +11,13 @@
 
 use std::collections::HashMap;
 
+use super::annotations::keywords::CONTRACT;
+use super::annotations::{final_line_comments, mentions_in};
 use super::ast::Expr;
 use super::lex::lex_range;
 use super::tokens::{ParseContext, Tokens};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Source, Span};
-
-/// The line that starts the annotation.
-pub(crate) const MARKER: &str = "@contract";
 
 const CLAUSES: [&str; 10] = [
     "indices",
@@ -154,15 +153,25 @@ pub(crate) fn ends_clauses(line: &str) -> bool {
     line.is_empty() || line.starts_with('@')
 }
 
-/// Returns the marker of the contract above the code at `start`, if there is one.
-pub(crate) fn marker_above(source: &Source, start: Span) -> Option<Span> {
-    annotation_lines(source, start)
-        .first()
-        .map(|marker| span_of(source, marker))
+/// Returns the marker of the contract in the line comments above the code at `start`, if there is one.
+fn marker_above(source: &Source, start: Span) -> Option<Span> {
+    let before = source.text[..source.range(start).start].trim_end();
+    let mut mentions = mentions_in(source, final_line_comments(before));
+    Some(mentions.find_map(|mention| CONTRACT.read(mention))?.marker)
+}
+
+/// Returns the markers in `source` that start the contract of a mapping macro.
+pub(crate) fn claims(source: &Source) -> impl Iterator<Item = Span> + '_ {
+    CONTRACT
+        .mentions(source)
+        .filter_map(|it| marker_above(source, it.mapping_macro()?))
 }
 
 /// Parses the contract above the mapping macro that begins at `start`.
 pub(super) fn parse(source: &Source, start: Span, out: &mut Diagnostics) -> Contract {
+    let Some(marker) = marker_above(source, start) else {
+        return Contract::default();
+    };
     let mut parser = ClauseParser {
         source,
         contract: Contract::default(),
@@ -170,17 +179,16 @@ pub(super) fn parse(source: &Source, start: Span, out: &mut Diagnostics) -> Cont
         out,
     };
 
-    let lines = annotation_lines(source, start);
-    let clauses = lines.iter().skip(1).take_while(|line| !ends_clauses(line));
+    let below = source.text[source.range(marker).end..].lines().skip(1);
+    let comments = below.map_while(|line| line.trim_start().strip_prefix("\\*"));
+    let clauses = comments
+        .map(str::trim)
+        .take_while(|line| !ends_clauses(line));
 
     // In a model that predates contracts, the marker may start a comment in prose.
-    let has_clause = clauses.clone().any(|line| line.contains(':'));
-    if let (Some(marker), false) = (lines.first(), has_clause) {
-        let warning = Diagnostic::warning(
-            "contract-annotation",
-            span_of(source, marker),
-            "this contract has no clause",
-        );
+    if !clauses.clone().any(|line| line.contains(':')) {
+        let warning =
+            Diagnostic::warning("contract-annotation", marker, "this contract has no clause");
         parser
             .out
             .push(warning.help("write a clause such as `\\*   indices: 0;` on the next line"));
@@ -191,22 +199,6 @@ pub(super) fn parse(source: &Source, start: Span, out: &mut Diagnostics) -> Cont
         parser.clause(clause);
     }
     parser.contract
-}
-
-/// Returns the text of the line comments from the marker down to the code at `start`.
-fn annotation_lines(source: &Source, start: Span) -> Vec<&str> {
-    let before = source.text[..source.range(start).start].trim_end();
-    let comments = before
-        .lines()
-        .rev()
-        .map_while(|line| line.trim_start().strip_prefix("\\*"));
-    let comments: Vec<_> = comments.map(str::trim).collect();
-
-    comments
-        .into_iter()
-        .rev()
-        .skip_while(|line| *line != MARKER)
-        .collect()
 }
 
 /// Returns the span of `part`, which is a slice of the text of `source`.

@@ -31,7 +31,7 @@ pub(crate) const TLA: Region = Region {
 };
 
 /// The region around the [`TLA`] region that adds crashes to the output of `pcal.trans`.
-const WRAPPER: Region = Region {
+pub(super) const WRAPPER: Region = Region {
     begin: BEGIN_WRAPPER,
     end: END_WRAPPER,
 };

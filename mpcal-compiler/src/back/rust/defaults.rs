@@ -14,10 +14,10 @@ use crate::base::symbol::Symbol;
 use crate::ir::resolved::{ConstantId, Model, OperatorId};
 use crate::ir::types::{Record, Tag, Type};
 use crate::middle::infer::Types;
+use crate::syntax::annotations::keywords::DEFAULT;
+use crate::syntax::annotations::mentions;
 use crate::syntax::ast::{self, ExprKind, Unit};
 use crate::syntax::parse_module;
-
-const KEYWORD: &str = "@default";
 
 /// A default value: a literal that needs no constants and no evaluation.
 enum DefaultLiteral {
@@ -131,23 +131,23 @@ impl Defaults {
 /// Finds the `@default` annotations in `file`. For each, returns the span of the keyword, and either the rest of the
 /// line or the reason why the annotation is misplaced.
 fn annotations(file: &Source) -> impl Iterator<Item = (Span, Result<&str, String>)> {
-    file.text.match_indices(KEYWORD).filter_map(|(at, _)| {
-        let before = file.text[..at].rsplit('\n').next()?.trim_end();
-        let rest = file.text[at + KEYWORD.len()..].split(['\n', '\r']).next()?;
-        let is_first = before.ends_with("\\*") || before.ends_with("(*");
-        // Prose and strings may mention the keyword, too.
-        let is_meant =
-            rest.starts_with([':', ' ']) && rest.contains('=') && !before.contains(['`', '"']);
-        let text = match rest.strip_prefix(':') {
-            Some(text) if is_first => Ok(text),
-            _ if !is_meant => return None,
-            Some(_) => Err("`@default:` must be the first word of its comment".to_owned()),
-            None => Err("`@default` is not followed by `:`".to_owned()),
+    let mentions = mentions(file).filter(|it| it.word == DEFAULT.name());
+    mentions.filter_map(|mention| {
+        if let Some(annotation) = DEFAULT.read(mention) {
+            return Some((annotation.marker, Ok(annotation.argument)));
+        }
+
+        // Prose may mention the keyword, too.
+        let is_meant = mention.after.contains('=') && !mention.before.contains(['`', '"']);
+        let (span, problem) = match mention.after.chars().next()? {
+            ':' => (
+                mention.span_of(DEFAULT.marker),
+                "`@default:` must be the first word of its comment",
+            ),
+            ' ' => (mention.span, "`@default` is not followed by `:`"),
+            _ => return None,
         };
-        Some((
-            file.span(at..at + KEYWORD.len() + usize::from(rest.starts_with(':'))),
-            text,
-        ))
+        is_meant.then(|| (span, Err(problem.to_owned())))
     })
 }
 

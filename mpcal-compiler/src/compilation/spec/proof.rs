@@ -8,6 +8,7 @@ use super::SpecCompilation;
 use crate::base::source::{Source, Span};
 pub use crate::front::spec::symbolic::{Bindings, Entry};
 pub use crate::middle::infer::AnnotatedType;
+use crate::syntax::annotations::keywords::KEYWORDS;
 
 /// The options for compiling a specification without the checker's bounds.
 #[derive(Clone, Debug, Default)]
@@ -49,6 +50,16 @@ impl SpecCompilation {
             ..self.clone()
         }
     }
+}
+
+/// Returns the names that `configuration` lists after `marker`, which is `@pin` or `@ghost`.
+#[must_use]
+pub fn annotated_names(configuration: Option<&Source>, marker: &str) -> Vec<String> {
+    let keyword = KEYWORDS.iter().find(|keyword| keyword.marker == marker);
+    let keyword = keyword.expect("the prover's markers are in the table");
+    let lists = configuration.into_iter().flat_map(|it| keyword.find(it));
+    let names = lists.flat_map(|list| list.names());
+    names.map(str::to_owned).collect()
 }
 
 /// Returns the offset of the `====` that closes the module in `source`.

@@ -5,17 +5,13 @@
 
 #![allow(clippy::result_large_err, reason = "a model has few annotations")]
 
-use std::collections::HashSet;
-
-use super::{annotation_above, strip_comment_markers};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
-use crate::base::source::{Sources, Span};
+use crate::base::source::{Source, Sources, Span};
 use crate::base::symbol::Symbol;
 use crate::ir::opaque::OpaqueType;
 use crate::ir::resolved::{Constant, ConstantId, ExprKind, Literal, Model};
-
-/// The marker that starts the annotation.
-const WORD: &str = "@rust:";
+use crate::syntax::annotations::join_comment_lines;
+use crate::syntax::annotations::keywords::{RUST, TYPE};
 
 /// The maximum length of a type in bytes, which bounds the recursion of its parser.
 const MAX_LENGTH: usize = 200;
@@ -35,21 +31,19 @@ pub(crate) fn find(
     out: &mut Diagnostics,
 ) -> Vec<OpaqueType> {
     let mut found = Vec::<OpaqueType>::new();
-    let mut attached = HashSet::new();
     for (id, constant) in (0..).map(ConstantId).zip(&model.constants) {
         let mut declarations =
             std::iter::once(constant.span).chain(super::replaced_by(parameters, constant.name));
-        let Some(RustAnnotation { marker, before, at }) =
-            declarations.find_map(|name| marker_above(sources, name))
-        else {
+        let annotated = |name| Some((name, RUST.above(sources, name)?));
+        let Some((name, annotation)) = declarations.find_map(annotated) else {
             continue;
         };
-        attached.insert(marker);
-        let rust = rust_type(&before[at + WORD.len()..]).map_err(|problem| {
+        let marker = annotation.marker;
+        let rust = rust_type(annotation.argument).map_err(|problem| {
             error(marker, format!("malformed Rust type: {problem}"))
                 .help("write a type such as `Bytes`, `u64`, `uuid::Uuid` or `crate::Order`, followed by `;`")
         });
-        let declared = annotation_above(before, super::WORD).map(|(text, _)| text);
+        let declared = TYPE.above(sources, name).map(|it| it.value());
         let opaque = rust.and_then(|rust| {
             let notation = notation(constant, declared)?;
             let samples = samples(constant, &found)?;
@@ -69,9 +63,8 @@ pub(crate) fn find(
 
     for (parameter, argument) in parameters {
         let is_constant = model.constants.iter().any(|it| it.name == *argument);
-        if let Some(RustAnnotation { marker, .. }) =
-            marker_above(sources, *parameter).filter(|_| !is_constant)
-        {
+        let annotation = RUST.above(sources, *parameter);
+        if let Some(marker) = annotation.map(|it| it.marker).filter(|_| !is_constant) {
             let message = format!(
                 "the argument for `{}` must be a constant",
                 sources.slice(*parameter)
@@ -83,16 +76,11 @@ pub(crate) fn find(
         }
     }
 
-    let file = sources.model();
-    for (at, _) in file
-        .text
-        .match_indices(WORD)
-        .filter(|(at, _)| is_annotation(&file.text, *at))
-    {
-        let marker = file.span(at..at + WORD.len());
-        if !attached.contains(&marker) {
+    let claimed = claims(sources, model, &[]);
+    for annotation in RUST.find(sources.model()) {
+        if !claimed.contains(&annotation.mention.span) {
             let stray = error(
-                marker,
+                annotation.marker,
                 "this `@rust` annotation belongs to no constant".to_owned(),
             );
             out.push(stray.help(
@@ -104,50 +92,17 @@ pub(crate) fn find(
     found
 }
 
-/// The position of a `@rust` annotation.
-struct RustAnnotation<'s> {
-    marker: Span,
-    /// The file's text before the declared name.
-    before: &'s str,
-    /// The offset of the marker in `before`.
-    at: usize,
-}
-
-/// Returns the annotation of the declared `name`.
-fn marker_above(sources: &Sources, name: Span) -> Option<RustAnnotation<'_>> {
-    let file = sources.file(name);
-    let before = &file.text[..file.range(name).start];
-    let (_, at) = annotation_above(before, WORD)?;
-    is_annotation(&file.text, at).then(|| RustAnnotation {
-        marker: file.span(at..at + WORD.len()),
-        before,
-        at,
-    })
+/// Returns the annotations of the model's constants, and those of any declaration in its `libraries`.
+pub(super) fn claims(sources: &Sources, model: &Model, libraries: &[&Source]) -> Vec<Span> {
+    let above = |name| Some(RUST.above(sources, name)?.mention);
+    let of_constants = model.constants.iter().filter_map(|it| above(it.span));
+    let in_libraries = libraries.iter().flat_map(|file| RUST.mentions(file));
+    let of_libraries = in_libraries.filter(|it| RUST.declaration_of(it).is_some());
+    of_constants.chain(of_libraries).map(|it| it.span).collect()
 }
 
 fn error(span: Span, message: String) -> Diagnostic {
     Diagnostic::error("rust-annotation", span, message)
-}
-
-/// Returns `true` if the marker at offset `at` of `text` starts an annotation. Two words that no `;` follows on their
-/// line are the author's prose, because no type starts that way.
-pub(super) fn is_annotation(text: &str, at: usize) -> bool {
-    let line = text[at + WORD.len()..].lines().next().unwrap_or_default();
-    let mut words = line.split_whitespace();
-    let is_prose = !line.contains(';')
-        && words
-            .next()
-            .is_some_and(|word| word.chars().all(char::is_alphabetic))
-        && words
-            .next()
-            .is_some_and(|word| word.starts_with(char::is_alphabetic));
-    starts_comment(&text[..at]) && !is_prose
-}
-
-/// Returns `true` if a marker that follows the text `before` is the first word of a comment or of one of its lines.
-pub(super) fn starts_comment(before: &str) -> bool {
-    let line = before.rsplit('\n').next().unwrap_or_default().trim_end();
-    line.is_empty() || line.ends_with("\\*") || line.ends_with("(*")
 }
 
 /// Returns the type at the start of `text`, or `None` if it is `Bytes`. Fails with a description of the problem.
@@ -157,7 +112,7 @@ pub(super) fn rust_type(text: &str) -> Result<Option<Symbol>, String> {
         depth += i32::from(c == '[') - i32::from(c == ']');
         c == ';' && depth <= 0
     });
-    let text = strip_comment_markers(&text[..end.ok_or("it does not end with `;`")?]);
+    let text = join_comment_lines(&text[..end.ok_or("it does not end with `;`")?]);
     if text.len() > MAX_LENGTH {
         return Err(format!("it is longer than {MAX_LENGTH} characters"));
     }

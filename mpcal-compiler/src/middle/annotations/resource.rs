@@ -1,12 +1,10 @@
 //! Extraction of `@resource` annotations, which name the Rust type that generated nodes open for a mapping macro.
 
-use super::{annotation_above, opaque};
+use super::opaque;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
-use crate::base::source::{Sources, Span};
+use crate::base::source::{Source, Sources, Span};
 use crate::ir::resolved::{MappingMacro, Model};
-
-/// The marker that starts the annotation.
-const WORD: &str = "@resource:";
+use crate::syntax::annotations::keywords::RESOURCE;
 
 /// Returns the type in the annotation of `mapping`, and the span of its marker.
 pub(crate) fn find(sources: &Sources, mapping: &MappingMacro) -> Option<(String, Span)> {
@@ -16,8 +14,16 @@ pub(crate) fn find(sources: &Sources, mapping: &MappingMacro) -> Option<(String,
         before = before.trim_end().strip_suffix(keyword)?;
     }
 
-    let (text, at) = annotation_above(before, WORD)?;
-    opaque::starts_comment(&before[..at]).then(|| (text, file.span(at..at + WORD.len())))
+    let annotation = RESOURCE.above(sources, file.span(before.len()..before.len()))?;
+    Some((annotation.value(), annotation.marker))
+}
+
+/// Returns the annotations in `file` that are above a mapping macro.
+pub(super) fn claims(file: &Source) -> impl Iterator<Item = Span> + '_ {
+    // A decoration before the word breaks the rule, but a new warning would fail released builds that deny it.
+    let first_words = RESOURCE.mentions(file).filter(|it| it.is_first_word());
+    let attached = first_words.filter(|it| RESOURCE.declaration_of(it).is_some());
+    attached.filter_map(|it| it.mapping_macro().and(Some(it.span)))
 }
 
 /// Reports the annotations that are not types with absolute paths.

@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use crate::base::source::Sources;
 use crate::front::community::built_in_name;
 use crate::ir::resolved::Bound;
+use crate::syntax::annotations::keywords::Keyword;
 
 pub(crate) struct ListedNames<'s> {
     sources: &'s Sources,
@@ -12,26 +13,11 @@ pub(crate) struct ListedNames<'s> {
 }
 
 impl<'s> ListedNames<'s> {
-    /// Returns the names that stay small. The planner does not substitute one, because the cost analysis must find it.
-    pub(crate) fn small(sources: &'s Sources) -> Self {
-        Self::after(sources, "@small:")
-    }
-
-    /// Returns the names of the collections that get no index.
-    pub(super) fn unindexed(sources: &'s Sources) -> Self {
-        Self::after(sources, "@unindexed:")
-    }
-
-    fn after(sources: &'s Sources, marker: &'static str) -> Self {
-        let annotations = sources
-            .files()
-            .flat_map(|file| file.text.split(marker).skip(1));
-        let lists = annotations.filter_map(|rest| rest.split([';', '\n', '*']).next());
-        let names = lists.flat_map(|list| list.split(',')).map(str::trim);
-        Self {
-            sources,
-            names: names.filter(|name| !name.is_empty()).collect(),
-        }
+    /// Returns the names that any file lists after `keyword`.
+    pub(crate) fn after(sources: &'s Sources, keyword: &'static Keyword) -> Self {
+        let lists = sources.files().flat_map(|file| keyword.find(file));
+        let names = lists.flat_map(|list| list.names()).collect();
+        Self { sources, names }
     }
 
     pub(crate) fn contains(&self, variable: &str) -> bool {

@@ -11,6 +11,7 @@ use crate::middle::plan::listed_names::ListedNames;
 use crate::middle::plan::terms::is_path;
 use crate::middle::plan::Planner;
 use crate::middle::specialize::plain_parameters;
+use crate::syntax::annotations::keywords::UNINDEXED;
 
 /// The source of a value. Where sources meet, the later variant wins.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -30,7 +31,7 @@ pub(super) struct Roots<'m> {
 impl<'m> Roots<'m> {
     pub(super) fn find(planner: &Planner<'m>, normal: &Normal) -> Self {
         let mut roots = Self {
-            unindexed: ListedNames::unindexed(planner.sources),
+            unindexed: ListedNames::after(planner.sources, &UNINDEXED),
             names: HashMap::new(),
         };
         let model = planner.model.borrow();

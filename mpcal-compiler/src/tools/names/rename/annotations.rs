@@ -2,7 +2,9 @@
 
 use super::{is_in_name, translation, Spelling, Use};
 use crate::base::source::{Source, Span};
-use crate::syntax::contract;
+use crate::syntax::annotations::keywords::{
+    Keyword, CONTRACT, GHOST, PIN, SMALL, TYPE, TYPE_ALIAS, UNINDEXED,
+};
 use crate::tools::names::{Declaration, DeclarationId, Kind, NameCategory, Names};
 
 /// Lists the names in the annotations of a module or a configuration.
@@ -21,16 +23,23 @@ pub(super) fn uses(names: &Names, file: &Source) -> Vec<Use> {
         }
     };
 
+    let words_of = |keyword: &Keyword, ends: &[char]| {
+        let starts = keyword
+            .mentions(file)
+            .map(|it| it.offset + keyword.marker.len());
+        words_after(file, starts, ends)
+    };
+
     let is_value = |d: &Declaration| d.kind.is_variable() || d.kind == Kind::Bound;
-    for marker in ["@small:", "@unindexed:"] {
-        let listed = words_after(file, 0, marker, &[';', '\n', '*']);
+    for keyword in [&SMALL, &UNINDEXED] {
+        let listed = words_of(keyword, &[';', '\n', '*']);
         add(listed, Spelling::Exact, &|name| {
             names.called(name, is_value)
         });
     }
 
-    for marker in ["@pin", "@ghost"] {
-        let listed = words_after(file, 0, marker, &[';', '\n', '*']);
+    for keyword in [&PIN, &GHOST] {
+        let listed = words_of(keyword, &[';', '\n', '*']);
         add(listed, Spelling::Exact, &|name| {
             let mut targets = names.called(name, |d| names.is_definition(d));
             targets.extend(translation::declarations(names, name));
@@ -38,8 +47,8 @@ pub(super) fn uses(names: &Names, file: &Source) -> Vec<Use> {
         });
     }
 
-    for marker in ["@type:", "@typeAlias:"] {
-        let types = words_after(file, 0, marker, &[';']);
+    for keyword in [&TYPE, &TYPE_ALIAS] {
+        let types = words_of(keyword, &[';']);
         add(types, Spelling::UpperCase, &|name| {
             // A single letter or a word with lower-case letters is no model value type.
             let is_set = |d: &Declaration| {
@@ -50,13 +59,14 @@ pub(super) fn uses(names: &Names, file: &Source) -> Vec<Use> {
         });
     }
 
-    for (start, _) in file.text.match_indices(contract::MARKER) {
-        let position = file.span(start..start).start;
-        let Some((owner, end)) = mapping_macro_after(names, file, position) else {
+    for contract in CONTRACT.mentions(file) {
+        let Some((owner, end)) = mapping_macro_after(names, file, contract.span.start) else {
             continue;
         };
         for clause in ["initial:", "invariant:"] {
-            let mut words = words_after(file, start, clause, &[';']);
+            let clauses = file.text[contract.offset..].match_indices(clause);
+            let starts = clauses.map(|(at, _)| contract.offset + at + clause.len());
+            let mut words = words_after(file, starts, &[';']);
             words.retain(|word| word.end <= end);
             add(words, Spelling::Exact, &|name| {
                 in_contract(names, owner, name)
@@ -87,12 +97,11 @@ fn in_contract(names: &Names, owner: DeclarationId, name: &str) -> Vec<Declarati
     Vec::from_iter(names.look_up(name, NameCategory::Other, position, module))
 }
 
-/// Returns the words between each `marker` after the offset `from` and the next of `ends`. Strings, field names and
-/// words after `$` are left out.
-fn words_after(file: &Source, from: usize, marker: &str, ends: &[char]) -> Vec<Span> {
+/// Returns the words between each offset in `starts` and the next of `ends`. Strings, field names and words after `$`
+/// are left out.
+fn words_after(file: &Source, starts: impl Iterator<Item = usize>, ends: &[char]) -> Vec<Span> {
     let mut words = Vec::new();
-    for (at, _) in file.text[from..].match_indices(marker) {
-        let start = from + at + marker.len();
+    for start in starts {
         let rest = &file.text[start..];
 
         // An annotation that lacks its `;` is prose, which must not claim the code below it.
