@@ -1,6 +1,7 @@
 //! z3 and cvc5 as child processes.
 
 mod incremental;
+mod stall;
 
 use std::env;
 use std::ffi::{OsStr, OsString};
@@ -12,11 +13,12 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 pub(crate) use self::incremental::{IncrementalSolver, Workload};
+use self::stall::StallTimer;
 
 /// The interval at which a running solver is checked for an interrupt.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-/// The ratio of elapsed time to the time limit at which a solver is killed. Unix limits its CPU time instead, so that
-/// the machine's load does not change results.
+/// The ratio of elapsed time to the time limit at which a busy solver is killed. Unix limits its CPU time instead, so
+/// that the machine's load does not change results.
 pub(crate) const ELAPSED_FACTOR: u32 = if cfg!(unix) { 30 } else { 1 };
 
 /// The number of instances after which E-matching is taken to loop, for each second of its time limit.
@@ -236,11 +238,14 @@ impl Solvers {
 
         let start = Instant::now();
         let limit = Duration::from_secs(run.seconds).saturating_mul(ELAPSED_FACTOR);
+        let mut stall = StallTimer::new(&child, run.seconds);
         let output = loop {
             match receiver.recv_timeout(POLL_INTERVAL) {
                 Ok(output) => break Some(output),
                 Err(RecvTimeoutError::Timeout)
-                    if start.elapsed() < limit && !stop.load(Ordering::Relaxed) => {}
+                    if start.elapsed() < limit
+                        && !stall.has_expired()
+                        && !stop.load(Ordering::Relaxed) => {}
                 Err(_) => break None,
             }
         };

@@ -15,6 +15,7 @@ mod table;
 mod text;
 mod vocabulary;
 
+use std::collections::BTreeSet;
 use std::time::Instant;
 
 use mpcal_compiler::diagnostic::count_of;
@@ -123,9 +124,10 @@ impl Suggestion {
                 solvers,
                 deadline,
             };
-            let result = search(task, witnesses);
+            let scope = &compilation.bindings().scope;
+            let result = search(task, scope, witnesses);
 
-            let mut printer = Printer::new(&problem.spec, compilation.sources());
+            let mut printer = Printer::new(&problem.spec, compilation.sources(), scope);
             let invariants = compilation
                 .spec()
                 .into_iter()
@@ -196,7 +198,11 @@ impl Suggestion {
     }
 }
 
-fn search(task: Task<'_>, witnesses: &[Witness]) -> Result<Vec<Expression>, Obstacle> {
+fn search(
+    task: Task<'_>,
+    scope: &BTreeSet<String>,
+    witnesses: &[Witness],
+) -> Result<Vec<Expression>, Obstacle> {
     // Samples and bounded queries can take far longer than a proof that needs no lemma.
     if Engine::new(task.problem, task.settings, task.solvers)
         .is_ok_and(|mut engine| engine.is_evidently_inductive(task.deadline))
@@ -212,7 +218,7 @@ fn search(task: Task<'_>, witnesses: &[Witness]) -> Result<Vec<Expression>, Obst
     }
 
     let instance = Instance::of_samples(task.problem).ok_or(Obstacle::NoSamples)?;
-    let definitions = samples::constant_definitions(spec);
+    let definitions = samples::constant_definitions(spec, scope);
     let sample = |instance: &Instance| {
         let constants = samples::constants(&instance.spec, &definitions);
         let seed = task.settings.seed;

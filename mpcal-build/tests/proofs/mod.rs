@@ -116,21 +116,65 @@ EXTENDS Naturals, Sequences, TLC
     assert!(page.contains("link-across-crash"));
 }
 
-#[cfg(unix)]
 #[test]
-fn a_crash_of_the_solver_is_named() {
+#[ignore = "needs z3: cargo xtask test --all"]
+fn suggested_lemmas_use_only_names_in_scope() {
+    let core = r"---- MODULE Core ----
+LOCAL INSTANCE Naturals
+VARIABLES low, high, bad
+LOCAL Top == 5
+Init == low = 0 /\ high = 0 /\ bad = FALSE
+Next == \/ high < Top /\ high' = high + 1 /\ UNCHANGED <<low, bad>>
+        \/ low < high /\ low' = low + 1 /\ UNCHANGED <<high, bad>>
+        \/ (low > high \/ high > Top) /\ bad' = TRUE /\ UNCHANGED <<low, high>>
+====";
+    for import in ["EXTENDS Core", "VARIABLES low, high, bad INSTANCE Core"] {
+        let root = format!("---- MODULE M ----\n{import}\nGood == ~bad\n====");
+        let configuration = "INIT Init NEXT Next INVARIANT Good";
+        Project::new(&[
+            ("M.tla", &root),
+            ("Core.tla", core),
+            ("M.cfg", configuration),
+        ])
+        .expect(
+            "prove M.tla --suggest --no-cache",
+            0,
+            "LOCAL INSTANCE Naturals",
+        );
+    }
+}
+
+/// Returns the output of a proof whose solver runs the shell command `reaction` for each query.
+#[cfg(unix)]
+fn prove_with_mock_solver(reaction: &str) -> String {
     use std::os::unix::fs::PermissionsExt;
 
     let project = project();
     let solver = project.path("z3");
-    let script = "#!/bin/sh\n[ \"$1\" = --version ] && exec echo Z3 version 4.0\nkill -SEGV $$\n";
+    let script =
+        format!("#!/bin/sh\n[ \"$1\" = --version ] && exec echo Z3 version 4.0\n{reaction}\n");
     fs::write(&solver, script).unwrap();
     fs::set_permissions(&solver, fs::Permissions::from_mode(0o755)).unwrap();
 
-    let output = mpcal_build("prove M.tla --invariant Y --no-cache --search-time 0")
+    let output = mpcal_build("prove M.tla --invariant X --no-cache --search-time 0 --timeout 1s")
         .env("MPCAL_Z3", &solver)
         .env("MPCAL_CVC5", "")
         .run_in(project.path(""));
-    let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
+}
+
+#[cfg(unix)]
+#[test]
+fn a_crash_of_the_solver_is_named() {
+    let text = prove_with_mock_solver("kill -SEGV $$");
     assert!(text.contains("the solver crashed: signal: 11"), "{text}");
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_silent_solver_gets_only_its_time_limit() {
+    // A solver that is not killed in time proves everything.
+    let text = prove_with_mock_solver("sleep 20; echo unsat");
+    assert!(text.starts_with("unknown"), "{text}");
+    assert!(text.contains("reached its time limit"), "{text}");
 }

@@ -74,6 +74,11 @@ pub(crate) fn resolve(
     if out.has_errors() {
         return None;
     }
+    if let Some(bindings) = &mut proof {
+        let names = program.modules[program.root].names.keys();
+        bindings.scope = names.map(ToString::to_string).collect();
+    }
+
     let is_search = proof.is_none();
     let mut spec = sections::build(&program, &overrides, configuration, proof, out);
     if follows_nodes && is_search {

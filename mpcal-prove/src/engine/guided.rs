@@ -131,11 +131,11 @@ impl Worker<'_, '_> {
                 settings.seed,
             )
         };
-        let mut solver = self.solver.take().or_else(start)?;
+        let solver = self.solver.take().or_else(start)?;
 
         solver.send(commands, std::mem::take(&mut self.is_new_scope))?;
         pass_turn().await;
-        let reply = solver.receive(deadline, &settings.stop)?;
+        let reply = solver.receive(deadline, self.seconds, &settings.stop)?;
         self.solver = Some(solver);
         Some(reply)
     }

@@ -1,13 +1,13 @@
 //! z3 as a long-lived child process, for series of small queries.
 
 use std::io::{BufRead, BufReader, Write};
-use std::process::{Child, ChildStdin, Stdio};
+use std::process::{Child, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::thread;
 use std::time::Instant;
 
-use super::{limited, Solvers, POLL_INTERVAL};
+use super::{limited, Solvers, StallTimer, POLL_INTERVAL};
 use crate::smt::print::NATURAL;
 
 /// The line that ends each reply.
@@ -39,7 +39,7 @@ impl Workload {
 /// A running solver with one open scope.
 pub(crate) struct IncrementalSolver {
     child: Child,
-    input: ChildStdin,
+    requests: Sender<String>,
     replies: Receiver<String>,
 }
 
@@ -75,22 +75,29 @@ impl Solvers {
             }
         });
 
-        let input = child.stdin.take().expect("standard input is piped");
-        let mut solver = IncrementalSolver {
-            child,
-            input,
-            replies,
-        };
+        // A write to a solver that has stopped reading would block beyond any deadline.
+        let mut input = child.stdin.take().expect("standard input is piped");
+        let (requests, pending) = mpsc::channel::<String>();
+        thread::spawn(move || {
+            pending
+                .iter()
+                .try_for_each(|request| input.write_all(request.as_bytes()))
+        });
+
         let preamble =
             format!("(set-option :produce-unsat-cores true)(set-logic ALL){NATURAL}(push)");
-        solver.input.write_all(preamble.as_bytes()).ok()?;
-        Some(solver)
+        requests.send(preamble).ok();
+        Some(IncrementalSolver {
+            child,
+            requests,
+            replies,
+        })
     }
 }
 
 impl IncrementalSolver {
     /// Sends `commands`, whose output [`receive`](Self::receive) returns. A new scope drops all earlier ones.
-    pub(crate) fn send(&mut self, commands: &str, is_new_scope: bool) -> Option<()> {
+    pub(crate) fn send(&self, commands: &str, is_new_scope: bool) -> Option<()> {
         // z3 would count all earlier work against a limit that is set during `push`.
         let prefix = if is_new_scope {
             format!("(set-option :rlimit 0)(pop)(push)(set-option :rlimit {RESOURCE_LIMIT})")
@@ -98,15 +105,24 @@ impl IncrementalSolver {
             String::new()
         };
         let text = format!("{prefix}{commands}(echo \"{MARKER}\")\n");
-        self.input.write_all(text.as_bytes()).ok()
+        self.requests.send(text).ok()
     }
 
-    /// Waits for a reply. After `None`, the solver must be dropped, because it may have skipped a command.
-    pub(crate) fn receive(&self, deadline: Instant, stop: &AtomicBool) -> Option<String> {
+    /// Waits for a reply until `deadline`, or until the solver has slept for `seconds`.
+    ///
+    /// After `None`, the solver must be dropped, because it may have skipped a command.
+    pub(crate) fn receive(
+        &self,
+        deadline: Instant,
+        seconds: u64,
+        stop: &AtomicBool,
+    ) -> Option<String> {
+        let mut stall = StallTimer::new(&self.child, seconds);
         while !stop.load(Ordering::Relaxed) {
             match self.replies.recv_timeout(POLL_INTERVAL) {
                 Ok(reply) => return (!reply.contains("(error")).then_some(reply),
-                Err(RecvTimeoutError::Timeout) if Instant::now() < deadline => {}
+                Err(RecvTimeoutError::Timeout)
+                    if Instant::now() < deadline && !stall.has_expired() => {}
                 Err(_) => break,
             }
         }

@@ -37,8 +37,11 @@ pub(super) fn formulas(spec: &Spec) -> Vec<Term> {
         .collect()
 }
 
-/// Returns the definitions that `spec` uses, that do not depend on the state, and that are cheap to evaluate.
-pub(super) fn constant_definitions(spec: &Spec) -> BTreeSet<DefinitionId> {
+/// Returns the definitions in `scope` that `spec` uses, that do not depend on the state, and that are cheap to evaluate.
+pub(super) fn constant_definitions(
+    spec: &Spec,
+    scope: &BTreeSet<String>,
+) -> BTreeSet<DefinitionId> {
     let whole = apply(Builtin::And, formulas(spec));
     let calls = reachable(&spec.definitions, &whole).filter_map(|part| {
         let TermKind::Call(id, arguments) = &part.kind else {
@@ -59,6 +62,7 @@ pub(super) fn constant_definitions(spec: &Spec) -> BTreeSet<DefinitionId> {
     ids.retain(|id| {
         let definition = &spec.definitions[id.0 as usize];
         is_identifier(&definition.name)
+            && scope.contains(&*definition.name)
             && !is_infinite(&spec.definitions, &definition.body)
             && !reachable(&spec.definitions, &definition.body).any(is_excluded)
     });

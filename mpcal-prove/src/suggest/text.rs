@@ -1,4 +1,6 @@
 //! Lemmas as TLA+ definitions, whose names do not clash with those of the model.
+//!
+//! A lemma imports the standard modules that it needs, because the root module may only instantiate their users.
 
 use std::collections::BTreeSet;
 
@@ -16,6 +18,28 @@ const BREAK: char = '\n';
 
 /// The precedence of an expression that never needs parentheses.
 const TIGHTEST: u8 = 9;
+
+/// A standard module, with one of its operators that shows whether it is in scope.
+type Module = (&'static str, &'static str);
+
+const NATURALS: Module = ("Naturals", "Nat");
+const INTEGERS: Module = ("Integers", "Int");
+const SEQUENCES: Module = ("Sequences", "Len");
+const FINITE_SETS: Module = ("FiniteSets", "Cardinality");
+const TLC: Module = ("TLC", "@@");
+
+/// Returns the standard module that defines a printable operator, or `None` if it is built into TLA+.
+fn module_of(builtin: Builtin) -> Option<Module> {
+    use Builtin as B;
+
+    match builtin {
+        B::Less | B::LessOrEqual | B::Greater | B::GreaterOrEqual | B::Interval => Some(NATURALS),
+        B::Add | B::Subtract | B::Multiply | B::Divide | B::Modulo => Some(NATURALS),
+        B::Length => Some(SEQUENCES),
+        B::Cardinality => Some(FINITE_SETS),
+        _ => None,
+    }
+}
 
 /// Returns the symbol and the precedence of an infix operator.
 fn infix(builtin: Builtin) -> Option<(&'static str, u8)> {
@@ -89,11 +113,14 @@ fn defined_name(text: &str) -> Option<&str> {
 pub(super) struct Printer<'s> {
     spec: &'s Spec,
     taken: BTreeSet<String>,
+    scope: BTreeSet<String>,
+    /// The `INSTANCE` statements that must precede the lemma.
+    imports: String,
     locals: Vec<(Local, String)>,
 }
 
 impl<'s> Printer<'s> {
-    pub(super) fn new(spec: &'s Spec, sources: &Sources) -> Self {
+    pub(super) fn new(spec: &'s Spec, sources: &Sources, scope: &BTreeSet<String>) -> Self {
         let definitions = spec.definitions.iter().map(|definition| &definition.name);
         let used = definitions.chain(&spec.variables).map(|name| &**name);
 
@@ -106,6 +133,8 @@ impl<'s> Printer<'s> {
         Self {
             spec,
             taken,
+            scope: scope.clone(),
+            imports: String::new(),
             locals: Vec::new(),
         }
     }
@@ -130,7 +159,26 @@ impl<'s> Printer<'s> {
             text += " ";
             text += piece;
         }
-        (name, text)
+        (name, std::mem::take(&mut self.imports) + &text)
+    }
+
+    fn import(&mut self, (name, operator): Module) {
+        if self.scope.insert(operator.to_owned()) {
+            self.imports += &format!("LOCAL INSTANCE {name}\n");
+        }
+    }
+
+    fn literal(&mut self, value: &Value) -> String {
+        // Only numbers and functions have operators in their text, and a superfluous import is harmless.
+        let text = value.to_string();
+        let mut after_minus = text.split('-').skip(1);
+        if after_minus.any(|rest| rest.starts_with(|next: char| next.is_ascii_digit())) {
+            self.import(INTEGERS);
+        }
+        if text.contains(" :> ") {
+            self.import(TLC);
+        }
+        text
     }
 
     fn unused(&self, mut names: impl Iterator<Item = String>) -> String {
@@ -144,7 +192,7 @@ impl<'s> Printer<'s> {
     /// Prints `expression`, in parentheses if its precedence is below `least`.
     fn operand(&mut self, expression: &Expression, least: u8) -> String {
         let (text, precedence) = match expression {
-            Expression::Literal(value) => return value.to_string(),
+            Expression::Literal(value) => return self.literal(value),
             Expression::Constant(id) => {
                 return self.spec.definitions[id.0 as usize].name.to_string()
             }
@@ -181,6 +229,10 @@ impl<'s> Printer<'s> {
     }
 
     fn operation(&mut self, builtin: Builtin, operands: &[Expression]) -> (String, u8) {
+        if let Some(module) = module_of(builtin) {
+            self.import(module);
+        }
+
         if let (
             Builtin::Implies,
             [premise, conclusion @ Expression::Operation(Operator::Exists(_) | Operator::ForAll(_), _)],

@@ -3,6 +3,7 @@
 //! The configured value is the body of that definition, and may be missing. Overrides that bound an infinite set are
 //! left out.
 
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use mpcal_eval::spec::{DefinitionId, NamedTerm};
@@ -27,6 +28,8 @@ pub struct Bindings {
     pub entries: Vec<Entry>,
     /// The invariants that the contracts of mapping macros declare, which are not proved yet.
     pub macro_invariants: Vec<NamedTerm>,
+    /// The names that are in scope at the end of the root module.
+    pub scope: BTreeSet<String>,
     pub(crate) pins: Vec<String>,
 }
 

@@ -47,12 +47,12 @@ impl Session {
         let mut is_new_scope = self.series.is_none();
         let mut series = self.series.take().unwrap_or_default();
         let start = || solvers.start(Workload::BoundedSteps, settings.memory_mib, settings.seed);
-        let mut solver = self.solver.take().or_else(start)?;
+        let solver = self.solver.take().or_else(start)?;
 
         let deadline = Instant::now() + Duration::from_secs(SECONDS);
         let mut ask = |commands: &str| {
             solver.send(commands, std::mem::take(&mut is_new_scope))?;
-            solver.receive(deadline, &settings.stop)
+            solver.receive(deadline, SECONDS, &settings.stop)
         };
         let outcome = match ask(&series.check_request(script))?.trim() {
             "sat" => Outcome::Model(ask(&series.model_request(script))?),
