@@ -153,6 +153,26 @@ impl Graph {
         Some((term, sign * self.constant(number)?.as_small()?))
     }
 
+    /// Returns a flag for each node that is `true` if the node only describes the set of membership tests.
+    pub(crate) fn tested_sets(&self) -> Vec<bool> {
+        use Builtin::{In, NotIn, SubsetOrEqual};
+
+        let mut is_used = vec![false; self.nodes.len()];
+        let mut is_tested = vec![true; self.nodes.len()];
+        for (id, node) in self.nodes.iter().enumerate().rev() {
+            is_tested[id] &= is_used[id];
+
+            // With a prime on its left, `\in` chooses an element.
+            let is_test =
+                matches!(node.form, Form::Builtin(In | NotIn | SubsetOrEqual)) && !node.is_action;
+            for (position, operand) in node.operands.iter().enumerate() {
+                is_used[*operand] = true;
+                is_tested[*operand] &= is_tested[id] || is_test && position == 1;
+            }
+        }
+        is_tested
+    }
+
     pub(crate) fn part(&self, mut id: NodeId) -> Option<Part> {
         let mut keys = Vec::new();
         while let (Form::Builtin(Builtin::Apply), &[function, key]) = self.view(id) {

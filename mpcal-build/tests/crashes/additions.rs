@@ -65,6 +65,29 @@ fn only_the_authors_branches_are_vacuous() {
 }
 
 #[test]
+fn untaken_branches_are_quoted_as_they_were_written() {
+    let model = r"---- MODULE m ----
+EXTENDS Naturals, TLC
+(* --mpcal m {
+  archetype A() variables x = 0, y = 0; {
+    one: if (x = 0) { y := 1; } else { x := 2; };
+    two: if (y = 5) { skip; } else { x := 1; };
+    three: either { await y = 7; x := 3; } or { y := 2; };
+  }
+  process (a = 1) == instance A();
+} *)
+====";
+    let report = project(model, "").expect("verify --crashes 1 m.tla", 0, PASSED);
+    for finding in [
+        "m.tla:5:14: in one, no step is taken with this condition FALSE: x = 0\n",
+        "m.tla:6:14: in two, no step is taken with this condition TRUE: y = 5\n",
+        "m.tla:7:27: in three, this branch is never taken: y = 7\n",
+    ] {
+        assert!(report.contains(finding), "{report}");
+    }
+}
+
+#[test]
 fn random_walks_end_the_faults_only_for_liveness() {
     for (property, has_flag) in [
         ("[][failures' <= failures]_failures", false),

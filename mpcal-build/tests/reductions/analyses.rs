@@ -47,6 +47,16 @@ Claim == done => x # y /\ ({claim})"
 }
 
 #[test]
+fn values_that_only_a_tested_set_contains_are_not_permuted() {
+    let body = r"VARIABLE x
+Spec == x = 0 /\ [][x' \in {1, 2}]_x
+Claim == x \in 0..100";
+    let report =
+        project(body, "INVARIANT Claim").expect("verify M.tla --reduce", 0, "symmetry of {1, 2},");
+    assert_eq!(report.matches("the symmetry of").count(), 1, "{report}");
+}
+
+#[test]
 fn ids_that_are_only_compared_are_symmetric() {
     for claim in [
         r"x \in Nat /\ x > 0 /\ x <= 3",

@@ -40,6 +40,16 @@ impl Excerpt {
     pub(crate) fn at(sources: &Sources, Location { start, end }: Location) -> Self {
         Self::new(sources, Span { start, end })
     }
+
+    /// Like [`at`](Self::at), but for a part of a translation it quotes the text that the part was generated from.
+    pub(crate) fn written(sources: &Sources, location: Location) -> Self {
+        let translated = Self::at(sources, location);
+        let (file, origin) = sources.origin(translated.span);
+        Self {
+            text: shortened(one_line(file.slice(origin)), MAX_TEXT_LEN),
+            ..translated
+        }
+    }
 }
 
 impl fmt::Display for Excerpt {

@@ -6,6 +6,8 @@
 //! A flag is set only on a cache miss, which suffices because every hit repeats an earlier miss. A question that the
 //! flags cannot decide is reported as open, and never as a finding.
 
+mod translated;
+
 use std::fmt;
 
 use mpcal_compiler::Sources;

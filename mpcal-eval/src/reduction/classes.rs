@@ -25,16 +25,26 @@ pub(super) struct Classifier<'s> {
     /// The ids of the known scalars of each sort, each with the indices of the constants that contain it.
     pub(super) scalars: BTreeMap<SortId, BTreeMap<u32, BTreeSet<usize>>>,
     pub(super) counters: BTreeMap<SortId, BTreeSet<Counter>>,
+    /// The scalars that a state can hold, as opposed to those that only a tested set contains, each after its sort.
+    pub(super) storable: HashSet<(SortId, ValueId)>,
 }
 
 impl<'s> Classifier<'s> {
     /// Collects the scalars of the constants and of `samples`, which holds the variables of some initial states.
+    /// `tested_sets` is that of the graph.
     pub(super) fn new(
         store: &'s mut Store,
         mut inference: Inference,
         samples: &[Vec<ValueId>],
+        tested_sets: &[bool],
     ) -> Self {
         let mut constants = std::mem::take(&mut inference.constants);
+        let produced: HashSet<_> = constants
+            .iter()
+            .filter(|(node, ..)| tested_sets.get(*node) != Some(&true))
+            .map(|(node, value, _)| (inference.sorts.root(*node), *value))
+            .collect();
+
         let mut seen = HashSet::default();
         constants.retain(|(sort, value, _)| seen.insert((inference.sorts.root(*sort), *value)));
         let mut this = Self {
@@ -42,6 +52,7 @@ impl<'s> Classifier<'s> {
             inference,
             scalars: BTreeMap::new(),
             counters: BTreeMap::new(),
+            storable: HashSet::default(),
         };
 
         seen.clear();
@@ -57,10 +68,11 @@ impl<'s> Classifier<'s> {
         sorts.restrict_parts();
 
         for (index, (sort, value, _)) in constants.iter().enumerate() {
-            this.collect(*sort, *value, Some(index));
+            let is_storable = produced.contains(&(this.inference.sorts.root(*sort), *value));
+            this.collect(*sort, *value, Some(index), is_storable);
         }
         for (variable, value) in samples.iter().flat_map(|state| state.iter().enumerate()) {
-            this.collect(this.inference.variables[variable], *value, None);
+            this.collect(this.inference.variables[variable], *value, None, true);
         }
         this.inference.constants = constants;
         this.collect_counters(&samples[0]);
@@ -115,7 +127,13 @@ impl<'s> Classifier<'s> {
         parts
     }
 
-    fn collect(&mut self, sort: SortId, value: ValueId, constant: Option<usize>) {
+    fn collect(
+        &mut self,
+        sort: SortId,
+        value: ValueId,
+        constant: Option<usize>,
+        is_storable: bool,
+    ) {
         let mut seen = HashSet::default();
         let mut pending = vec![(Some(self.inference.sorts.root(sort)), value)];
         while let Some((sort, value)) = pending.pop() {
@@ -134,6 +152,7 @@ impl<'s> Classifier<'s> {
                     .entry(value.0)
                     .or_default()
                     .extend(constant);
+                self.storable.extend(is_storable.then_some((sort, value)));
             }
         }
     }
@@ -157,7 +176,7 @@ impl<'s> Classifier<'s> {
             let values = (0..ISSUED_IDS).map(|count| start + count * counter.direction);
             let issuing = values.filter(|value| counter.direction > 0 || *value > 0);
             for id in issuing.filter_map(|value| ValueId::small(value + counter.offset)) {
-                self.collect(root, id, None);
+                self.collect(root, id, None, true);
             }
         }
     }
@@ -193,6 +212,13 @@ impl<'s> Classifier<'s> {
             }
         }
         classes.retain(|class| class.len() > 1 && class[0].kind() != Kind::Boolean);
+
+        // Omitting a class is always safe. One that no state holds would only use up atoms and confuse the report.
+        classes.retain(|class| {
+            class
+                .iter()
+                .any(|scalar| self.storable.contains(&(sort, *scalar)))
+        });
         classes
     }
 

@@ -59,7 +59,8 @@ impl Planner<'_> {
         if let Some(control) = control {
             tie_to_processes(&mut inference, store, control, &processes, &masks);
         }
-        let mut classifier = Classifier::new(store, inference, self.samples);
+        let tested_sets = self.graph.tested_sets();
+        let mut classifier = Classifier::new(store, inference, self.samples, &tested_sets);
         if !self.establishes_declared(&mut classifier) {
             return None;
         }
@@ -263,9 +264,10 @@ impl Planner<'_> {
             let mut sorts = Vec::new();
             for (sort, scalars) in &mut classifier.scalars {
                 if orbit.iter().any(|value| scalars.contains_key(&value.0)) {
-                    orbit
-                        .iter()
-                        .for_each(|value| _ = scalars.entry(value.0).or_default());
+                    for value in orbit {
+                        scalars.entry(value.0).or_default();
+                        classifier.storable.insert((*sort, *value));
+                    }
                     sorts.push(*sort);
                 }
             }

@@ -176,6 +176,7 @@ impl Specification {
             false => vacuity.add_probes(program.probes(), sources),
         }
         vacuity.findings.retain(|finding| !is_termination(finding));
+        vacuity.restate(&self.spec, sources);
         if self.has_constrained_liveness() && report.is_exhaustive() {
             self.add_cut_offs(&mut vacuity);
         }

@@ -36,7 +36,7 @@ impl Specification {
         let locate = |finding: Finding| {
             let excerpt = finding
                 .location
-                .map(|at| Excerpt::at(&self.context.sources, at));
+                .map(|at| Excerpt::written(&self.context.sources, at));
             (finding, excerpt)
         };
         let refutation = refuted_by.map(|quantifier| {
@@ -69,7 +69,7 @@ impl Specification {
     /// Returns the quantifier that has refuted the inferred symmetry, in which case the search has no verdict.
     #[must_use]
     pub fn ordered_quantifier(&self) -> Option<Excerpt> {
-        Some(Excerpt::at(
+        Some(Excerpt::written(
             &self.context.sources,
             self.context.program.ordered_quantifier()?,
         ))
