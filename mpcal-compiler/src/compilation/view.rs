@@ -27,6 +27,14 @@ impl Compilation {
         self.crash_count().is_some_and(|count| count > 0) || !self.scenario.capacities.is_empty()
     }
 
+    /// Returns `true` if a tail call leaves parameters in the state, which only the translation has exactly.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn leaves_parameters(&self) -> bool {
+        self.normal()
+            .is_some_and(|trees| trees.normal.leaking_tail_call(&trees.model).is_some())
+    }
+
     /// Returns `true` if the archetypes are checked with a view, or with a specification that adds to their own.
     #[doc(hidden)]
     #[must_use]

@@ -36,6 +36,13 @@ impl Program {
             .or_else(|| self.misplaced_action())
             .or_else(|| self.unknown_procedure_variable())
             .or_else(|| {
+                let call = self.normal.leaking_tail_call(&self.model)?;
+                Some(Fault::at(
+                    "a procedure with parameters ends in a tail call",
+                    call.span,
+                ))
+            })
+            .or_else(|| {
                 // No checker could list a number of states that saturates, so that is left to be an error.
                 let count = self.sample_initial().ok().map(|(_, count)| count)?;
                 (MAX_LISTED_STATES < count && count < u64::MAX)

@@ -29,7 +29,15 @@ impl Interpreted {
     pub(super) fn with_scenario(mut self, compilation: &Compilation) -> Self {
         if !self.archetypes().runs_generated_code() {
             let is_needed = compilation.needs_translation();
-            self.translation = is_needed.then(|| translation_of(compilation).map(Box::new));
+            let translate = || translation_of(compilation).map(Box::new);
+            self.translation = match is_needed {
+                true => Some(translate()),
+                // A block that TLC cannot read has no other meaning than its archetypes.
+                false => compilation
+                    .leaves_parameters()
+                    .then(translate)
+                    .filter(Result::is_ok),
+            };
         } else if compilation.crash_count().is_some_and(|count| count > 0) {
             let reason = "generated code has no crashes, so use `Interpreted::new`";
             self.translation = Some(Err(reason.to_owned()));
