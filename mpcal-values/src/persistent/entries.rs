@@ -10,7 +10,7 @@ use std::mem;
 use super::chunk::{capacity, Chunk, Column, Item, Storage, COLUMN_CAPACITY};
 use super::derived::Indexes;
 use super::node::{ItemType, Node};
-use super::sorted::{first_keys, Key};
+use super::sorted::{separate, Key};
 use super::tree::Tree;
 
 /// The keys and values of a leaf.
@@ -44,7 +44,7 @@ impl<K: Key, V: Item> Entries<K, V> {
         capacity: COLUMN_CAPACITY,
         join: |left, right| Self::copy(&[left, right]),
         splice: Self::splice,
-        first_items: Some(first_keys::<K>),
+        separate: Some(separate::<K>),
     };
 
     /// Returns `true` if a reader can select each column by its type.

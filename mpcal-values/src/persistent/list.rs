@@ -26,7 +26,7 @@ impl<T: Item> List<T> {
         capacity: capacity::<T>(),
         join: join::<T>,
         splice: splice::<T>,
-        first_items: None,
+        separate: None,
     };
 
     pub(crate) fn new() -> Self {

@@ -32,8 +32,9 @@ pub(super) struct ItemType {
     /// Edits a leaf at an offset like a [`LeafEdit`]: removes the item there if the flag is set, and then inserts a copy
     /// of the only item of another leaf, unless that is empty.
     pub(super) splice: fn(&mut Node, usize, bool, &Node) -> Option<Node>,
-    /// Collects the first item of each node, and its sort prefix. Only a sorted tree has this function.
-    pub(super) first_items: Option<fn(&[Node], &mut SortPrefixes) -> Chunk>,
+    /// Updates the separators of a range of a branch's children, and all sort prefixes. Only a sorted tree has this
+    /// function.
+    pub(super) separate: Option<fn(&mut Branch, Range<usize>)>,
 }
 
 /// A function that modifies a leaf at an offset. If the leaf overflows, the function returns its new right sibling.
@@ -83,9 +84,25 @@ impl Clone for Branch {
 
 impl Branch {
     pub(super) fn update_separators(&mut self, item_type: &ItemType) {
-        self.separators = item_type
-            .first_items
-            .map(|first_items| first_items(&self.children[1..], &mut self.sort_prefixes));
+        self.separators = None;
+        self.update_separators_near(0, item_type);
+    }
+
+    /// Updates the separators after an edit that has affected only the child at `index` and its two neighbours.
+    ///
+    /// Finding the first item of a child takes several cache misses, so the other separators are kept.
+    fn update_separators_near(&mut self, index: usize, item_type: &ItemType) {
+        let Some(separate) = item_type.separate else {
+            self.separators = None;
+            return;
+        };
+
+        let child_count = self.children.len();
+        let changed = match self.separators {
+            Some(_) => index.saturating_sub(1)..child_count.min(index + 2),
+            None => 0..child_count,
+        };
+        separate(self, changed);
     }
 }
 
@@ -274,7 +291,7 @@ impl Node {
 
         let is_separator = index > 0 && offset == 0;
         if rebalance(&mut branch.children, index, item_type) || is_separator {
-            branch.update_separators(item_type);
+            branch.update_separators_near(index, item_type);
         }
         None
     }
@@ -292,7 +309,10 @@ impl Node {
 
         let sibling = split_if_overfull(&mut branch.children, item_type);
         *len -= sibling.as_ref().map_or(0, Self::len);
-        branch.update_separators(item_type);
+        match sibling {
+            Some(_) => branch.update_separators(item_type),
+            None => branch.update_separators_near(index, item_type),
+        }
         sibling
     }
 

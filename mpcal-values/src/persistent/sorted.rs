@@ -8,9 +8,12 @@ use std::ops::Range;
 
 use super::chunk::{Chunk, Item};
 use super::list::List;
-use super::node::{ItemType, Node};
-use super::prefix::{SortPrefix, SortPrefixes};
+use super::node::{Branch, ItemType, Node};
+use super::prefix::SortPrefix;
 use super::tree::Tree;
+
+/// The length from which the keys of a list are unlikely to be in the processor's caches.
+const MIN_UNCACHED_LEN: usize = 1 << 14;
 
 /// An item of a sorted list.
 pub(crate) trait Key: Item + Ord {
@@ -25,7 +28,7 @@ pub(crate) struct Sorted<K>(List<(K, ())>);
 
 impl<K: Key> Sorted<K> {
     const ITEM_TYPE: ItemType = ItemType {
-        first_items: Some(first_keys::<K>),
+        separate: Some(separate::<K>),
         ..List::<(K, ())>::ITEM_TYPE
     };
 
@@ -99,16 +102,30 @@ impl<K: Key> Sorted<K> {
             return (leaf, 0);
         }
 
-        descend(
-            self.0.tree.base(),
-            key.prefix(),
-            &|separators, tied| match binary_search(&separators.items()[tied], |other: &K| {
-                other.cmp(key)
-            }) {
-                Ok(index) => index + 1,
-                Err(index) => index,
-            },
-        )
+        let prefix = key.prefix();
+        let (leaf, start) =
+            descend(
+                self.0.tree.base(),
+                prefix,
+                &|separators, tied| match binary_search(&separators.items()[tied], |other: &K| {
+                    other.cmp(key)
+                }) {
+                    Ok(index) => index + 1,
+                    Err(index) => index,
+                },
+            );
+
+        // A binary search would wait for one cache miss after another. These reads overlap.
+        let is_indirect =
+            matches!(prefix, SortPrefix::Bytes(bytes) if bytes.len() > size_of::<K>());
+        if is_indirect && self.0.len() >= MIN_UNCACHED_LEN {
+            for (other, ()) in leaf.items::<(K, ())>() {
+                if let SortPrefix::Bytes([.., last]) = other.prefix() {
+                    std::hint::black_box(*last);
+                }
+            }
+        }
+        (leaf, start)
     }
 
     /// Inserts a new key at the position that a search has returned for it.
@@ -129,14 +146,26 @@ fn first_key<K: Key>(leaf: &Node) -> &K {
     &leaf.items::<(K, ())>()[0].0
 }
 
-pub(super) fn first_keys<K: Key>(nodes: &[Node], sort_prefixes: &mut SortPrefixes) -> Chunk {
-    let mut keys = Vec::with_capacity(nodes.len());
-    for node in nodes {
-        let (leaf, _) = node.leaf_at(0);
-        keys.push((first_key::<K>(leaf).clone(), ()));
+/// Replaces the separators of the `changed` children. The children before and after those already have theirs.
+pub(super) fn separate<K: Key>(branch: &mut Branch, changed: Range<usize>) {
+    let chunk = branch
+        .separators
+        .get_or_insert_with(|| Chunk::new(Vec::<(K, ())>::new()));
+    let old_count = chunk.items::<(K, ())>().len();
+    let keys = chunk.make_mut::<(K, ())>(0..old_count).as_mut_vec();
+
+    // The first child has no separator.
+    let first = changed.start.max(1);
+    let later_count = branch.children.len() - changed.end;
+    keys.drain(first - 1..old_count - later_count);
+    keys.reserve_exact(changed.end - first);
+    for index in first..changed.end {
+        let (leaf, _) = branch.children[index].leaf_at(0);
+        keys.insert(index - 1, (first_key::<K>(leaf).clone(), ()));
     }
-    sort_prefixes.fill(keys.len(), &|at| keys[at].0.prefix());
-    Chunk::new(keys)
+
+    let prefixes = &mut branch.sort_prefixes;
+    prefixes.fill(keys.len(), &|at| keys[at].0.prefix());
 }
 
 /// Returns the leaf in which a key belongs, and its position. `count_passed` returns the number of separators in a
