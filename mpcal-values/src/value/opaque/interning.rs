@@ -13,9 +13,39 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::Opaque;
 
-/// The contents of the deserialized values, by hash. A collision only prevents sharing. The references are weak,
-/// because replaying a log also deserializes values that later changes remove.
-type Table = HashMap<u64, Weak<dyn Any + Send + Sync>, BuildHasherDefault<Prehashed>>;
+type ErasedContent = dyn Any + Send + Sync;
+
+/// The contents of the deserialized values. A collision of their hashes only prevents sharing.
+#[derive(Default)]
+struct Table {
+    /// The contents in the order of their allocation, in which they are cheap to visit. The references are weak, because
+    /// replaying a log also deserializes values that later changes remove.
+    contents: Vec<Weak<ErasedContent>>,
+    /// The position in `contents` for each hash. Narrow entries save cache misses and page faults.
+    positions: HashMap<u32, u32, BuildHasherDefault<Prehashed>>,
+}
+
+impl Table {
+    /// Forgets the contents that have been dropped, if they are at least a quarter of all.
+    fn sweep(&mut self) {
+        let alive = self.contents.iter().filter(|it| it.strong_count() > 0);
+        if 4 * alive.count() > 3 * self.contents.len() {
+            return;
+        }
+
+        let mut kept = Vec::with_capacity(self.contents.len());
+        let mut moves = Vec::with_capacity(self.contents.len());
+        for content in self.contents.drain(..) {
+            let is_alive = content.strong_count() > 0;
+            moves.push(is_alive.then_some(kept.len() as u32));
+            kept.extend(is_alive.then_some(content));
+        }
+
+        self.contents = kept;
+        self.positions
+            .retain(|_, at| moves[*at as usize].map(|moved| *at = moved).is_some());
+    }
+}
 
 /// The seed of the hashes. It is random, so that a client cannot make its values collide.
 static SEED: LazyLock<u64> = LazyLock::new(|| RandomState::new().hash_one(0));
@@ -31,6 +61,11 @@ impl Hasher for Prehashed {
 
     fn write(&mut self, bytes: &[u8]) {
         self.0 = xxh3_64_with_seed(bytes, self.0);
+    }
+
+    fn write_u32(&mut self, hash: u32) {
+        // The table reads both the lowest and the highest bits.
+        self.0 = u64::from(hash) << 32 | u64::from(hash);
     }
 
     fn write_u64(&mut self, hash: u64) {
@@ -86,25 +121,31 @@ pub(super) fn intern<T: Send + Sync + 'static, S: 'static>(value: Opaque<T, S>) 
 
 /// Returns the hash of the value of `set` that has `key`, with the contents that the table has under that hash. Returns
 /// `None` outside [`with_interning`].
-fn look_up(set: TypeId, key: (bool, &[u8])) -> Option<(u64, Option<Arc<dyn Any + Send + Sync>>)> {
+fn look_up(set: TypeId, key: (bool, &[u8])) -> Option<(u32, Option<Arc<ErasedContent>>)> {
     TABLE.with_borrow(|table| {
         let table = table.as_ref()?;
         let (is_value, bytes) = key;
-        let seed = *SEED ^ table.hasher().hash_one(set) ^ u64::from(is_value);
-        let hash = xxh3_64_with_seed(bytes, seed);
-        Some((hash, table.get(&hash).and_then(Weak::upgrade)))
+        let seed = *SEED ^ table.positions.hasher().hash_one(set) ^ u64::from(is_value);
+        let hash = xxh3_64_with_seed(bytes, seed) as u32;
+        let position = table.positions.get(&hash);
+        Some((
+            hash,
+            position.and_then(|at| table.contents[*at as usize].upgrade()),
+        ))
     })
 }
 
-fn remember(hash: u64, content: Weak<dyn Any + Send + Sync>) {
+fn remember(hash: u32, content: Weak<ErasedContent>) {
     TABLE.with_borrow_mut(|table| {
         let Some(table) = table else { return };
 
-        // Leaving spare capacity after a sweep amortizes its cost.
-        if table.len() == table.capacity() {
-            table.retain(|_, content| content.strong_count() > 0);
-            table.reserve(table.len() / 2);
+        // A sweep frees a quarter of the vector, or else the vector doubles, which amortizes the cost.
+        if table.contents.len() == table.contents.capacity() {
+            table.sweep();
         }
-        table.insert(hash, content);
+        if let Ok(position) = u32::try_from(table.contents.len()) {
+            table.positions.insert(hash, position);
+            table.contents.push(content);
+        }
     });
 }
