@@ -5,6 +5,7 @@
 //! * `regions`: the statement, branch and macro call from which each step of the normal form comes.
 //! * `scenario`: the crashes, layout and link capacities that a translation adds.
 //! * `storage`: the node on which each variable lives, and what a crash loses.
+//! * `standard`: the table of standard mapping macros.
 //! * `contract`: the facts that mapping macros declare about their resources.
 //! * `environment`: the choices that mapping macros leave to the environment.
 //! * `observed`: the local variables and labels that mapping macros read.
@@ -36,6 +37,7 @@ pub(crate) mod regions;
 pub(crate) mod requests;
 pub(crate) mod resolved;
 pub(crate) mod scenario;
+pub(crate) mod standard;
 pub(crate) mod storage;
 #[cfg(feature = "interpret")]
 pub(crate) mod terms;

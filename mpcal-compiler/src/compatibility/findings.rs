@@ -7,7 +7,8 @@ use super::resolution::{differences, Difference, DifferenceKind, Filler, Rules};
 use super::{Area, Finding, Impact, Version};
 use crate::base::source::Span;
 use crate::ir::layout::{Field, Layout, LayoutKind};
-use crate::ir::resolved::{Constant, Model, Standard};
+use crate::ir::resolved::{Constant, Model};
+use crate::ir::standard::Delivery;
 
 /// The remedy for stored data that does not convert.
 const MIGRATE: &str = "convert the stored value with `Wal::migrate`";
@@ -275,7 +276,7 @@ pub(super) fn of_pair(old: &Item, new: &Item) -> Vec<Finding> {
     }
     match (old.role, new.role) {
         (Role::Messages(Some(before)), Role::Messages(Some(after)))
-            if delivery(before) != delivery(after) =>
+            if before.delivery() != after.delivery() =>
         {
             let before = before.name();
             let after = after.name();
@@ -365,15 +366,6 @@ fn refused(item: &Item, root: &str, before: &Layout, after: &Layout) -> Option<F
     let mut finding = Finding::new(item, Version::New, Impact::Breaking, message);
     finding.path = format!("{root}{}", conflict.path);
     Some(finding.help(format!("undo this edit, or {STOP_ALL}")))
-}
-
-/// Returns the standard link that has the same delivery at run time as `link`.
-fn delivery(link: Standard) -> Standard {
-    match link {
-        Standard::BoundedLink => Standard::ReliableLink,
-        Standard::ReorderingLink => Standard::LossyLink,
-        other => other,
-    }
 }
 
 /// Explains a difference that the stored values of `item` meet at `path`.
@@ -517,7 +509,7 @@ fn sent(item: &Item, kind: DifferenceKind, sender: Version) -> Option<Finding> {
         }
         DifferenceKind::UnknownVariant(variant) => {
             let text = variant.text();
-            let is_lossy = matches!(item.role, Role::Messages(Some(link)) if delivery(link) == Standard::LossyLink);
+            let is_lossy = matches!(item.role, Role::Messages(Some(link)) if link.delivery() == Some(Delivery::Relaxed));
             let waits = "waits until its receiver is upgraded, and so do the sender's later messages to that receiver";
             let finding = match (sender, is_lossy, item.is_declared) {
                 (Version::New, true, _) => finding(

@@ -5,6 +5,7 @@ use crate::back::rust::{Layouts, ParameterUse};
 use crate::base::source::Span;
 use crate::ir::layout::Layout;
 use crate::ir::resolved::{ArchetypeId, Argument, Model, Standard, VariableId, VariableKind};
+use crate::ir::standard::Delivery;
 use crate::middle::infer::TypedModel;
 
 /// The values of one variable or archetype that are sent or stored.
@@ -196,36 +197,18 @@ fn parameter_items(typed: &TypedModel, layouts: &Layouts<'_>, n: usize, at: usiz
             continue;
         };
         let role = Role::Messages(mapping.standard);
-        match mapping.standard {
+        match mapping.standard.map(Standard::delivery) {
             None => {
                 found.push(item(Area::Wire, role, false, variable, &mapping.name));
                 found.extend(is_durable.then(|| item(Area::Storage, role, true, variable, "")));
             }
-            Some(
-                Standard::ReliableLink
-                | Standard::BoundedLink
-                | Standard::LossyLink
-                | Standard::ReorderingLink,
-            ) => {
+            Some(Some(delivery)) => {
                 found.push(item(Area::Wire, role, true, variable, ""));
+                let is_logged = delivery == Delivery::Durable;
+                found.extend(is_logged.then(|| item(Area::Storage, role, true, variable, "")));
             }
-            Some(Standard::DurableLink) => {
-                found.extend(
-                    [Area::Wire, Area::Storage].map(|area| item(area, role, true, variable, "")),
-                );
-            }
-            // A broadcast sends the messages of its link, whose receivers read them.
-            Some(Standard::Broadcast | Standard::LossyBroadcast) => {}
-            Some(
-                Standard::Timer
-                | Standard::Timeout
-                | Standard::Lease
-                | Standard::LeaseGrant
-                | Standard::Crash,
-            ) => {}
-            Some(
-                Standard::FailureDetector | Standard::Requests | Standard::Replies | Standard::Call,
-            ) => {}
+            // Only links carry the model's values between nodes. A broadcast sends the messages of its link.
+            Some(None) => {}
         }
     }
     found

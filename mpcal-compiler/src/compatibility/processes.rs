@@ -6,7 +6,8 @@ use std::collections::BTreeSet;
 use super::{Area, Finding, Impact, Version};
 use crate::base::source::Sources;
 use crate::ir::resolved::dependencies::referenced_operators;
-use crate::ir::resolved::{Argument, Initial, Model, Process, Standard};
+use crate::ir::resolved::{Argument, Initial, Model, Process};
+use crate::ir::standard::{Delivery, Kind};
 
 /// Explains the edits of process declarations after which a generated node would not find its stored data.
 pub(super) fn findings(
@@ -82,35 +83,33 @@ fn is_stored(model: &Model, process: &Process) -> bool {
             Argument::Ref(variable, ..) => Some(variable),
             Argument::Value(_) => None,
         });
-    let maps = |standard| parameters(model, process, standard).next().is_some();
+    let maps = |kind| parameters(model, process, kind).next().is_some();
     archetype.is_durable
         || archetype
             .locals
             .iter()
             .chain(passed)
             .any(|variable| model.variable(*variable).is_durable)
-        || maps(Standard::DurableLink)
-        || maps(Standard::Call) && maps(Standard::Crash)
+        || maps(Kind::Link(Delivery::Durable))
+        || maps(Kind::Call) && maps(Kind::Crash)
 }
 
 fn calls<'m>(model: &'m Model, process: &'m Process) -> BTreeSet<&'m str> {
-    parameters(model, process, Standard::Call).collect()
+    parameters(model, process, Kind::Call).collect()
 }
 
-/// Returns the names of the parameters that `process` maps via `standard`.
+/// Returns the names of the parameters that `process` maps via a macro of `kind`.
 fn parameters<'m>(
     model: &'m Model,
     process: &'m Process,
-    standard: Standard,
+    kind: Kind,
 ) -> impl Iterator<Item = &'m str> {
     let all = model.archetypes[process.archetype.index()]
         .parameters
         .iter()
         .zip(&process.mappings);
-    all.filter(move |(_, mapping)| {
-        mapping.is_some_and(|id| model.mapping_macros[id.index()].standard == Some(standard))
-    })
-    .map(|(parameter, _)| &*model.variable(*parameter).name)
+    all.filter(move |(_, mapping)| mapping.is_some_and(|id| model.kind_of(id) == Some(kind)))
+        .map(|(parameter, _)| &*model.variable(*parameter).name)
 }
 
 /// Returns the text, without white space, of the expression for the process's ids and of the definitions that it uses.

@@ -18,7 +18,8 @@ pub use self::steps::{AccessKind, CrashEvidence};
 use super::context::part;
 use super::fault::Fault;
 use super::program::{Process, Program, State};
-use crate::ir::resolved::{Initial, Standard, VariableId};
+use crate::ir::resolved::{Initial, VariableId};
+use crate::ir::standard::Kind;
 use crate::ir::storage::crash::CrashEffect;
 use crate::ir::storage::ProcessStorage;
 
@@ -246,7 +247,7 @@ impl<'p> Crashes<'p> {
     ) {
         for (process, storage) in self.on_node(node) {
             timers.remove(self.id(process));
-            if !storage.maps(global, Standard::LeaseGrant) {
+            if !storage.maps(global, Kind::LeaseGrant) {
                 continue;
             }
 

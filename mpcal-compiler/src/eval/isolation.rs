@@ -14,7 +14,8 @@ use super::program::{Pc, Process, Program, VariableLocation};
 use super::step_matching::{Location, StepMatcher};
 use crate::base::source::Sources;
 use crate::ir::normal::{End, Step};
-use crate::ir::resolved::{Argument, Expr, ExprKind, Standard, VariableId, VariableKind};
+use crate::ir::resolved::{Argument, Expr, ExprKind, VariableId, VariableKind};
+use crate::ir::standard::Kind;
 
 /// The state of a process whose log is replayed in isolation.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -143,13 +144,6 @@ impl Program {
     /// message that was written to the same mailbox, or that was there from the start.
     #[must_use]
     pub fn is_network(&self, at: u16) -> bool {
-        const LINKS: [Standard; 5] = [
-            Standard::ReliableLink,
-            Standard::BoundedLink,
-            Standard::LossyLink,
-            Standard::ReorderingLink,
-            Standard::DurableLink,
-        ];
         let variable = self.model.globals[usize::from(at)];
         let bindings = self
             .model
@@ -159,13 +153,9 @@ impl Program {
         // For each binding of the variable, the number of indices that select a mailbox.
         let mut depths = bindings.filter_map(|(argument, mapping)| match argument {
             Argument::Ref(passed, count, _) if *passed == variable => {
-                let standard =
-                    mapping.and_then(|id| self.model.mapping_macros[id.index()].standard);
-                let is_broadcast = matches!(
-                    standard,
-                    Some(Standard::Broadcast | Standard::LossyBroadcast)
-                );
-                let is_link = standard.is_some_and(|standard| LINKS.contains(&standard));
+                let kind = mapping.and_then(|id| self.model.kind_of(id));
+                let is_broadcast = matches!(kind, Some(Kind::Broadcast(_)));
+                let is_link = matches!(kind, Some(Kind::Link(_)));
                 Some((is_link || is_broadcast).then(|| count + usize::from(is_broadcast)))
             }
             Argument::Ref(..) | Argument::Value(_) => None,

@@ -9,7 +9,8 @@ use super::program::{Process, Program};
 use super::section::PathStop;
 use super::step_matching::StepMatcher;
 use crate::base::source::{Sources, Span};
-use crate::ir::resolved::{MappingMacroId, Standard};
+use crate::ir::resolved::MappingMacroId;
+use crate::ir::standard::Kind;
 
 /// The number of characters from which a quoted guard is shortened.
 const MAX_QUOTE: usize = 120;
@@ -213,8 +214,7 @@ impl Program {
         } else {
             reasons.join(", or ")
         };
-        let is_request =
-            definition.is_some_and(|mapping| mapping.standard == Some(Standard::Requests));
+        let is_request = definition.is_some_and(|mapping| mapping.kind() == Some(Kind::Requests));
         let help = if is_request {
             "; to accept any request, pass its variable to `--open`"
         } else {

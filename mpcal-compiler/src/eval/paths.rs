@@ -532,7 +532,7 @@ impl<'r> EvalContext<'r> {
         };
         let is_mapped = target.mapping.is_some();
         let standard = self.standard(&target);
-        let is_crash = standard == Some(Standard::Crash);
+        let is_crash = standard.is_some_and(Standard::is_crash);
         let parameter = self.program.model.variable(parameter).name.to_string();
         if let Some(log) = self.path.as_mut().filter(|_| is_mapped || global.is_some()) {
             log.accesses.push(PathAccess {

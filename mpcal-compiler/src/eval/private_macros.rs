@@ -10,7 +10,8 @@ use super::program::{Process, Program};
 use super::request_ids::Numbering;
 use crate::ir::normal::Step;
 use crate::ir::production;
-use crate::ir::resolved::{Argument, ExprKind, Initial, MappingMacroId, Standard, VariableId};
+use crate::ir::resolved::{Argument, ExprKind, Initial, MappingMacroId, VariableId};
+use crate::ir::standard::Kind;
 
 /// The number of possible states above which a replay is undecided.
 const MAX_STATE_COUNT: usize = 16;
@@ -82,7 +83,7 @@ impl Program {
     /// Returns `true` if `mapping` depends only on the entry of `variable` that it maps, and no crash action changes that.
     fn is_self_contained(&self, mapping: MappingMacroId, variable: VariableId) -> bool {
         let declaration = &self.model.mapping_macros[mapping.index()];
-        let is_requests = declaration.standard == Some(Standard::Requests);
+        let is_requests = declaration.kind() == Some(Kind::Requests);
         let is_counter = |named: VariableId| is_requests && named == variable;
         let mut is_contained =
             declaration.refs.is_empty() && (is_requests || declaration.standard.is_none());

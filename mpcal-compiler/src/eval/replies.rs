@@ -18,6 +18,7 @@ use crate::compilation::Compilation;
 use crate::ir::normal::Normal;
 use crate::ir::requests::overlap;
 use crate::ir::resolved::{Model, Standard};
+use crate::ir::standard::Kind;
 use crate::ir::storage::ProcessStorage;
 use crate::ir::trees::Trees;
 use crate::ir::types::Type;
@@ -88,7 +89,7 @@ fn suspects(Trees { model, normal }: &Trees, has_crashes: bool) -> BTreeMap<usiz
         let storage = ProcessStorage::new(model, normal, process);
 
         // The search has no crashes. After one, a process can forget a request whose answer is still on its way.
-        let may_crash = has_crashes || !storage.mapped_via(Standard::Crash).is_empty();
+        let may_crash = has_crashes || !storage.mapped_via(Kind::Crash).is_empty();
         let may_forget = may_crash && has_volatile_state(model, normal, &storage);
         let may_restart = may_forget && !storage.is_durable;
 
@@ -119,7 +120,7 @@ fn always_replies_with_id(typed: &TypedModel, declaration: usize) -> bool {
     } = typed;
     let storage = ProcessStorage::new(model, normal, &model.processes[declaration]);
 
-    let replies = storage.mapped_via(Standard::Replies);
+    let replies = storage.mapped_via(Kind::Replies);
     let resource = replies
         .first()
         .and_then(|stored| types.refs.get(&stored.parameter));
@@ -165,11 +166,11 @@ impl Callers {
         let pairing = suspect.pairing;
         let mut before_reads = self;
         for access in accesses {
-            if access.standard == Some(Standard::Requests) {
+            if access.standard.map(Standard::kind) == Some(Kind::Requests) {
                 self.is_next_known = pairing == Pairing::Sequential || self.count == 0;
                 self.count += 1;
             }
-            if access.standard != Some(Standard::Replies) || self.count == 0 {
+            if access.standard.map(Standard::kind) != Some(Kind::Replies) || self.count == 0 {
                 continue;
             }
 

@@ -13,7 +13,8 @@ use super::inputs::Input;
 use super::program::{Process, Program};
 use super::section::PathStop;
 use crate::ir::normal::Step;
-use crate::ir::resolved::{Argument, Expr, ExprKind, MappingMacroId, Standard, VariableId};
+use crate::ir::resolved::{Argument, Expr, ExprKind, MappingMacroId, VariableId};
+use crate::ir::standard::Kind;
 
 const FIELD: &str = "requestId";
 
@@ -56,9 +57,7 @@ impl Program {
         counter: VariableId,
         mapping: Option<MappingMacroId>,
     ) -> Option<Numbering> {
-        let mapping = mapping.filter(|id| {
-            self.model.mapping_macros[id.index()].standard == Some(Standard::Requests)
-        })?;
+        let mapping = mapping.filter(|id| self.model.kind_of(*id) == Some(Kind::Requests))?;
 
         // The argument reads the counter in a step of its own, or passes it to an operator.
         let mut is_counted = false;

@@ -10,9 +10,7 @@ use super::program::Program;
 use crate::base::source::Span;
 use crate::base::stack::with_stack;
 use crate::compilation::Compilation;
-use crate::ir::normal::Step;
 use crate::ir::production::is_known_at_start;
-use crate::ir::resolved::Standard;
 use crate::ir::storage::claims::Part;
 use crate::ir::storage::ProcessStorage;
 use crate::ir::trees::Trees;
@@ -95,10 +93,10 @@ impl Survey {
 
         let mut enforced = Vec::new();
         for (mapping, body) in model.mapping_macros.iter().zip(&normal.mapping_macros) {
-            // The expansion of a macro starts by binding its argument.
-            if let (Some(Standard::BoundedLink), Some(Step::Let { value, .. })) =
-                (mapping.standard, body.write.first())
-            {
+            let capacity = mapping
+                .standard
+                .and_then(|standard| standard.capacity(&body.write));
+            if let Some(value) = capacity {
                 enforced
                     .extend(is_known_at_start(model, value, &is_available).then_some(mapping.span));
             }

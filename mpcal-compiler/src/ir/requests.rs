@@ -7,9 +7,10 @@ use std::collections::BTreeMap;
 
 use super::normal::{Body, End, Normal, Step};
 use super::resolved::{
-    Argument, Expr, ExprKind, MappingMacroId, Model, ProcedureId, Process, Standard, VariableId,
+    Argument, Expr, ExprKind, MappingMacroId, Model, ProcedureId, Process, VariableId,
 };
-use super::storage::{Backing, ParameterStorage, ProcessStorage};
+use super::standard::Kind;
+use super::storage::{ParameterStorage, ProcessStorage};
 
 /// The arguments of `Requests(Choices, Accepted)`, as they appear in the macro's `read` block.
 pub(crate) struct RequestSets<'m> {
@@ -23,9 +24,9 @@ pub(crate) struct RequestSets<'m> {
 impl<'m> RequestSets<'m> {
     /// Returns `None` unless `mapping` is an expansion of `Requests`.
     pub(crate) fn of(model: &Model, normal: &'m Normal, mapping: MappingMacroId) -> Option<Self> {
-        model.mapping_macros[mapping.index()]
-            .standard
-            .filter(|standard| *standard == Standard::Requests)?;
+        model
+            .kind_of(mapping)
+            .filter(|kind| *kind == Kind::Requests)?;
         Self::in_block(&normal.mapping_macros[mapping.index()].read)
     }
 
@@ -65,11 +66,11 @@ impl<'m> RequestSets<'m> {
 }
 
 impl<'m> ProcessStorage<'m> {
-    /// Returns the parameters that are mapped via `standard`.
-    pub(crate) fn mapped_via(&self, standard: Standard) -> Vec<&ParameterStorage<'m>> {
+    /// Returns the parameters that are mapped via a macro of `kind`.
+    pub(crate) fn mapped_via(&self, kind: Kind) -> Vec<&ParameterStorage<'m>> {
         self.parameters
             .iter()
-            .filter(|parameter| parameter.backing == Backing::Standard(standard))
+            .filter(|parameter| parameter.backing.kind() == Some(kind))
             .collect()
     }
 }

@@ -8,7 +8,8 @@ mod mapping;
 mod properties;
 mod visit;
 
-pub use mapping::{MappingMacro, Standard};
+pub use super::standard::Standard;
+pub use mapping::MappingMacro;
 pub use properties::{
     Clause, ClauseBinding, FairAction, FairnessConjunct, Formula, Observation, ObservedName,
     PropertySet, ResolvedProperty, Role, Specification,

@@ -16,34 +16,8 @@ use super::normal::Normal;
 use super::resolved::{
     Argument, Expr, ExprKind, MappingMacroId, Model, Process, Standard, VariableId, VariableKind,
 };
-
-/// The guarantee that a link's mailboxes give across a crash.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Delivery {
-    /// The sender keeps each message in memory until the receiver has read it.
-    Reliable,
-    /// Neither end keeps a message.
-    Relaxed,
-    /// Both ends log each message.
-    Durable,
-}
-
-impl Delivery {
-    /// Returns the delivery of a link, or `None` if `standard` is not a link.
-    pub(crate) fn of(standard: Standard) -> Option<Self> {
-        match standard {
-            Standard::ReliableLink | Standard::BoundedLink => Some(Self::Reliable),
-            Standard::LossyLink | Standard::ReorderingLink => Some(Self::Relaxed),
-            Standard::DurableLink => Some(Self::Durable),
-            Standard::Broadcast
-            | Standard::LossyBroadcast
-            | Standard::FailureDetector
-            | Standard::Crash => None,
-            Standard::Timer | Standard::Timeout | Standard::Lease | Standard::LeaseGrant => None,
-            Standard::Requests | Standard::Replies | Standard::Call => None,
-        }
-    }
-}
+pub(crate) use super::standard::Delivery;
+use super::standard::{Kind, OnCrash};
 
 /// The storage of the processes of one declaration.
 pub(crate) struct ProcessStorage<'m> {
@@ -68,7 +42,7 @@ pub(crate) struct ParameterStorage<'m> {
     pub(crate) index_count: usize,
     pub(crate) mapping: Option<MappingMacroId>,
     pub(crate) backing: Backing,
-    /// `true` for a [custom](Backing::Custom) resource that a crash resets.
+    /// `true` for a resource that a crash resets, and whose macro has no [other effect](OnCrash).
     is_volatile_resource: bool,
     pub(crate) accesses: Vec<Access<'m>>,
 }
@@ -84,6 +58,23 @@ pub(crate) enum Backing {
     Standard(Standard),
     /// A resource that the program binds. Only its mapping macro says how it behaves.
     Custom,
+}
+
+impl Backing {
+    pub(crate) fn standard(self) -> Option<Standard> {
+        match self {
+            Self::Standard(standard) => Some(standard),
+            Self::Memory | Self::Log | Self::Custom => None,
+        }
+    }
+
+    pub(crate) fn kind(self) -> Option<Kind> {
+        self.standard().map(Standard::kind)
+    }
+
+    fn on_crash(self) -> Option<OnCrash> {
+        self.standard()?.row().crash
+    }
 }
 
 impl<'m> ProcessStorage<'m> {
@@ -113,7 +104,7 @@ impl<'m> ProcessStorage<'m> {
                 None => Backing::Memory,
             };
 
-            let is_volatile_resource = backing == Backing::Custom
+            let is_volatile_resource = backing.on_crash().is_none()
                 && mapping.is_some_and(|id| model.contract_of(id).crash == Some(CrashRule::Resets));
 
             let accesses = uses::accesses(model, normal, process.archetype, parameter);
@@ -157,15 +148,18 @@ impl<'m> ProcessStorage<'m> {
     /// Returns `true` if a crash resets `variable`, which is a local variable or a parameter with an expression as its
     /// argument.
     pub(crate) fn loses(&self, variable: VariableId) -> bool {
-        let parameter = self.parameter(variable);
-        match parameter.map(|parameter| parameter.backing) {
-            None => !self.is_durable && !self.durable_locals.contains(&variable),
-            Some(Backing::Memory | Backing::Standard(Standard::Lease)) => true,
-            Some(Backing::Standard(Standard::Call)) => !self.recovers(),
-            Some(Backing::Standard(standard)) => Delivery::of(standard)
-                .is_some_and(|delivery| delivery != Delivery::Durable || self.has_lost_disk),
-            Some(Backing::Custom) => parameter.is_some_and(|custom| custom.is_volatile_resource),
-            Some(Backing::Log) => false,
+        let Some(parameter) = self.parameter(variable) else {
+            return !self.is_durable && !self.durable_locals.contains(&variable);
+        };
+        if let Some(delivery) = parameter.delivery() {
+            return delivery != Delivery::Durable || self.has_lost_disk;
+        }
+
+        match parameter.backing.on_crash() {
+            Some(OnCrash::RestartLeases) => true,
+            Some(OnCrash::ForgetCalls) => !self.recovers(),
+            Some(OnCrash::Suspect | OnCrash::Recover) => false,
+            None => parameter.backing == Backing::Memory || parameter.is_volatile_resource,
         }
     }
 
@@ -182,10 +176,9 @@ impl<'m> ProcessStorage<'m> {
     /// Such a process logs its calls, because its state may say after a crash that it still has a result to read.
     pub(crate) fn recovers(&self) -> bool {
         let implies_recovery = |parameter: &ParameterStorage<'_>| {
-            matches!(
-                parameter.backing,
-                Backing::Log | Backing::Standard(Standard::DurableLink | Standard::Crash)
-            )
+            let standard = parameter.backing.standard();
+            parameter.backing == Backing::Log
+                || standard.is_some_and(|standard| standard.row().implies_recovery)
         };
         let has_log = self.is_durable
             || !self.durable_locals.is_empty()
@@ -197,10 +190,7 @@ impl<'m> ProcessStorage<'m> {
 impl<'m> ParameterStorage<'m> {
     /// Returns the delivery of the parameter's link, or `None` if the parameter is not a link.
     pub(crate) fn delivery(&self) -> Option<Delivery> {
-        match self.backing {
-            Backing::Standard(standard) => Delivery::of(standard),
-            Backing::Memory | Backing::Log | Backing::Custom => None,
-        }
+        self.backing.standard()?.delivery()
     }
 
     /// Returns an index at which the process may read any inbox of a link. Returns `None` if the indices of its reads

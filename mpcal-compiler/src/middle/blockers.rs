@@ -12,7 +12,8 @@ use std::collections::{HashMap, HashSet};
 use crate::base::operators::{Op, Operator};
 use crate::ir::alpha_rename::free::FreeName;
 use crate::ir::normal::{Block, End, Step};
-use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, Standard, VariableId};
+use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, VariableId};
+use crate::ir::standard::Blocking;
 
 /// The maximum number of nodes in a stable expression, including the names and operators that it uses. It keeps the
 /// output linear, and excludes recursion, which might not end without the guards that a condition ignores.
@@ -111,7 +112,8 @@ impl<'a> BlockerSearch<'a> {
             } = step
             {
                 unmapped.contains(parameter)
-                    || search.is_mapped_via(*parameter, NON_BLOCKING)
+                    || search
+                        .is_mapped_via(*parameter, &[Blocking::Never, Blocking::FalseWhilePending])
                     || search.read(*bound, *parameter, indices).is_some()
             } else {
                 let is_opaque =
@@ -189,7 +191,8 @@ impl<'a> BlockerSearch<'a> {
             self.has_asserted |= matches!(inner, Step::Assert(_));
             if let Step::Write { parameter, .. } = inner {
                 let resource = (self.resource_of)(*parameter);
-                let is_call = resource.is_some_and(|id| self.is_mapped_via(id, &[Standard::Call]));
+                let is_call =
+                    resource.is_some_and(|id| self.is_mapped_via(id, &[Blocking::WhilePending]));
                 self.has_called |= is_call;
             }
 
@@ -233,20 +236,17 @@ impl<'a> BlockerSearch<'a> {
         let pending = Blocker::Pending(resource, indices.collect::<Option<_>>()?);
 
         // A pending call blocks the read itself, whereas a pending timer yields `FALSE`.
-        if self.is_mapped_via(resource, &[Standard::Call]) {
+        if self.is_mapped_via(resource, &[Blocking::WhilePending]) {
             return (!self.has_asserted && !self.has_called).then_some(pending);
         }
-        if self.is_mapped_via(
-            resource,
-            &[Standard::Timer, Standard::Timeout, Standard::LeaseGrant],
-        ) {
+        if self.is_mapped_via(resource, &[Blocking::FalseWhilePending]) {
             self.timers.insert(bound, pending);
         }
         None
     }
 
-    /// Returns `true` if the archetype of `parameter` has instances, and each maps it via one of `macros`.
-    fn is_mapped_via(&self, parameter: VariableId, macros: &[Standard]) -> bool {
+    /// Returns `true` if the archetype of `parameter` has instances, and each maps it via a macro with one of `rules`.
+    fn is_mapped_via(&self, parameter: VariableId, rules: &[Blocking]) -> bool {
         let mappings = self.model.processes.iter().filter_map(|process| {
             let parameters = &self.model.archetypes[process.archetype.index()].parameters;
             let position = parameters.iter().position(|other| *other == parameter)?;
@@ -257,7 +257,8 @@ impl<'a> BlockerSearch<'a> {
             .peekable();
 
         standards.peek().is_some()
-            && standards.all(|standard| standard.is_some_and(|name| macros.contains(&name)))
+            && standards
+                .all(|standard| standard.is_some_and(|it| rules.contains(&it.row().blocking)))
     }
 
     /// Returns a condition that implies `condition = value`.
@@ -367,15 +368,6 @@ impl<'a> BlockerSearch<'a> {
             && name_of(key) == Some(FreeName::Bound(self.element))
     }
 }
-
-/// The standard macros whose reads always yield a value.
-const NON_BLOCKING: &[Standard] = &[
-    Standard::Timer,
-    Standard::Timeout,
-    Standard::Lease,
-    Standard::LeaseGrant,
-    Standard::FailureDetector,
-];
 
 /// The built-in operators that a stable expression may use. They have no effects, and enumerate nothing.
 const CHEAP_OPERATORS: &[Op] = &[

@@ -15,13 +15,6 @@ use serde_json::{json, Value as Json};
 /// The number of characters after which a quoted expression is cut short.
 const MAX_QUOTE_LEN: usize = 60;
 
-/// The macros whose writes never block, although a real one waits while its link is full.
-const UNBOUNDED_LINKS: [Standard; 3] = [
-    Standard::ReliableLink,
-    Standard::DurableLink,
-    Standard::Broadcast,
-];
-
 /// One condition that a run in production must meet for the verdict to cover it.
 #[derive(PartialEq, Eq)]
 pub(super) struct Assumption {
@@ -61,11 +54,11 @@ pub(super) fn find(compilation: &Compilation, scope: &Scope<'_>) -> Vec<Assumpti
 
     finder.crashes();
     finder.budgets();
-    finder.requests();
+    finder.standard(Some("requests"));
     finder.capacities();
-    finder.timing();
+    finder.standard(Some("clocks"));
     finder.members("were checked");
-    finder.services();
+    finder.standard(None);
     finder.user_code();
     finder.contracts();
     finder.replies();
@@ -88,14 +81,13 @@ pub(in crate::cli) fn of_proof(compilation: &Compilation, crash_count: u8) -> Ve
         return Vec::new();
     };
 
-    let unbounded = UNBOUNDED_LINKS.map(|link| finder.uses(link));
-    if unbounded.iter().any(|uses| !uses.is_empty()) {
+    if !finder.uses(Standard::ignores_capacity).is_empty() {
         finder.add(
             "capacity",
             "no queue reaches the capacity of its link".to_owned(),
         );
     }
-    finder.timing();
+    finder.standard(Some("clocks"));
     finder.members("the proof covers");
     finder.user_code();
     finder.contracts();
@@ -201,7 +193,7 @@ impl<'m> Finder<'m> {
             ", in the default layout"
         };
         let message = match self.scope.crash_count {
-            0 if self.uses(Standard::Crash).is_empty() => {
+            0 if self.uses(Standard::is_crash).is_empty() => {
                 "no node crashes (see `--crashes`)".to_owned()
             }
             0 => "processes crash only in the model's crash branches (see `--crashes`)".to_owned(),
@@ -233,23 +225,33 @@ impl<'m> Finder<'m> {
         }
     }
 
-    fn requests(&mut self) {
-        for (mapping, argument) in self.uses(Standard::Requests) {
-            let clause = self.quote(mapping.span);
-            let count = match argument {
+    /// Adds the assumptions in the rows of the standard macros: those of one kind, or else all that are missing.
+    fn standard(&mut self, only: Option<&str>) {
+        for (mapping, argument) in self.mappings.clone() {
+            let assumption = mapping.standard.and_then(Standard::assumption);
+            let Some((kind, text)) =
+                assumption.filter(|(kind, _)| only.is_none_or(|only| only == *kind))
+            else {
+                continue;
+            };
+
+            let variable = match argument {
                 Argument::Ref(variable, ..) => self.declaration(*variable),
-                Argument::Value(count) => self.quote(count.span),
+                Argument::Value(value) => self.quote(value.span),
                 _ => continue,
             };
-            self.add(
-                "requests",
-                format!("clients send requests as {clause} does, with the count {count}"),
-            );
+
+            // The model's own text may contain a placeholder, as in `Requests({variable})`.
+            let parts: Vec<_> = text
+                .split("{clause}")
+                .map(|part| part.replace("{variable}", &variable))
+                .collect();
+            self.add(kind, parts.join(&self.quote(mapping.span)));
         }
     }
 
     fn capacities(&mut self) {
-        let mut bounded = self.uses(Standard::BoundedLink);
+        let mut bounded = self.uses(Standard::has_capacity);
         if !bounded.is_empty() {
             let enforced = Survey::enforced_capacities(self.compilation);
             bounded.retain(|(mapping, _)| !enforced.contains(&mapping.span));
@@ -278,11 +280,8 @@ impl<'m> Finder<'m> {
                 .capacities
                 .contains_key(&*self.model.variable(*link).name)
         };
-        if UNBOUNDED_LINKS
-            .into_iter()
-            .flat_map(|link| self.uses(link))
-            .all(|(_, argument)| is_checked(argument))
-        {
+        let unbounded = self.uses(Standard::ignores_capacity);
+        if unbounded.iter().all(|(_, argument)| is_checked(argument)) {
             return;
         }
 
@@ -292,15 +291,6 @@ impl<'m> Finder<'m> {
             "no queue reaches the capacity of its link (see `--cluster`)"
         };
         self.add("capacity", message.to_owned());
-    }
-
-    fn timing(&mut self) {
-        if !self.uses(Standard::Lease).is_empty() {
-            self.add(
-                "clocks",
-                "clocks drift by at most the lease's `drift_percent`, and never stop".to_owned(),
-            );
-        }
     }
 
     fn members(&mut self, limit: &str) {
@@ -314,18 +304,6 @@ impl<'m> Finder<'m> {
             self.add(
                 "members",
                 format!("no more members join `{name}` than {limit}, and one of them stays"),
-            );
-        }
-    }
-
-    fn services(&mut self) {
-        for (mapping, _) in self.uses(Standard::Call) {
-            self.add(
-                "resource",
-                format!(
-                    "the service returns only the results of {}",
-                    self.quote(mapping.span)
-                ),
             );
         }
     }
@@ -392,11 +370,11 @@ impl<'m> Finder<'m> {
         }
     }
 
-    fn uses(&self, standard: Standard) -> Vec<(&'m MappingMacro, &'m Argument)> {
+    fn uses(&self, is_wanted: fn(Standard) -> bool) -> Vec<(&'m MappingMacro, &'m Argument)> {
         self.mappings
             .iter()
             .copied()
-            .filter(|(mapping, _)| mapping.standard == Some(standard))
+            .filter(|(mapping, _)| mapping.standard.is_some_and(is_wanted))
             .collect()
     }
 

@@ -31,6 +31,7 @@ use crate::ir::normal::Step;
 use crate::ir::resolved::{
     Argument, ExprKind, Initial, MappingMacroId, Model, Process, Standard, VariableId,
 };
+use crate::ir::standard::Kind;
 use crate::ir::storage::uses::{self, Access};
 use crate::ir::storage::{Backing, Delivery, ParameterStorage, ProcessStorage};
 use crate::ir::types::Type;
@@ -50,13 +51,13 @@ pub(super) fn is_implied(sources: &Sources, model: &Model) -> bool {
             .any(|archetype| archetype.is_durable)
 }
 
-/// Returns the delivery of a link, or `None` if `standard` is not a link.
-fn delivery(standard: Standard) -> Option<TokenStream> {
-    Some(match Delivery::of(standard)? {
+/// Generates the runtime's name for `delivery`.
+fn delivery_path(delivery: Delivery) -> TokenStream {
+    match delivery {
         Delivery::Reliable => quote!(rt::wiring::Delivery::Reliable),
         Delivery::Relaxed => quote!(rt::wiring::Delivery::Relaxed),
         Delivery::Durable => quote!(rt::wiring::Delivery::Durable),
-    })
+    }
 }
 
 /// A process declaration that instantiates an archetype.
@@ -109,14 +110,14 @@ struct Slot<'m> {
 impl Instance<'_> {
     /// Returns the parameters that a client handle pairs: the only `Requests` and the only `Replies`.
     fn client(&self) -> Option<(&Slot<'_>, &Slot<'_>)> {
-        let only = |standard| {
+        let only = |kind| {
             let mut all = self
                 .slots
                 .iter()
-                .filter(move |slot| slot.standard == Some(standard));
+                .filter(move |slot| slot.kind() == Some(kind));
             all.next().filter(|_| all.next().is_none())
         };
-        only(Standard::Requests).zip(only(Standard::Replies))
+        only(Kind::Requests).zip(only(Kind::Replies))
     }
 }
 
@@ -139,7 +140,11 @@ impl Slot<'_> {
 
     /// Returns the delivery of the link that the parameter is mapped via, or `None` if it is not a link.
     fn delivery(&self) -> Option<TokenStream> {
-        delivery(self.standard?)
+        self.standard?.delivery().map(delivery_path)
+    }
+
+    fn kind(&self) -> Option<Kind> {
+        self.standard.map(Standard::kind)
     }
 
     /// Returns `true` if the process changes the variable, by a write or by a mapping macro's read.
@@ -514,7 +519,7 @@ impl Emitter<'_> {
         );
         // Replies come last, because they use the client handle of the requests.
         let mut slots: Vec<_> = instance.slots.iter().collect();
-        slots.sort_by_key(|slot| slot.standard == Some(Standard::Replies));
+        slots.sort_by_key(|slot| slot.kind() == Some(Kind::Replies));
         let resources = slots
             .into_iter()
             .map(|slot| (slot.parameter, self.resource(instance, slot, all)));
@@ -646,26 +651,28 @@ impl Emitter<'_> {
                 (false, true) => quote!(durable_entries::<#entry, _>(#initial, #arity)),
             };
         };
-        match (standard, instance.client()) {
-            (Standard::ReliableLink | Standard::BoundedLink | Standard::DurableLink, _)
-            | (Standard::LossyLink | Standard::ReorderingLink, _) => self.link(instance, slot, all),
-            (Standard::Broadcast | Standard::LossyBroadcast, _) => {
+        let method = ident(standard.row().resource);
+        match (standard.kind(), instance.client()) {
+            (Kind::Link(_), _) => self.link(&method, instance, slot, all),
+            (Kind::Broadcast(_), _) => {
                 let (types, delivery) = self.link_of(slot, all);
-                quote!(broadcast::<#types>(#delivery))
+                quote!(#method::<#types>(#delivery))
             }
-            (Standard::Timer | Standard::Timeout, _) => quote!(timer()),
-            (Standard::FailureDetector, _) => quote!(failure_detector()),
-            (Standard::Lease, _) => quote!(lease()),
-            (Standard::LeaseGrant, _) => quote!(lease_grant()),
-            (Standard::Crash, _) => quote!(crash()),
-            (Standard::Requests, None) => quote!(requests()),
-            (Standard::Replies, None) => quote!(replies()),
-            (Standard::Requests, Some((_, Slot { types, binding, .. }))) => {
+            (
+                Kind::Ordinary
+                | Kind::Timer
+                | Kind::FailureDetector
+                | Kind::LeaseGrant
+                | Kind::Crash,
+                _,
+            )
+            | (Kind::Requests | Kind::Replies, None) => quote!(#method()),
+            (Kind::Requests, Some((_, Slot { types, binding, .. }))) => {
                 let reply = self.rust_type(&types.write);
                 quote!(requests_with::<#reply>(#binding))
             }
             (
-                Standard::Replies,
+                Kind::Replies,
                 Some((
                     Slot {
                         types,
@@ -680,10 +687,10 @@ impl Emitter<'_> {
                 let name = &*self.model.variable(*parameter).name;
                 quote!(replies_to::<#request>(#name, #binding))
             }
-            (Standard::Call, _) => {
+            (Kind::Call, _) => {
                 let is_durable = instance.storage.recovers();
                 let in_memory = in_memory();
-                quote!(call(#is_durable, #in_memory))
+                quote!(#method(#is_durable, #in_memory))
             }
         }
     }
@@ -726,15 +733,12 @@ impl Emitter<'_> {
             let message = self.rust_type(&link.types.read);
             return (quote!(#index, #message), delivery);
         }
-        let delivery = if slot.standard == Some(Standard::Broadcast) {
-            quote!(Reliable)
+        let delivery = if let Some(Kind::Broadcast(delivery)) = slot.kind() {
+            delivery
         } else {
-            quote!(Relaxed)
+            Delivery::Relaxed
         };
-        (
-            quote!(rt::Value, rt::Value),
-            quote!(rt::wiring::Delivery::#delivery),
-        )
+        (quote!(rt::Value, rt::Value), delivery_path(delivery))
     }
 
     /// Generates a reference to the field that has the initial value of the parameter's variable.

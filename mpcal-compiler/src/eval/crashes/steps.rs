@@ -11,6 +11,7 @@ use crate::eval::context::part;
 use crate::eval::effects::Effects;
 use crate::eval::program::{Process, Program};
 use crate::ir::resolved::{Argument, Initial, Standard};
+use crate::ir::standard::Kind;
 
 /// A sign that a crash action comes before a logged step. Each variant has the index of the process concerned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -82,8 +83,9 @@ impl Program {
         mappings.flatten().any(|id| {
             // A macro that declares what a crash does to it is a resource, which no crash branch needs to reset.
             let is_declared = self.model.contract_of(*id).crash.is_some();
-            let standard = self.model.mapping_macros[id.index()].standard;
-            standard.map_or(!is_declared, |standard| standard == Standard::Crash)
+            self.model
+                .kind_of(*id)
+                .map_or(!is_declared, |kind| kind == Kind::Crash)
         })
     }
 
@@ -140,7 +142,7 @@ impl Crashes<'_> {
                 continue;
             };
 
-            if self.program.standard_of(&used) == Some(Standard::FailureDetector)
+            if self.program.standard_of(&used).map(Standard::kind) == Some(Kind::FailureDetector)
                 && added.forgotten_exits.contains(&(process, watched))
                 && matches!(part(&globals[at], &used.indices), Ok(Value::Bool(false)))
             {
@@ -197,9 +199,9 @@ impl Crashes<'_> {
             let (Some(at), Some(Value::Bool(answer))) = (global, &used.access.value) else {
                 continue;
             };
-            let standard = self.program.standard_of(&used);
+            let kind = self.program.standard_of(&used).map(Standard::kind);
 
-            if standard == Some(Standard::LeaseGrant) && *answer {
+            if kind == Some(Kind::LeaseGrant) && *answer {
                 let timers = entries_at(&globals[at], &used.indices);
                 let holders = timers
                     .keys()
@@ -207,7 +209,7 @@ impl Crashes<'_> {
                 evidence.extend(holders.map(CrashEvidence::Crashed));
             }
 
-            let is_surprise = standard == Some(Standard::FailureDetector)
+            let is_surprise = kind == Some(Kind::FailureDetector)
                 && part(&globals[at], &used.indices).ok() != used.access.value.as_ref();
             let watched = used.indices.first().and_then(|id| self.indices.get(id));
             let (true, Some(&watched)) = (is_surprise, watched) else {

@@ -6,14 +6,14 @@ use std::collections::HashSet;
 
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::ir::normal::Normal;
-use crate::ir::resolved::Model;
-use crate::ir::storage::{Delivery, ProcessStorage};
+use crate::ir::resolved::{Model, Standard};
+use crate::ir::storage::ProcessStorage;
 
 pub(crate) fn warn_computed_inboxes(model: &Model, normal: &Normal, out: &mut Diagnostics) {
     if model
         .mapping_macros
         .iter()
-        .all(|mapping| mapping.standard.and_then(Delivery::of).is_none())
+        .all(|mapping| mapping.standard.and_then(Standard::delivery).is_none())
     {
         return;
     }

@@ -8,7 +8,7 @@ use crate::base::source::Span;
 use crate::ir::contract::CrashRule;
 use crate::ir::normal::Normal;
 use crate::ir::resolved::{Model, Process, Standard, Stmt, StmtKind};
-use crate::ir::storage::{Backing, ProcessStorage};
+use crate::ir::storage::ProcessStorage;
 use crate::syntax::ast::RESTART;
 
 /// Warns of each reliable link of a process that calls `restart()`, for a check without node crashes.
@@ -48,15 +48,20 @@ pub(crate) fn warn_exceeded_capacities(model: &Model, normal: &Normal, out: &mut
     let instances = ProcessStorage::of_instances(model, normal);
     let parameters = instances.iter().flat_map(|storage| &storage.parameters);
     let outboxes = parameters.filter(|parameter| {
-        parameter.backing == Backing::Standard(Standard::BoundedLink) && parameter.is_written()
+        parameter
+            .backing
+            .standard()
+            .is_some_and(Standard::has_capacity)
+            && parameter.is_written()
     });
 
     for id in outboxes.filter_map(|outbox| outbox.mapping) {
+        let mapping = &model.mapping_macros[id.index()];
         out.push(
             Diagnostic::warning(
                 "link-across-crash",
-                model.mapping_macros[id.index()].span,
-                "`BoundedLink` may exceed its capacity after a crash",
+                mapping.span,
+                format!("`{}` may exceed its capacity after a crash", mapping.name),
             )
             .because("a restarted sender does not count its earlier messages, which is not checked")
             .help("check the invariants with `ReliableLink` too, or use `DurableLink`"),

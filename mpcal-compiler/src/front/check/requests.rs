@@ -6,7 +6,8 @@ use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Sources;
 use crate::ir::normal::Normal;
 use crate::ir::requests::{indices, overlap, RequestSets};
-use crate::ir::resolved::{ExprKind, MappingMacroId, Model, Standard};
+use crate::ir::resolved::{ExprKind, MappingMacroId, Model};
+use crate::ir::standard::Kind;
 use crate::ir::storage::{uses, ParameterStorage, ProcessStorage};
 
 pub(crate) fn check_requests(
@@ -18,7 +19,7 @@ pub(crate) fn check_requests(
     if model
         .mapping_macros
         .iter()
-        .all(|mapping| mapping.standard != Some(Standard::Requests))
+        .all(|mapping| mapping.kind() != Some(Kind::Requests))
     {
         return;
     }
@@ -32,7 +33,7 @@ pub(crate) fn check_requests(
     let mut mappings = BTreeSet::new();
     for storage in ProcessStorage::of_instances(model, normal) {
         lint.ambiguous_reply(&storage);
-        for requests in storage.mapped_via(Standard::Requests) {
+        for requests in storage.mapped_via(Kind::Requests) {
             lint.request_index(&storage, requests);
             lint.accepted_set(&storage, requests);
             mappings.extend(requests.mapping);
@@ -129,7 +130,7 @@ impl Lint<'_> {
 
         let text = |stored| declared(stored).map(|set| self.sources.slice(set.span));
         let is_shared = requests.global.is_some() && requests.index_count == 0;
-        let mut others = storage.mapped_via(Standard::Requests).into_iter();
+        let mut others = storage.mapped_via(Kind::Requests).into_iter();
         if is_shared
             && others.any(|other| other.global == requests.global && text(other) != text(requests))
         {

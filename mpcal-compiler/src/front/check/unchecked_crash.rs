@@ -9,7 +9,8 @@ use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{Block, End, Jump, Normal, Section, Step};
-use crate::ir::resolved::{Expr, ExprKind, Model, Standard, VariableId};
+use crate::ir::resolved::{Expr, ExprKind, Model, VariableId};
+use crate::ir::standard::Kind;
 use crate::ir::storage::{uses, Backing, Delivery, ParameterStorage, ProcessStorage};
 
 /// Warns of each crash that changes a process's state and that no crash branch models.
@@ -244,7 +245,7 @@ impl Lint<'_> {
                     bound, parameter, ..
                 }, rest @ ..],
                 end,
-            ) if backing(*parameter) == Some(Backing::Standard(Standard::Crash)) => {
+            ) if backing(*parameter).and_then(Backing::kind) == Some(Kind::Crash) => {
                 let is_answer =
                     |e: &Expr| matches!(e.kind, ExprKind::Bound(read) if read == *bound);
                 match (rest, end) {

@@ -6,6 +6,7 @@
 use super::ModelBuilder;
 use crate::base::operators::Op;
 use crate::ir::resolved::{Expr, ExprKind, Standard, Stmt, StmtKind};
+use crate::ir::standard::Kind;
 use crate::syntax::ast;
 
 /// Returns the set of accepted requests, if the clause `mapping` applies `Requests` and declares one.
@@ -13,7 +14,7 @@ pub(super) fn argument(standard: Option<Standard>, mapping: &ast::Mapping) -> Op
     let [_, ast::Argument::Value(accepted)] = &mapping.arguments[..] else {
         return None;
     };
-    (standard == Some(Standard::Requests)).then_some(accepted)
+    (standard?.kind() == Kind::Requests).then_some(accepted)
 }
 
 impl ModelBuilder<'_, '_> {

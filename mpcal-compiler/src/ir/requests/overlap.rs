@@ -10,7 +10,8 @@ use crate::base::operators::Op;
 use crate::base::source::Span;
 use crate::ir::normal::{Block, End, Jump, Normal, Step};
 use crate::ir::resolved::dependencies::referenced_operators;
-use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, ProcedureId, Standard, VariableId};
+use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, ProcedureId, VariableId};
+use crate::ir::standard::Kind;
 use crate::ir::storage::ProcessStorage;
 
 /// A reply without a `requestId` that the process may write while an earlier request is unanswered.
@@ -48,10 +49,10 @@ fn search(
     is_optimistic: bool,
     may_restart: bool,
 ) -> Option<LateReply> {
-    let [requests] = storage.mapped_via(Standard::Requests)[..] else {
+    let [requests] = storage.mapped_via(Kind::Requests)[..] else {
         return None;
     };
-    let [replies] = storage.mapped_via(Standard::Replies)[..] else {
+    let [replies] = storage.mapped_via(Kind::Replies)[..] else {
         return None;
     };
     let code = ProcessCode::new(model, normal, storage.process);

@@ -1,8 +1,9 @@
-//! Mapping macros after name resolution, and the names of those in the standard library.
+//! Mapping macros after name resolution.
 
 use super::{MappingMacroId, Model, Stmt, VariableId};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
+use crate::ir::standard::{Kind, Standard};
 use crate::syntax::ast::SeamEnd;
 
 /// A mapping macro, which models how a resource behaves when it is read and written.
@@ -36,6 +37,13 @@ pub struct MappingMacro {
     pub write: Vec<Stmt>,
 }
 
+impl MappingMacro {
+    /// Returns the kind of a standard macro, or `None` for any other.
+    pub(crate) fn kind(&self) -> Option<Kind> {
+        self.standard.map(Standard::kind)
+    }
+}
+
 impl Model {
     /// Returns `true` if a `via` clause passes the global `variable` by `ref`, so that a mapping macro may assign it.
     #[must_use]
@@ -52,65 +60,6 @@ impl Model {
             .iter()
             .any(|m| m.budget == Some(variable))
     }
-}
-
-macro_rules! standard {
-    ($($(#[$doc:meta])* $name:ident,)*) => {
-        /// A mapping macro of the standard library, which a model names after `import`.
-        #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-        #[non_exhaustive]
-        pub enum Standard {
-            $($(#[$doc])* $name,)*
-        }
-
-        impl Standard {
-            /// All standard mapping macros.
-            pub const ALL: &'static [Self] = &[$(Self::$name),*];
-
-            /// Returns the name of the macro, which is also that of its marker trait in `mpcal_runtime::standard`.
-            #[must_use]
-            pub fn name(self) -> &'static str {
-                match self {
-                    $(Self::$name => stringify!($name),)*
-                }
-            }
-        }
-    };
-}
-
-standard! {
-    /// A network that delivers every message, in the order of each sender.
-    ReliableLink,
-    /// A reliable network whose writes wait while a mailbox is full.
-    BoundedLink,
-    /// A network that may lose messages.
-    LossyLink,
-    /// A network that may reorder messages.
-    ReorderingLink,
-    /// A network whose messages survive crashes.
-    DurableLink,
-    /// A write to many mailboxes of a link.
-    Broadcast,
-    /// A write to many mailboxes of a link that may lose messages.
-    LossyBroadcast,
-    /// A timer that may fire at any time.
-    Timer,
-    /// A timer that fires early only within a budget.
-    Timeout,
-    /// A failure detector.
-    FailureDetector,
-    /// The holder's timer of a lease.
-    Lease,
-    /// The grantor's timer of a lease.
-    LeaseGrant,
-    /// The requests of clients.
-    Requests,
-    /// The replies to clients.
-    Replies,
-    /// An asynchronous call of the user's code.
-    Call,
-    /// A crash of the process.
-    Crash,
 }
 
 impl super::Model {

@@ -5,7 +5,8 @@
 
 use super::claims::{Claim, Part};
 use super::{Backing, Delivery, ParameterStorage, ProcessStorage};
-use crate::ir::resolved::{Standard, VariableId};
+use crate::ir::resolved::VariableId;
+use crate::ir::standard::{Kind, OnCrash};
 
 /// A change that a crash makes to a global variable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,10 +36,20 @@ impl CrashEffect {
     /// Returns the effect on `global`, or `None` if it keeps its value. `all` is the storage of all instances.
     pub(crate) fn of(all: &[ProcessStorage<'_>], global: VariableId) -> Option<Self> {
         let users = || ProcessStorage::parameters_over(all, global);
-        let indices_of = |standard| {
-            let user = users().find(|user| user.backing == Backing::Standard(standard));
-            user.map(|user| user.index_count)
-        };
+        let own_effects = users().filter_map(|user| {
+            let index_count = user.index_count;
+            let rule = user.backing.on_crash()?;
+
+            // Only a variable with an entry for each process can say which of them are down.
+            let effect = match rule {
+                OnCrash::RestartLeases => Self::RestartLeases { index_count },
+                OnCrash::ForgetCalls => Self::ForgetCalls { index_count },
+                OnCrash::Suspect | OnCrash::Recover if index_count != 1 => return None,
+                OnCrash::Suspect => Self::Suspect,
+                OnCrash::Recover => Self::Recover,
+            };
+            Some((rule, effect))
+        });
 
         if let Some((link, delivery)) = users().find_map(|user| Some((user, user.delivery()?))) {
             let index_count = link.index_count;
@@ -51,14 +62,8 @@ impl CrashEffect {
                 let has_lost_disk = all.iter().any(|storage| storage.has_lost_disk);
                 has_lost_disk.then_some(Self::ForgetQueues { index_count })
             }
-        } else if let Some(index_count) = indices_of(Standard::Lease) {
-            Some(Self::RestartLeases { index_count })
-        } else if let Some(index_count) = indices_of(Standard::Call) {
-            Some(Self::ForgetCalls { index_count })
-        } else if indices_of(Standard::FailureDetector) == Some(1) {
-            Some(Self::Suspect)
-        } else if indices_of(Standard::Crash) == Some(1) {
-            Some(Self::Recover)
+        } else if let Some((_, effect)) = own_effects.min_by_key(|(rule, _)| *rule) {
+            Some(effect)
         } else if users().any(|user| user.is_volatile_resource) {
             let is_indexed = users().any(|user| user.index_count > 0);
             Some(Self::Reset { is_indexed })
@@ -93,17 +98,17 @@ impl<'m> ProcessStorage<'m> {
         parts
     }
 
-    /// Returns `true` if the process maps `global` via `standard`.
-    pub(crate) fn maps(&self, global: VariableId, standard: Standard) -> bool {
+    /// Returns `true` if the process maps `global` via a macro of `kind`.
+    pub(crate) fn maps(&self, global: VariableId, kind: Kind) -> bool {
         self.parameters.iter().any(|parameter| {
-            parameter.global == Some(global) && parameter.backing == Backing::Standard(standard)
+            parameter.global == Some(global) && parameter.backing.kind() == Some(kind)
         })
     }
 
     /// Returns the parameters whose pending calls yield `"failed"` after a crash.
     pub(crate) fn logged_calls(&self) -> impl Iterator<Item = &ParameterStorage<'m>> {
-        self.parameters.iter().filter(|parameter| {
-            parameter.backing == Backing::Standard(Standard::Call) && self.recovers()
-        })
+        self.parameters
+            .iter()
+            .filter(|parameter| parameter.backing.kind() == Some(Kind::Call) && self.recovers())
     }
 }

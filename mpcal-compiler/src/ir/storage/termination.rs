@@ -2,7 +2,8 @@
 
 use super::{Backing, ProcessStorage};
 use crate::ir::normal::{Block, End, Jump, Normal, Section, Step};
-use crate::ir::resolved::{ExprKind, Standard};
+use crate::ir::resolved::ExprKind;
+use crate::ir::standard::Kind;
 
 /// Returns a section that is reachable from the start of a process, and that can jump to `Done`.
 pub(crate) fn last_section<'n>(
@@ -67,7 +68,8 @@ fn always_blocks(steps: &[Step], storage: &ProcessStorage<'_>) -> bool {
         } = step
         {
             let backing = storage.parameter(*parameter).map(|stored| stored.backing);
-            crashes.extend((backing == Some(Backing::Standard(Standard::Crash))).then_some(*bound));
+            crashes
+                .extend((backing.and_then(Backing::kind) == Some(Kind::Crash)).then_some(*bound));
         }
 
         let Step::Await(guard) = step else {

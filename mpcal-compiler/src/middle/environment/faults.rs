@@ -32,8 +32,7 @@ pub(super) fn forcible(
                 environment.contains(&body.read, Marker::Fault)
             } else {
                 // A standard link can always deliver a message instead of losing it.
-                resource.standard(model).is_none()
-                    && environment.contains(&body.write, Marker::Fault)
+                resource.kind(model).is_none() && environment.contains(&body.write, Marker::Fault)
             };
             mappings.extend(is_forcible.then_some(resource.mapping));
         }

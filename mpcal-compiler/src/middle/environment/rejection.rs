@@ -216,7 +216,7 @@ impl Flow<'_> {
                 let is_directed =
                     is_controlled || indices.iter().any(|index| self.taint.reaches(index));
                 let depends =
-                    |resource: &Resource| is_directed || resource.standard(self.model).is_none();
+                    |resource: &Resource| is_directed || resource.kind(self.model).is_none();
                 self.outcome.rejects |= is_dependent
                     && self
                         .resources

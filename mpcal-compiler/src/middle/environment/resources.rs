@@ -4,7 +4,8 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 
 use crate::ir::contract::Contract;
 use crate::ir::normal::{End, MappingBody, Normal, Step};
-use crate::ir::resolved::{Argument, ExprKind, MappingMacroId, Model, Standard, VariableId};
+use crate::ir::resolved::{Argument, ExprKind, MappingMacroId, Model, VariableId};
+use crate::ir::standard::{Delivery, Kind};
 
 /// A variable behind a mapping macro.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -18,8 +19,8 @@ pub(super) struct Resource {
 pub(super) type ResourceId = (VariableId, Option<MappingMacroId>);
 
 impl Resource {
-    pub(super) fn standard(self, model: &Model) -> Option<Standard> {
-        model.mapping_macros[self.mapping.index()].standard
+    pub(super) fn kind(self, model: &Model) -> Option<Kind> {
+        model.kind_of(self.mapping)
     }
 
     pub(super) fn contract(self, model: &Model) -> &Contract {
@@ -27,10 +28,7 @@ impl Resource {
     }
 
     pub(super) fn is_timer(self, model: &Model) -> bool {
-        matches!(
-            self.standard(model),
-            Some(Standard::Timer | Standard::Timeout)
-        )
+        self.kind(model) == Some(Kind::Timer)
     }
 
     /// Returns a value that is equal for all parameters of a process that name the same real resource.
@@ -105,7 +103,7 @@ impl Resources {
         let mut blocking = HashSet::new();
         for (id, body) in (0..).map(MappingMacroId).zip(&normal.mapping_macros) {
             // This macro guards only its losses, which its syntax does not show.
-            if model.mapping_macros[id.index()].standard != Some(Standard::LossyBroadcast) {
+            if model.kind_of(id) != Some(Kind::Broadcast(Delivery::Relaxed)) {
                 blocking.extend(may_block(&body.read).then_some((id, false)));
                 blocking.extend(may_block(&body.write).then_some((id, true)));
             }

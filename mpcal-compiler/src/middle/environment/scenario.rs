@@ -9,10 +9,11 @@ use super::builder::Builder;
 use crate::base::operators::Op;
 use crate::ir::environment::Purpose;
 use crate::ir::normal::Step;
-use crate::ir::resolved::{Binding, Expr, ExprKind, Initial, MappingMacroId, Standard, VariableId};
+use crate::ir::resolved::{Binding, Expr, ExprKind, Initial, MappingMacroId, VariableId};
 use crate::ir::scenario::{CrashVariables, Scenario, ACCESS_KEY};
+use crate::ir::standard::Kind;
 use crate::ir::storage::crash::CrashEffect;
-use crate::ir::storage::{Backing, Delivery, ProcessStorage};
+use crate::ir::storage::{Delivery, ProcessStorage};
 use crate::ir::trees::Trees;
 use crate::syntax::ast::Quantifier;
 
@@ -80,14 +81,14 @@ fn add_late_messages(
     sets
 }
 
-/// Returns the expansions of `standard` that `processes` use.
+/// Returns the expansions of the macros of `kind` that `processes` use.
 fn expansions<'s, 'm: 's>(
     processes: impl Iterator<Item = &'s ProcessStorage<'m>>,
-    standard: Standard,
+    kind: Kind,
 ) -> BTreeSet<MappingMacroId> {
     let parameters = processes.flat_map(|process| &process.parameters);
     parameters
-        .filter(|parameter| parameter.backing == Backing::Standard(standard))
+        .filter(|parameter| parameter.backing.kind() == Some(kind))
         .filter_map(|parameter| parameter.mapping)
         .collect()
 }
@@ -113,7 +114,7 @@ fn add_ended_calls(
 ) -> Option<VariableId> {
     let calls = expansions(
         storage.iter().filter(|process| process.recovers()),
-        Standard::Call,
+        Kind::Call,
     );
     if calls.is_empty() {
         return None;
@@ -173,13 +174,13 @@ fn yield_failed(builder: &mut Builder<'_>) -> Step {
 
 /// Declares the set of processes that failure detectors have yet to trust again, if the model has a detector.
 fn add_rejoining(builder: &mut Builder<'_>, storage: &[ProcessStorage<'_>]) -> Option<VariableId> {
-    if expansions(storage.iter(), Standard::FailureDetector).is_empty() {
+    if expansions(storage.iter(), Kind::FailureDetector).is_empty() {
         return None;
     }
     let rejoining = builder.global("rejoining", ExprKind::Set(Vec::new()));
 
     // A process that takes its own crash branch decides by itself whether it comes back.
-    for id in expansions(storage.iter(), Standard::Crash) {
+    for id in expansions(storage.iter(), Kind::Crash) {
         let leave = remove(builder, rejoining, ExprKind::SelfId);
         for arm in builder.macros[id.index()]
             .read
@@ -219,7 +220,7 @@ fn add_forgotten_exits(
     let watched = builder.model.globals.iter().copied().filter(is_watched);
     let detectors: BTreeSet<_> = watched
         .flat_map(|global| ProcessStorage::parameters_over(storage, global))
-        .filter(|user| user.backing == Backing::Standard(Standard::FailureDetector))
+        .filter(|user| user.backing.kind() == Some(Kind::FailureDetector))
         .filter_map(|user| user.mapping)
         .collect();
     if detectors.is_empty() {
@@ -268,7 +269,7 @@ fn limit_links(
         } else if parameter.delivery().is_some() {
             let full = is_full(builder, variable, capacity);
             write.insert(0, Step::Await(builder.apply(Op::Not, vec![full])));
-        } else if parameter.backing == Backing::Standard(Standard::Broadcast) {
+        } else if parameter.backing.kind() == Some(Kind::Broadcast(Delivery::Reliable)) {
             let (receivers, full) = full_receivers(builder, capacity);
             let any = builder.expr(ExprKind::Quantified(
                 Quantifier::Exists,
@@ -276,7 +277,7 @@ fn limit_links(
                 Box::new(full),
             ));
             write.insert(0, Step::Await(builder.apply(Op::Not, vec![any])));
-        } else if parameter.backing == Backing::Standard(Standard::LossyBroadcast) {
+        } else if parameter.backing.kind() == Some(Kind::Broadcast(Delivery::Relaxed)) {
             drop_overflow(builder, &mut write, capacity);
         }
         builder.macros[id.index()].write = write;

@@ -11,6 +11,7 @@ use crate::ir::normal::Step;
 use crate::ir::resolved::{
     Argument, Expr, ExprKind, Initial, MappingMacroId, Model, Standard, VariableId, VariableKind,
 };
+use crate::ir::standard::Kind;
 use crate::ir::trees::Trees;
 
 /// The pass, which leaves the variables in `pins` bounded.
@@ -32,7 +33,7 @@ impl BoundRemover<'_> {
         }
 
         let mut widened = BTreeMap::new();
-        for (id, variable) in uses(&trees.model, Standard::Requests) {
+        for (id, variable) in uses(&trees.model, |it| it.kind() == Kind::Requests) {
             let is_widened = *widened
                 .entry(variable)
                 .or_insert_with(|| self.widen_counter(&mut trees.model, variable));
@@ -58,7 +59,7 @@ impl BoundRemover<'_> {
             trees.model.environment.marked = marked;
         }
 
-        for (id, _) in uses(&trees.model, Standard::Call) {
+        for (id, _) in uses(&trees.model, |it| it.kind() == Kind::Call) {
             let clause = self.clause(&trees.model, id);
             self.remaining
                 .insert(format!("each call returns a result of `{clause}`"));
@@ -68,7 +69,7 @@ impl BoundRemover<'_> {
     /// Lets links hold any number of messages. A full link can make a process hold an answer, so the environment
     /// steps must have been added before.
     pub(crate) fn widen_links(&mut self, trees: &mut Trees) {
-        for (id, link) in uses(&trees.model, Standard::BoundedLink) {
+        for (id, link) in uses(&trees.model, Standard::has_capacity) {
             if self.is_pinned(&trees.model, link) {
                 let name = trees.model.variable(link).name;
                 let clause = self.clause(&trees.model, id);
@@ -135,13 +136,16 @@ impl BoundRemover<'_> {
     }
 }
 
-/// Returns each expansion of `standard`, with the global variable or else the parameter that it maps.
-fn uses(model: &Model, standard: Standard) -> BTreeMap<MappingMacroId, VariableId> {
+/// Returns each expansion of the `wanted` macros, with the global variable or else the parameter that it maps.
+fn uses(model: &Model, wanted: fn(Standard) -> bool) -> BTreeMap<MappingMacroId, VariableId> {
     let mut found = BTreeMap::new();
     for process in &model.processes {
         for (position, mapping) in process.mappings.iter().enumerate() {
-            let is_wanted =
-                |id: &MappingMacroId| model.mapping_macros[id.index()].standard == Some(standard);
+            let is_wanted = |id: &MappingMacroId| {
+                model.mapping_macros[id.index()]
+                    .standard
+                    .is_some_and(wanted)
+            };
             let Some(id) = mapping.filter(is_wanted) else {
                 continue;
             };

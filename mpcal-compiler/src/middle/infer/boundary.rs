@@ -74,7 +74,7 @@ impl Generator<'_> {
 
     /// Notes that the `read` block of a standard macro chooses among samples, unless it declares all accepted values.
     pub(super) fn note_samples(&mut self, standard: Option<Standard>, read: &[Step]) {
-        if !matches!(standard, Some(Standard::Requests | Standard::Call)) {
+        if !standard.is_some_and(|standard| standard.row().has_samples) {
             return;
         }
 

@@ -13,8 +13,9 @@ use super::solve::{Term, TypeId};
 use super::{MappingUse, OperatorType, RefType, Types};
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::{
-    ConstantId, ExprId, ExprKind, MappingMacroId, OperatorId, Standard, VariableId, VariableKind,
+    ConstantId, ExprId, ExprKind, MappingMacroId, OperatorId, VariableId, VariableKind,
 };
+use crate::ir::standard::Kind;
 use crate::ir::types::{KindEnum, Record, Shape, Tag, TagEnum, Type, MAX_TUPLE};
 
 impl Generator<'_> {
@@ -429,12 +430,8 @@ impl<'c, 'm> Finalizer<'c, 'm> {
     /// Names the requests and replies after their role, and other records after the record set that defines them.
     fn name_by_role(&mut self, names: &mut NameCandidates) {
         let model = &self.cx.input.model;
-        for (standard, role) in [
-            (Standard::Requests, "request"),
-            (Standard::Replies, "reply"),
-        ] {
-            let has_role =
-                |id: MappingMacroId| model.mapping_macros[id.index()].standard == Some(standard);
+        for (kind, role) in [(Kind::Requests, "request"), (Kind::Replies, "reply")] {
+            let has_role = |id: MappingMacroId| model.kind_of(id) == Some(kind);
             let mut records = BTreeMap::new();
             for usage in self
                 .cx
@@ -442,7 +439,7 @@ impl<'c, 'm> Finalizer<'c, 'm> {
                 .iter()
                 .filter(|usage| usage.mapping.is_some_and(has_role))
             {
-                let side = if standard == Standard::Requests {
+                let side = if kind == Kind::Requests {
                     usage.types.read
                 } else {
                     usage.types.write

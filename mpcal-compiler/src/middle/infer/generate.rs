@@ -18,8 +18,9 @@ use crate::base::symbol::Symbol;
 use crate::ir::normal::{Block, MappingBody, Normal, Step};
 use crate::ir::resolved::{
     Argument, BoundId, ConstantId, Expr, ExprId, ExprKind, Initial, MappingMacroId, Model,
-    PathStep, Standard, VariableId, VariableKind,
+    PathStep, VariableId, VariableKind,
 };
+use crate::ir::standard::Kind;
 use crate::syntax::ast::RESTART;
 
 /// The type variables that inference solves for one `ref` parameter. For `ref p[_]`, they stand for the type of the
@@ -188,8 +189,7 @@ pub(super) fn infer_with(
 
 /// Returns the parameters that are mapped via `Call`, whose argument and result are unrelated.
 pub(super) fn call_parameters(model: &Model) -> Vec<VariableId> {
-    let is_call =
-        |id: MappingMacroId| model.mapping_macros[id.index()].standard == Some(Standard::Call);
+    let is_call = |id: MappingMacroId| model.kind_of(id) == Some(Kind::Call);
     let all = model.processes.iter().flat_map(|p| {
         model.archetypes[p.archetype.index()]
             .parameters

@@ -15,6 +15,7 @@ use crate::base::edition::Edition;
 use crate::ir::normal::Normal;
 use crate::ir::requests::RequestSets;
 use crate::ir::resolved::{Model, Standard};
+use crate::ir::standard::Kind;
 use crate::ir::types::{Tag, Type, MAX_DEPTH};
 
 /// Warns of each `Requests` or `Call` whose type in `types` lacks values that the model handles.
@@ -38,7 +39,7 @@ pub(crate) fn warn_narrowed_requests(
         let standard = usage
             .mapping
             .and_then(|id| model.mapping_macros[id.index()].standard);
-        if !matches!(standard, Some(Standard::Requests | Standard::Call)) {
+        if !standard.is_some_and(|standard| standard.row().has_samples) {
             continue;
         }
 
@@ -77,7 +78,7 @@ pub(crate) fn warn_narrowed_requests(
             .iter()
             .find_map(|sample| variants::find(&types.bounds[sample.index()], types, &dispatch));
         if let Some(omission) = omission {
-            let help = if standard == Some(Standard::Call) {
+            let help = if standard.map(Standard::kind) == Some(Kind::Call) {
                 "add a sample of each kind of result, or take the tags from a constant to accept any"
             } else {
                 "add a sample of each kind of request,\nor declare the accepted requests with `Requests(Choices, Accepted)`, where a tag may be in `STRING`"

@@ -5,40 +5,8 @@
 
 use super::generate::{Generator, RefTypeVars};
 use super::solve::{Term, TypeId};
-use crate::ir::resolved::{Argument, Model, Standard};
-
-/// The kind of value that a standard macro keeps in `$variable`.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Contents {
-    /// A value whose type inference finds by itself.
-    Plain,
-    /// A function from processes.
-    PerProcess,
-    /// A function from senders to sequences of messages.
-    Mailbox,
-    /// A function from receivers to mailboxes.
-    Mailboxes,
-}
-
-impl Contents {
-    fn of(standard: Standard) -> Self {
-        match standard {
-            Standard::ReliableLink
-            | Standard::BoundedLink
-            | Standard::LossyLink
-            | Standard::ReorderingLink
-            | Standard::DurableLink => Self::Mailbox,
-            Standard::Broadcast | Standard::LossyBroadcast => Self::Mailboxes,
-            Standard::Lease | Standard::LeaseGrant | Standard::Call => Self::PerProcess,
-            Standard::Timer
-            | Standard::Timeout
-            | Standard::Crash
-            | Standard::FailureDetector
-            | Standard::Requests
-            | Standard::Replies => Self::Plain,
-        }
-    }
-}
+use crate::ir::resolved::{Argument, Model};
+use crate::ir::standard::Contents;
 
 impl Generator<'_> {
     /// Generates the constraints that the standard macros imply. It must run before any initial value is visited.
@@ -55,7 +23,7 @@ impl Generator<'_> {
                     (standard, argument, self.refs.get(parameter).cloned())
                 {
                     self.constrain_contents(
-                        Contents::of(standard),
+                        standard.row().contents,
                         self.variables[global.index()],
                         &types,
                     );

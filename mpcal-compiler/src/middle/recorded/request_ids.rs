@@ -5,7 +5,8 @@ use std::collections::HashSet;
 use super::TraceInstrumenter;
 use crate::ir::normal::{Normal, Step};
 use crate::ir::resolved::dependencies::referenced_operators;
-use crate::ir::resolved::{Argument, ExprKind, Model, Standard};
+use crate::ir::resolved::{Argument, ExprKind, Model};
+use crate::ir::standard::Kind;
 
 impl TraceInstrumenter<'_> {
     pub(super) fn renumber_requests(&mut self, normal: &mut Normal) {
@@ -15,8 +16,7 @@ impl TraceInstrumenter<'_> {
                 let (Argument::Ref(counter, ..), Some(mapping)) = (argument, mapping) else {
                     continue;
                 };
-                let is_requests =
-                    self.model.mapping_macros[mapping.index()].standard == Some(Standard::Requests);
+                let is_requests = self.model.kind_of(mapping) == Some(Kind::Requests);
                 let read = &mut normal.mapping_macros[mapping.index()].read;
                 if !is_requests || !seen.insert(mapping) || !reaches(self.model, read, &has_id) {
                     continue;

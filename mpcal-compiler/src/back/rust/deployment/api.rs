@@ -10,7 +10,7 @@ use super::{Instance, Slot, ValueParameter};
 use crate::back::rust::name_allocator::NameSet;
 use crate::back::rust::names::{ident, snake};
 use crate::back::rust::Emitter;
-use crate::ir::resolved::Standard;
+use crate::ir::standard::Kind;
 use crate::ir::types::Type;
 
 impl Emitter<'_> {
@@ -28,7 +28,7 @@ impl Emitter<'_> {
             .map(|(instance, slot)| self.bind_method(instance, slot));
         let calls = slots
             .iter()
-            .filter(|(_, slot)| slot.standard == Some(Standard::Call));
+            .filter(|(_, slot)| slot.kind() == Some(Kind::Call));
         let calls = calls.map(|(_, slot)| self.call_method(slot));
         let mut seen = HashSet::new();
         let paired = instances
@@ -256,7 +256,7 @@ impl Emitter<'_> {
         let read = self.rust_type(&slot.types.read);
         let write = self.rust_type(&slot.types.write);
         let (client, sender) = slot.request_handles();
-        let (doc, handle) = match (slot.mapping, slot.standard, instance.client()) {
+        let (doc, handle) = match (slot.mapping, slot.kind(), instance.client()) {
             (None, ..) => {
                 let (part, stored) = match slot
                     .keys
@@ -279,22 +279,22 @@ impl Emitter<'_> {
                     quote!(rt::deploy::Variable<#stored>),
                 )
             }
-            (_, Some(Standard::Requests), Some((_, replies))) => {
+            (_, Some(Kind::Requests), Some((_, replies))) => {
                 let reply = self.rust_type(&replies.types.write);
                 let partner = self.model.variable(replies.parameter).name;
                 let doc =
                     format!(" Returns the client that sends `{name}` and waits for `{partner}`.");
                 (doc, quote!(#client<#read, #reply>))
             }
-            (_, Some(Standard::Requests), None) => (
+            (_, Some(Kind::Requests), None) => (
                 format!(" Returns the sender of `{name}`."),
                 quote!(#sender<#read>),
             ),
-            (_, Some(Standard::Replies), None) => (
+            (_, Some(Kind::Replies), None) => (
                 format!(" Returns the receiver of `{name}`."),
                 quote!(rt::wiring::OutputReceiver<#write>),
             ),
-            (_, Some(Standard::Replies), Some((requests, _))) => (
+            (_, Some(Kind::Replies), Some((requests, _))) => (
                 format!(
                     " Returns the receiver of `{name}` after `unpair_{}`.",
                     requests.binding

@@ -17,22 +17,8 @@ use crate::back::rust::name_allocator::NameSet;
 use crate::back::rust::names::ident;
 use crate::back::rust::{production, Emitter};
 use crate::ir::normal::Normal;
-use crate::ir::resolved::{Argument, Expr, ExprKind, Initial, Model, Standard, VariableId};
-
-/// Returns `true` if the resource of `standard` needs the domain of its variable. `has_fixed_keys` is `true` if the
-/// indices at which the process has inboxes or timers are known when it starts.
-fn needs_domain(standard: Standard, has_fixed_keys: bool) -> bool {
-    match standard {
-        Standard::FailureDetector => true,
-        Standard::ReliableLink | Standard::BoundedLink | Standard::DurableLink => !has_fixed_keys,
-        Standard::LossyLink | Standard::ReorderingLink => !has_fixed_keys,
-        Standard::Timer | Standard::Timeout | Standard::Lease | Standard::LeaseGrant => {
-            !has_fixed_keys
-        }
-        Standard::Broadcast | Standard::LossyBroadcast | Standard::Crash => false,
-        Standard::Requests | Standard::Replies | Standard::Call => false,
-    }
-}
+use crate::ir::resolved::{Argument, Expr, ExprKind, Initial, Model, VariableId};
+use crate::ir::standard::Kind;
 
 /// Returns the initial values whose domains a node needs. Their constants are not checker-only.
 pub(in crate::back::rust) fn domains<'m>(model: &'m Model, normal: &'m Normal) -> Vec<&'m Expr> {
@@ -52,11 +38,11 @@ pub(in crate::back::rust) fn domains<'m>(model: &'m Model, normal: &'m Normal) -
             let accesses = uses::accesses(model, normal, process.archetype, *parameter);
             let keyed = accesses
                 .iter()
-                .filter(|access| !access.is_write || super::delivery(standard).is_none());
+                .filter(|access| !access.is_write || standard.delivery().is_none());
             let has_fixed_keys = keyed
                 .flat_map(|access| &access.indices)
                 .all(|index| uses::is_fixed(index, &fixed));
-            if needs_domain(standard, has_fixed_keys) {
+            if standard.needs_domain(has_fixed_keys) {
                 found.extend(initial_value(model, argument));
             }
         }
@@ -79,7 +65,7 @@ impl Slot<'_> {
     fn may_run_in_memory(&self) -> bool {
         self.mapping.is_some()
             && self.resource.is_none()
-            && matches!(self.standard, None | Some(Standard::Call))
+            && matches!(self.kind(), None | Some(Kind::Call))
     }
 
     /// Returns `true` if the default resource needs the domain of the variable's initial value.
@@ -87,7 +73,7 @@ impl Slot<'_> {
         !self.types.indices.is_empty()
             && self
                 .standard
-                .is_some_and(|kind| needs_domain(kind, self.keys.is_some()))
+                .is_some_and(|standard| standard.needs_domain(self.keys.is_some()))
     }
 }
 

@@ -3,19 +3,19 @@
 //! A node evaluates either only if it has the necessary constants anyway, so that no checker-only constant becomes an
 //! argument of `Constants::for_production`.
 
-use proc_macro2::TokenStream;
+use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 
 use super::{Instance, Slot};
 use crate::back::rust::{production, Emitter};
-use crate::ir::normal::Step;
-use crate::ir::resolved::{Expr, ExprKind, Initial, Standard};
+use crate::ir::resolved::{Expr, ExprKind, Initial};
 use crate::ir::types::Type;
 
 impl Emitter<'_> {
-    /// Generates the method calls that bind a link.
+    /// Generates the method calls that bind a link. `method` opens one without a known capacity.
     pub(super) fn link(
         &self,
+        method: &Ident,
         instance: &Instance<'_>,
         slot: &Slot<'_>,
         all: &[Instance<'_>],
@@ -34,7 +34,7 @@ impl Emitter<'_> {
             .map(|capacity| self.owned(capacity, &Type::Int, &instance.scope))
         {
             Some(capacity) => quote!(#inboxes #anywhere bounded_link::<#types>(|| Ok(#capacity))),
-            None => quote!(#inboxes #anywhere link::<#types>(#delivery)),
+            None => quote!(#inboxes #anywhere #method::<#types>(#delivery)),
         }
     }
 
@@ -68,12 +68,7 @@ impl Emitter<'_> {
 
     /// Returns the argument of a `BoundedLink`, if a node can evaluate it.
     fn capacity<'m>(&self, slot: &Slot<'m>) -> Option<&'m Expr> {
-        // The expansion of a macro starts by binding its argument.
-        let (Standard::BoundedLink, Step::Let { value, .. }) =
-            (slot.standard?, slot.usage.write.first()?)
-        else {
-            return None;
-        };
+        let value = slot.standard?.capacity(&slot.usage.write)?;
         self.is_known_at_start(value).then_some(value)
     }
 

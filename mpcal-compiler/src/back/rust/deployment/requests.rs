@@ -8,13 +8,13 @@ use crate::back::rust::code::{Code, ValueCategory};
 use crate::back::rust::expression::rust;
 use crate::back::rust::Emitter;
 use crate::ir::requests::{indices, overlap, RequestSets};
-use crate::ir::resolved::{ExprKind, Standard};
+use crate::ir::resolved::ExprKind;
+use crate::ir::standard::Kind;
 use crate::ir::storage::{Delivery, ParameterStorage};
 
 impl Slot<'_> {
     fn request_sets(&self) -> Option<RequestSets<'_>> {
-        RequestSets::in_block(&self.usage.read)
-            .filter(|_| self.standard == Some(Standard::Requests))
+        RequestSets::in_block(&self.usage.read).filter(|_| self.kind() == Some(Kind::Requests))
     }
 
     /// Returns the types of the parameter's handle when it is paired with replies, and when it is not.

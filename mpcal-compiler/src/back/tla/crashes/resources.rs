@@ -3,7 +3,8 @@
 use super::{function, union, union_over, CrashPrinter, Instance};
 use crate::back::pluscal::pretty::{conditional, hang};
 use crate::back::tla::formula::TlaFormula;
-use crate::ir::resolved::{Standard, VariableId};
+use crate::ir::resolved::VariableId;
+use crate::ir::standard::Kind;
 use crate::ir::storage::crash::CrashEffect;
 use crate::ir::storage::ParameterStorage;
 
@@ -52,10 +53,10 @@ impl CrashPrinter<'_> {
         }
     }
 
-    /// Returns the set of the node's processes that map `global` via `standard`.
-    fn users(&self, global: VariableId, standard: Standard) -> String {
+    /// Returns the set of the node's processes that map `global` via a macro of `kind`.
+    fn users(&self, global: VariableId, kind: Kind) -> String {
         let instances = self.instances.iter();
-        self.on_node(instances.filter(|instance| instance.storage.maps(global, standard)))
+        self.on_node(instances.filter(|instance| instance.storage.maps(global, kind)))
     }
 
     /// Resets the part of a variable that the node stores.
@@ -92,7 +93,7 @@ impl CrashPrinter<'_> {
 
     /// Ends the timers of the node's holders, and starts those of its grantors again.
     fn restart_lease_timers(&mut self, global: VariableId, index_count: usize) {
-        let grantors = self.users(global, Standard::LeaseGrant);
+        let grantors = self.users(global, Kind::LeaseGrant);
 
         let name = self.variable(global);
         let leases = self.entries(&name, index_count);
@@ -201,7 +202,7 @@ impl CrashPrinter<'_> {
         let watchers = union(
             watched
                 .iter()
-                .map(|global| self.users(*global, Standard::FailureDetector)),
+                .map(|global| self.users(*global, Kind::FailureDetector)),
         );
         let [other, exited, layout] =
             ["other", "exited", "NodeLayout"].map(|wanted| self.name(wanted));
@@ -226,7 +227,7 @@ impl CrashPrinter<'_> {
         for &global in watched {
             // A key has the variable's name in the model, which the translation may have changed.
             let written = self.translator.lowered.model.variable(global).name;
-            let detectors = self.users(global, Standard::FailureDetector);
+            let detectors = self.users(global, Kind::FailureDetector);
             let targets = format!(
                 "({suspected} \\cap DOMAIN {}) \\ {restarted}",
                 self.variable(global)

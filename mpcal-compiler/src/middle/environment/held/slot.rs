@@ -13,7 +13,8 @@ use crate::base::fresh_name::fresh_name;
 use crate::base::operators::Op;
 use crate::base::symbol::Symbol;
 use crate::ir::normal::Step;
-use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind, Model, Standard, VariableId};
+use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind, Model, VariableId};
+use crate::ir::standard::Kind;
 
 /// The field that has the number of the `hold()`, counted from 1 in source order.
 const HOLD: &str = "hold";
@@ -118,7 +119,7 @@ impl Slot<'_> {
     /// Returns a block that resumes the held answer, or runs the whole `read` block if the slot is empty.
     pub(super) fn read(self, builder: &mut Builder<'_>) -> Vec<Step> {
         // A grantor's timer stays expired until it is restarted.
-        let is_consumed = self.resource.standard(builder.model) != Some(Standard::LeaseGrant);
+        let is_consumed = self.resource.kind(builder.model) != Some(Kind::LeaseGrant);
 
         let mut resumed = Vec::new();
         for (number, Continuation { live, after, .. }) in (1..).zip(self.continuations(builder)) {
@@ -164,7 +165,7 @@ impl Slot<'_> {
     ///
     /// Processes can share the counter of `Requests`, which both limits and numbers the requests.
     fn is_counted(self, builder: &Builder<'_>) -> bool {
-        self.resource.standard(builder.model) == Some(Standard::Requests)
+        self.resource.kind(builder.model) == Some(Kind::Requests)
     }
 
     fn is_full(self, builder: &mut Builder<'_>) -> Expr {

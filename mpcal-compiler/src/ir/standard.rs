@@ -1,0 +1,285 @@
+//! The table of standard mapping macros: one row for each, with everything that the passes decide by macro.
+//!
+//! A macro's behaviour is its text in `front/Standard.tla`, and the rules for its use are its `@contract` there. A row
+//! adds what only the compiler needs to know. Passes read rows and never name a variant of [`Standard`], so a new row
+//! changes no pass. `CONTRIBUTING.md` has the recipe.
+
+use super::normal::Step;
+use super::resolved::{Expr, MappingMacroId, Model};
+
+/// The properties of a standard macro.
+pub(crate) struct Row {
+    pub(crate) kind: Kind,
+    /// The method of the runtime's `wiring::Parameter` that opens the default resource.
+    pub(crate) resource: &'static str,
+    pub(crate) contents: Contents,
+    pub(crate) domain: DomainUse,
+    /// The effect of a crash, unless it follows from a link's delivery or from `crash: resets` in the contract.
+    pub(crate) crash: Option<OnCrash>,
+    /// `true` if a process with this macro is written to recover from a crash, so that its node logs its calls.
+    pub(crate) implies_recovery: bool,
+    pub(crate) blocking: Blocking,
+    /// `true` if the macro's argument limits the messages in transit.
+    has_capacity: bool,
+    /// `true` if the `read` block chooses among samples, whereas a node may get any value of their type.
+    pub(crate) has_samples: bool,
+    /// The kind and the text of the assumption that a passing search lists. In the text, `{clause}` stands for the
+    /// `via` clause, and `{variable}` for the mapped variable with its initial value.
+    assumption: Option<(&'static str, &'static str)>,
+}
+
+/// A family of resources with a protocol that some passes implement.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Kind {
+    /// A resource that its row, its contract and its blocks describe completely.
+    Ordinary,
+    Link(Delivery),
+    /// A write to many mailboxes of a link. The delivery applies if no process maps the variable as a link.
+    Broadcast(Delivery),
+    /// A timer, which all parameters of a process over one variable share.
+    Timer,
+    FailureDetector,
+    LeaseGrant,
+    Requests,
+    Replies,
+    Call,
+    Crash,
+}
+
+/// The guarantee that a link's mailboxes give across a crash.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Delivery {
+    /// The sender keeps each message in memory until the receiver has read it.
+    Reliable,
+    /// Neither end keeps a message.
+    Relaxed,
+    /// Both ends log each message.
+    Durable,
+}
+
+/// The type of the value that a macro keeps in `$variable`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Contents {
+    /// A value whose type inference finds by itself.
+    Plain,
+    /// A function from processes.
+    PerProcess,
+    /// A function from senders to sequences of messages.
+    Mailbox,
+    /// A function from receivers to mailboxes.
+    Mailboxes,
+}
+
+/// The cases in which a resource needs the domain of its variable's initial value.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum DomainUse {
+    Never,
+    /// The indices at which the process has inboxes or timers are not all known when it starts.
+    ComputedKeys,
+    Always,
+}
+
+/// A macro's [`CrashEffect`](super::storage::crash::CrashEffect). If macros share a variable, the first of these wins.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum OnCrash {
+    RestartLeases,
+    ForgetCalls,
+    Suspect,
+    Recover,
+}
+
+/// The condition under which a read waits. A node skips the choices that it knows to wait, so any value but `Unknown`
+/// can make it miss an enabled step if the resource behaves otherwise.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Blocking {
+    Unknown,
+    Never,
+    /// The read never waits, and yields `FALSE` while the resource is pending.
+    FalseWhilePending,
+    WhilePending,
+}
+
+/// Returns the row of a macro that has no special property.
+const fn row(kind: Kind, resource: &'static str) -> Row {
+    Row {
+        kind,
+        resource,
+        contents: Contents::Plain,
+        domain: DomainUse::Never,
+        crash: None,
+        implies_recovery: false,
+        blocking: Blocking::Unknown,
+        has_capacity: false,
+        has_samples: false,
+        assumption: None,
+    }
+}
+
+const fn link(delivery: Delivery) -> Row {
+    Row {
+        contents: Contents::Mailbox,
+        domain: DomainUse::ComputedKeys,
+        ..row(Kind::Link(delivery), "link")
+    }
+}
+
+const fn timer(kind: Kind, resource: &'static str) -> Row {
+    Row {
+        domain: DomainUse::ComputedKeys,
+        blocking: Blocking::FalseWhilePending,
+        ..row(kind, resource)
+    }
+}
+
+macro_rules! table {
+    ($($(#[$doc:meta])* $name:ident: $row:expr,)*) => {
+        /// A mapping macro of the standard library, which a model names after `import`.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+        #[non_exhaustive]
+        pub enum Standard {
+            $($(#[$doc])* $name,)*
+        }
+
+        impl Standard {
+            /// All standard mapping macros.
+            pub const ALL: &'static [Self] = &[$(Self::$name),*];
+
+            /// Returns the name of the macro, which is also that of its marker trait in `mpcal_runtime::standard`.
+            #[must_use]
+            pub fn name(self) -> &'static str {
+                match self {
+                    $(Self::$name => stringify!($name),)*
+                }
+            }
+
+            pub(crate) fn row(self) -> &'static Row {
+                const ROWS: &[Row] = &[$($row),*];
+                &ROWS[self as usize]
+            }
+        }
+    };
+}
+
+// The order of the variants is released, so a new row goes at the end.
+table! {
+    /// A network that delivers every message, in the order of each sender.
+    ReliableLink: link(Delivery::Reliable),
+    /// A reliable network whose writes wait while a mailbox is full.
+    BoundedLink: Row { has_capacity: true, ..link(Delivery::Reliable) },
+    /// A network that may lose messages.
+    LossyLink: link(Delivery::Relaxed),
+    /// A network that may reorder messages.
+    ReorderingLink: link(Delivery::Relaxed),
+    /// A network whose messages survive crashes.
+    DurableLink: Row { implies_recovery: true, ..link(Delivery::Durable) },
+    /// A write to many mailboxes of a link.
+    Broadcast: Row { contents: Contents::Mailboxes, ..row(Kind::Broadcast(Delivery::Reliable), "broadcast") },
+    /// A write to many mailboxes of a link that may lose messages.
+    LossyBroadcast: Row { contents: Contents::Mailboxes, ..row(Kind::Broadcast(Delivery::Relaxed), "broadcast") },
+    /// A timer that may fire at any time.
+    Timer: timer(Kind::Timer, "timer"),
+    /// A timer that fires early only within a budget.
+    Timeout: timer(Kind::Timer, "timer"),
+    /// A failure detector.
+    FailureDetector: Row {
+        domain: DomainUse::Always,
+        crash: Some(OnCrash::Suspect),
+        blocking: Blocking::Never,
+        ..row(Kind::FailureDetector, "failure_detector")
+    },
+    /// The holder's timer of a lease.
+    Lease: Row {
+        contents: Contents::PerProcess,
+        crash: Some(OnCrash::RestartLeases),
+        blocking: Blocking::Never,
+        assumption: Some(("clocks", "clocks drift by at most the lease's `drift_percent`, and never stop")),
+        ..timer(Kind::Ordinary, "lease")
+    },
+    /// The grantor's timer of a lease.
+    LeaseGrant: Row { contents: Contents::PerProcess, ..timer(Kind::LeaseGrant, "lease_grant") },
+    /// The requests of clients.
+    Requests: Row {
+        has_samples: true,
+        assumption: Some(("requests", "clients send requests as {clause} does, with the count {variable}")),
+        ..row(Kind::Requests, "requests")
+    },
+    /// The replies to clients.
+    Replies: row(Kind::Replies, "replies"),
+    /// An asynchronous call of the user's code.
+    Call: Row {
+        contents: Contents::PerProcess,
+        crash: Some(OnCrash::ForgetCalls),
+        blocking: Blocking::WhilePending,
+        has_samples: true,
+        assumption: Some(("resource", "the service returns only the results of {clause}")),
+        ..row(Kind::Call, "call")
+    },
+    /// A crash of the process.
+    Crash: Row { crash: Some(OnCrash::Recover), implies_recovery: true, ..row(Kind::Crash, "crash") },
+}
+
+impl Standard {
+    pub(crate) fn kind(self) -> Kind {
+        self.row().kind
+    }
+
+    /// Returns the delivery of a link, or `None` if the macro is not a link.
+    pub(crate) fn delivery(self) -> Option<Delivery> {
+        let Kind::Link(delivery) = self.kind() else {
+            return None;
+        };
+        Some(delivery)
+    }
+
+    /// Returns `true` if the resource needs the domain of its variable.
+    pub(crate) fn needs_domain(self, has_fixed_keys: bool) -> bool {
+        let domain = self.row().domain;
+        domain == DomainUse::Always || (domain == DomainUse::ComputedKeys && !has_fixed_keys)
+    }
+
+    /// Returns the capacity in the `write` block of an expansion, which starts by binding its argument.
+    pub(crate) fn capacity(self, write: &[Step]) -> Option<&Expr> {
+        let Step::Let { value, .. } = write.first()? else {
+            return None;
+        };
+        self.has_capacity().then_some(value)
+    }
+
+    /// Returns `true` if the macro's argument limits the messages in transit.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_capacity(self) -> bool {
+        self.row().has_capacity
+    }
+
+    /// Returns `true` if the macro's writes never block, although a real one waits while its link is full.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn ignores_capacity(self) -> bool {
+        let (Kind::Link(delivery) | Kind::Broadcast(delivery)) = self.kind() else {
+            return false;
+        };
+        delivery != Delivery::Relaxed && !self.has_capacity()
+    }
+
+    /// Returns `true` if the macro chooses the moments at which its process crashes.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_crash(self) -> bool {
+        self.kind() == Kind::Crash
+    }
+
+    /// Returns the kind and the text of the row's assumption.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn assumption(self) -> Option<(&'static str, &'static str)> {
+        self.row().assumption
+    }
+}
+
+impl Model {
+    /// Returns the kind of `mapping`, or `None` if it is not a standard macro.
+    pub(crate) fn kind_of(&self, mapping: MappingMacroId) -> Option<Kind> {
+        self.mapping_macros[mapping.index()].kind()
+    }
+}
