@@ -1,5 +1,6 @@
 //! The contracts of mapping macros, and the ids of joining members.
 
+mod lookups;
 mod replies;
 mod unassigned;
 

@@ -7,8 +7,7 @@ use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::operators::Op;
 use crate::base::source::Sources;
 use crate::ir::normal::Normal;
-use crate::ir::production;
-use crate::ir::requests::indices::member_lookups;
+use crate::ir::requests::indices::{is_infinite, unchecked_lookups, Domain, Lookup, Origin};
 use crate::ir::resolved::{ConstantId, Expr, ExprKind, Model};
 use crate::syntax::ast::Quantifier;
 
@@ -19,35 +18,40 @@ pub(crate) fn warn_unchecked_members(
     out: &mut Diagnostics,
 ) {
     for &set in &model.open_sets {
-        let is_unchecked = |(_, domain): &(&Expr, &Expr)| {
+        let is_unchecked = |&Lookup { domain, .. }: &Lookup<'_>| {
             // The check `open-set` reports a domain that depends on an open set.
-            mentions(model, vec![*domain]).is_empty()
+            mentions(model, vec![domain.expr()]).is_empty()
                 && !model
                     .assumes
                     .iter()
                     .any(|assumption| confines(model, assumption, set, domain))
         };
-        let Some((index, domain)) = member_lookups(model, normal, set)
-            .into_iter()
-            .find(is_unchecked)
+        let Some(Lookup { index, domain, .. }) =
+            unchecked_lookups(model, normal, Origin::Members(set))
+                .into_iter()
+                .find(is_unchecked)
         else {
             continue;
         };
 
         let name = model.constants[set.index()].name;
         let message = format!("a joining member of `{name}` can make this step fail");
-        let ids = sources.slice(domain.span);
+        let ids = domain.text(sources);
+        let note = match domain {
+            Domain::Set(_) => "this is the domain",
+            Domain::Of(_) => "this is the function",
+        };
         out.push(
             Diagnostic::warning("unchecked-member", index.span, message)
                 .because("this index is a member's id, and may be outside the function's domain")
-                .and(domain.span, "this is the domain")
+                .and(domain.expr().span, note)
                 .help(format!("refuse other ids with `ASSUME {name} \\subseteq {ids}`, or test the index with `if`")),
         );
     }
 }
 
 /// Returns `true` if `assumption` may keep the ids of `set` within `domain`.
-fn confines(model: &Model, assumption: &Expr, set: ConstantId, domain: &Expr) -> bool {
+fn confines(model: &Model, assumption: &Expr, set: ConstantId, domain: Domain<'_>) -> bool {
     let is_set = |e: &Expr| model.named_open_set(definition(model, e)) == Some(set);
     match &definition(model, assumption).kind {
         ExprKind::And(conjuncts) => conjuncts
@@ -73,19 +77,19 @@ fn confines(model: &Model, assumption: &Expr, set: ConstantId, domain: &Expr) ->
 }
 
 /// Returns `false` if `ids` is built from an infinite set, or is a literal range that exceeds `domain`.
-fn may_be_subset(model: &Model, ids: &Expr, domain: &Expr) -> bool {
-    if let (Some((low, high)), Some((min, max))) = (range(model, ids), range(model, domain)) {
+fn may_be_subset(model: &Model, ids: &Expr, domain: Domain<'_>) -> bool {
+    let bounds = match (domain, &domain.expr().kind) {
+        (Domain::Set(set), _) => range(model, set),
+        (Domain::Of(_), ExprKind::Tuple(items)) => {
+            i64::try_from(items.len()).ok().map(|length| (1, length))
+        }
+        (Domain::Of(_), _) => None,
+    };
+    if let (Some((low, high)), Some((min, max))) = (range(model, ids), bounds) {
         return min <= low && high <= max;
     }
 
-    let mut is_infinite = false;
-    production::walk(model, vec![ids], &mut |e, pending| {
-        if let ExprKind::Builtin(operator, _) = &e.kind {
-            is_infinite |= matches!(operator.id, Op::Nat | Op::Int | Op::String);
-        }
-        e.each_child(&mut |child| pending.push(child));
-    });
-    !is_infinite
+    !is_infinite(model, ids)
 }
 
 /// Returns the bounds of a range such as `1..8`.

@@ -1,393 +1,325 @@
-//! A taint analysis that finds where an unvalidated request, or a member's id, indexes a function with a fixed domain.
+//! A taint analysis that finds where a value from outside the checked range indexes a function with a fixed domain.
 //!
-//! It follows plain copies of a request and of its fields through variables, records, queues and links, whatever the
-//! order of the steps. A part of the request that any condition mentions counts as validated.
+//! In: an [`Origin`] of such values. Out: each [`Lookup`] of one that no condition validates. [`flow`] finds the copies
+//! of the value. This module then visits the code of each process, and the operators that it passes a copy to.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod flow;
 
+use std::collections::BTreeSet;
+
+use self::flow::{Binder, Flow, Scope, Taint};
 use super::{ProcessCode, RequestSets};
 use crate::base::operators::Op;
-use crate::base::source::{Sources, Span};
+use crate::base::source::Sources;
 use crate::base::symbol::Symbol;
-use crate::ir::normal::{End, Normal, Step};
-use crate::ir::resolved::{
-    BoundId, ConstantId, Expr, ExprId, ExprKind, Initial, MappingMacroId, Model, PathStep,
-    VariableId,
-};
-use crate::ir::storage::{Backing, ProcessStorage};
+use crate::ir::normal::Normal;
+use crate::ir::production;
+use crate::ir::resolved::{BoundId, ConstantId, Expr, ExprId, ExprKind, MappingMacroId, Model};
+use crate::ir::storage::ProcessStorage;
 
-/// The number of nested record fields that the analysis follows.
-const MAX_DEPTH: usize = 3;
+/// The operators that test whether a value is in a range.
+const RANGE_TESTS: [Op; 6] = [
+    Op::In,
+    Op::NotIn,
+    Op::Less,
+    Op::LessEqual,
+    Op::Greater,
+    Op::GreaterEqual,
+];
 
-/// A use of a request, or of one of its fields, as an index.
-pub(crate) struct UncheckedIndex {
-    pub(crate) span: Span,
-    /// `true` if the index is the whole request and the domain is `Choices`, so that any other request fails.
-    pub(crate) needs_choices: bool,
+/// A source of values of which a search tries only a few.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Origin {
+    /// The requests of a macro. Any condition that mentions a part of one validates that part for all processes,
+    /// because a gateway may test what it forwards.
+    Requests(MappingMacroId),
+    /// The ids of an open set. Processes compare ids all the time, so only a range test validates one, and only for its
+    /// own process.
+    Members(ConstantId),
+}
+
+/// The domain of a function that never gains a key.
+#[derive(Clone, Copy)]
+pub(crate) enum Domain<'m> {
+    /// The set `S` in `[x \in S |-> …]`.
+    Set(&'m Expr),
+    /// The domain of a sequence literal, of a function that `:>` builds, or of a constant.
+    Of(&'m Expr),
+}
+
+impl<'m> Domain<'m> {
+    pub(crate) fn expr(self) -> &'m Expr {
+        let (Self::Set(e) | Self::Of(e)) = self;
+        e
+    }
+
+    /// Returns the domain as a TLA+ expression.
+    pub(crate) fn text(self, sources: &Sources) -> String {
+        let text = sources.slice(self.expr().span);
+        match (self, &self.expr().kind) {
+            (Self::Set(_), _) => text.to_owned(),
+            (Self::Of(_), ExprKind::Tuple(items)) => format!("1..{}", items.len()),
+            (Self::Of(_), ExprKind::Constant(_)) => format!("DOMAIN {text}"),
+            (Self::Of(_), _) => format!("DOMAIN ({text})"),
+        }
+    }
+}
+
+/// A use of an outside value, or of one of its fields, as an index.
+pub(crate) struct Lookup<'m> {
+    pub(crate) index: &'m Expr,
+    pub(crate) domain: Domain<'m>,
+    /// The fields that lead from the outside value to the index, outermost first.
+    part: Vec<Symbol>,
+    /// `true` for a read of a variable in the statements of a process.
+    is_direct: bool,
+}
+
+impl Lookup<'_> {
+    /// Returns `true` if the index is the whole request and the domain is `choices`, so that any other request fails.
+    ///
+    /// A generated node then refuses those requests. Only a direct lookup counts, so that a more precise analysis does
+    /// not make a released program refuse requests that it has served.
+    pub(crate) fn needs_choices(&self, sources: &Sources, choices: &Expr) -> bool {
+        let Domain::Set(domain) = self.domain else {
+            return false;
+        };
+        let is_same_set = sources.slice(domain.span) == sources.slice(choices.span);
+        let is_constant =
+            !domain.any(&mut |e| matches!(e.kind, ExprKind::SelfId | ExprKind::Variable(_)));
+        self.is_direct && self.part.is_empty() && is_same_set && is_constant
+    }
 }
 
 /// Returns the first unvalidated use of the requests of `mapping`, or `None` if it declares its accepted requests.
-pub(crate) fn find(
-    sources: &Sources,
-    model: &Model,
-    normal: &Normal,
-    mapping: MappingMacroId,
-) -> Option<UncheckedIndex> {
-    let sets = RequestSets::of(model, normal, mapping).filter(|sets| sets.test.is_none())?;
-    let mut flow = Flow::default();
-    for storage in ProcessStorage::of_instances(model, normal) {
-        flow.add_process(
-            &storage,
-            &ProcessCode::new(model, normal, storage.process),
-            Some(mapping),
-        );
-    }
-    flow.propagate();
-
-    let mut validated = Vec::new();
-    for condition in &flow.conditions {
-        flow.mentioned_parts(model, condition, &mut validated);
-    }
-
-    flow.lookups.iter().find_map(|(function, index)| {
-        let domain = flow.fixed_domain(model, *function)?;
-        let is_validated =
-            |taint: &Taint| validated.iter().any(|part| taint.part.starts_with(part));
-        let taint = flow
-            .taints(index)
-            .into_iter()
-            .find(|taint| taint.at.is_empty() && !is_validated(taint))?;
-
-        let is_same_set = sources.slice(domain.span) == sources.slice(sets.choices.span);
-        let is_constant =
-            !domain.any(&mut |e| matches!(e.kind, ExprKind::SelfId | ExprKind::Variable(_)));
-        Some(UncheckedIndex {
-            span: index.span,
-            needs_choices: taint.part.is_empty() && is_same_set && is_constant,
-        })
-    })
-}
-
-/// Returns each index that may be the id of a member of the open `set`, with the fixed domain of its function.
-///
-/// The id takes the place of the request. Only a test of membership or order, in the process that uses the index,
-/// validates it.
-pub(crate) fn member_lookups<'m>(
+pub(crate) fn find<'m>(
     model: &'m Model,
     normal: &'m Normal,
-    set: ConstantId,
-) -> Vec<(&'m Expr, &'m Expr)> {
-    let mut flow = Flow::default();
+    mapping: MappingMacroId,
+) -> Option<Lookup<'m>> {
+    let sets = RequestSets::of(model, normal, mapping).filter(|sets| sets.test.is_none())?;
+
+    // The keys of a constant get the type of the index, which may have no values but the checked ones.
+    let mut lookups = unchecked_lookups(model, normal, Origin::Requests(mapping));
+    lookups.retain(|lookup| {
+        let is_constant =
+            matches!(lookup.domain, Domain::Of(e) if !matches!(e.kind, ExprKind::Tuple(_)));
+        !(is_constant && is_enumeration(model, sets.choices, &lookup.part))
+    });
+    lookups.into_iter().min_by_key(|lookup| !lookup.is_direct)
+}
+
+/// Returns each unvalidated use of a value from `origin`.
+pub(crate) fn unchecked_lookups<'m>(
+    model: &'m Model,
+    normal: &'m Normal,
+    origin: Origin,
+) -> Vec<Lookup<'m>> {
+    let mut flow = Flow::new(model, origin);
     let mut processes = Vec::new();
     for storage in ProcessStorage::of_instances(model, normal) {
         let code = ProcessCode::new(model, normal, storage.process);
-        flow.add_process(&storage, &code, None);
-        flow.add_updates(&storage, &code);
-        processes.push((
-            std::mem::take(&mut flow.conditions),
-            std::mem::take(&mut flow.lookups),
-        ));
-
-        if model.open_set_of(storage.process) == Some(set) {
-            for step in code.steps() {
-                step.each_expr(&mut |e| flow.add_member_ids(e));
-            }
-        }
+        processes.push(flow.add_process(&storage, &code));
     }
     flow.propagate();
 
-    let is_id = |e: &Expr| flow.taints(e).iter().any(|taint| taint.at.is_empty());
-    let mut is_test = |e: &Expr| {
-        let ExprKind::Builtin(operator, operands) = &e.kind else {
-            return false;
-        };
-        let tests = [
-            Op::In,
-            Op::NotIn,
-            Op::Less,
-            Op::LessEqual,
-            Op::Greater,
-            Op::GreaterEqual,
-        ];
-        tests.contains(&operator.id) && operands.iter().any(is_id)
+    let mut search = Search {
+        flow: &flow,
+        lookups: Vec::new(),
+        validated: Vec::new(),
+        visited: BTreeSet::new(),
     };
-    processes.retain(|(conditions, _)| {
-        !conditions
-            .iter()
-            .any(|condition| condition.any(&mut is_test))
-    });
+    let mut found = Vec::new();
+    let scope = Scope::default();
+    for uses in processes {
+        for (e, is_condition) in uses.expressions {
+            search.visit(e, &scope, is_condition);
+        }
+        for (variable, index, is_read) in uses.entries {
+            search.lookup(flow.variable_domain(variable), index, &scope, is_read);
+        }
 
-    // The check `open-set` covers a member's entry at `self`.
-    let lookups = processes.into_iter().flat_map(|(_, lookups)| lookups);
-    lookups
-        .filter(|(_, index)| is_id(index) && !matches!(index.kind, ExprKind::SelfId))
-        .filter_map(|(function, index)| Some((index, flow.fixed_domain(model, function)?)))
-        .collect()
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Location {
-    Bound(BoundId),
-    Variable(VariableId),
-}
-
-impl Location {
-    fn of(e: &Expr) -> Option<Self> {
-        match e.kind {
-            ExprKind::Bound(bound) => Some(Self::Bound(bound)),
-            ExprKind::Variable(variable) => Some(Self::Variable(variable)),
-            _ => None,
+        if matches!(origin, Origin::Members(_)) {
+            found.extend(search.take_unvalidated());
         }
     }
+    found.extend(search.take_unvalidated());
+    found
 }
 
-/// The fact that a value has a copy of a `part` of the request.
-#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
-struct Taint {
-    /// The fields that lead to the copy, innermost first.
-    at: Vec<Symbol>,
-    /// The fields that lead to the original, outermost first.
-    part: Vec<Symbol>,
+/// The body of an operator, whether it is a condition, and the facts about its arguments.
+type Invocation = (
+    ExprId,
+    bool,
+    Vec<(BoundId, BTreeSet<Taint>, Option<ExprId>)>,
+);
+
+struct Search<'f, 'm> {
+    flow: &'f Flow<'m>,
+    lookups: Vec<Lookup<'m>>,
+    /// The parts of the outside value that a condition tests.
+    validated: Vec<Vec<Symbol>>,
+    /// The calls so far. Skipping a repeated one ends a recursion.
+    visited: BTreeSet<Invocation>,
 }
 
-#[derive(Default)]
-struct Flow<'m> {
-    tainted: BTreeMap<Location, BTreeSet<Taint>>,
-    /// The occurrences of `self` that are tainted.
-    member_ids: BTreeSet<ExprId>,
-    assignments: Vec<(Location, &'m Expr)>,
-    /// The variable behind each read of a link or of a whole plain variable.
-    reads: BTreeMap<BoundId, VariableId>,
-    conditions: Vec<&'m Expr>,
-    /// Each application of a function, with its index.
-    lookups: Vec<(Location, &'m Expr)>,
-}
+impl<'m> Search<'_, 'm> {
+    fn take_unvalidated(&mut self) -> Vec<Lookup<'m>> {
+        self.visited.clear();
+        let validated = std::mem::take(&mut self.validated);
 
-impl<'m> Flow<'m> {
-    fn add_process(
+        let mut lookups = std::mem::take(&mut self.lookups);
+        lookups.retain(|lookup| !validated.iter().any(|part| lookup.part.starts_with(part)));
+        lookups
+    }
+
+    fn lookup(
         &mut self,
-        storage: &ProcessStorage<'_>,
-        code: &ProcessCode<'m>,
-        mapping: Option<MappingMacroId>,
+        domain: Option<Domain<'m>>,
+        index: &'m Expr,
+        scope: &Scope<'m>,
+        is_direct: bool,
     ) {
-        for step in code.steps() {
-            step.each_expr(&mut |e| self.add_lookups(e));
-            match step {
-                Step::Let { bound, value, .. } => {
-                    self.assignments.push((Location::Bound(*bound), value))
+        let Some(domain) = domain else { return };
+        let copies = self
+            .flow
+            .taints(index, scope)
+            .into_iter()
+            .filter(Taint::is_whole);
+        self.lookups.extend(copies.map(|Taint { part, .. }| Lookup {
+            index,
+            domain,
+            part,
+            is_direct,
+        }));
+    }
+
+    /// Notes the parts that `e` validates, as a subexpression of a condition.
+    fn validate(&mut self, e: &'m Expr, scope: &Scope<'m>) {
+        match (self.flow.origin, &e.kind) {
+            (
+                Origin::Requests(_),
+                ExprKind::Field(..) | ExprKind::Bound(_) | ExprKind::Variable(_),
+            ) => {
+                // A test of a set, as in `seen = {}`, says nothing about its elements.
+                let copies = self.flow.taints(e, scope).into_iter();
+                self.validated.extend(
+                    copies
+                        .filter(|taint| !taint.is_in_set())
+                        .map(|taint| taint.part),
+                );
+            }
+            (Origin::Members(_), ExprKind::Builtin(operator, operands))
+                if RANGE_TESTS.contains(&operator.id) =>
+            {
+                let mut copies = operands
+                    .iter()
+                    .flat_map(|operand| self.flow.taints(operand, scope));
+                let is_tested = copies.any(|taint| taint.is_whole());
+                self.validated.extend(is_tested.then(Vec::new));
+            }
+            (Origin::Requests(_) | Origin::Members(_), _) => {}
+        }
+    }
+
+    /// Collects the lookups and the tests in `e`.
+    fn visit(&mut self, e: &'m Expr, scope: &Scope<'m>, is_in_condition: bool) {
+        // Inside an operator or a binder, the result of a test may reach its condition through a name.
+        let is_test =
+            matches!(&e.kind, ExprKind::Builtin(operator, _) if RANGE_TESTS.contains(&operator.id));
+        let is_condition = is_in_condition || (is_test && !scope.names.is_empty());
+        if is_condition {
+            self.validate(e, scope);
+        }
+
+        match &e.kind {
+            ExprKind::Index(function, index) => {
+                let domain = self.flow.domain(function, scope);
+                let is_direct = scope.names.is_empty() && self.flow.variable(function).is_some();
+                if !self.flow.is_own_entry(function, index) {
+                    self.lookup(domain, index, scope, is_direct);
                 }
-                Step::Assign {
-                    variable,
-                    path,
-                    value,
-                    ..
-                } if path.is_empty() => {
-                    self.assignments
-                        .push((Location::Variable(*variable), value));
+
+                // A lookup that may fail is not a test.
+                e.each_child(&mut |child| {
+                    self.visit(child, scope, is_condition && domain.is_none())
+                });
+            }
+            ExprKind::Field(record, _) => self.visit(record, scope, false),
+            ExprKind::If(condition, then, otherwise) => {
+                self.visit(condition, scope, true);
+                self.visit(then, scope, is_condition);
+                self.visit(otherwise, scope, is_condition);
+            }
+            ExprKind::Case(arms, other) => {
+                for (condition, value) in arms {
+                    self.visit(condition, scope, true);
+                    self.visit(value, scope, is_condition);
                 }
-                Step::Await(condition) | Step::If(condition, ..) => self.conditions.push(condition),
-                Step::Read {
-                    parameter, indices, ..
+                if let Some(value) = other {
+                    self.visit(value, scope, is_condition);
                 }
-                | Step::Write {
-                    parameter, indices, ..
-                } => {
-                    let Some(stored) = storage.parameter(code.referent(*parameter)) else {
-                        continue;
+            }
+            ExprKind::And(_) | ExprKind::Or(_) => {
+                e.each_child(&mut |child| self.visit(child, scope, true))
+            }
+            ExprKind::Call(_, arguments) | ExprKind::CallBound(_, arguments) => {
+                // The operator's body decides whether a copy among the arguments is tested.
+                for argument in arguments {
+                    let is_copy = !self.flow.taints(argument, scope).is_empty();
+                    self.visit(argument, scope, is_condition && !is_copy);
+                }
+                if let Some((body, inner)) = self.flow.callee(e, scope) {
+                    let facts = |(name, binder): (&BoundId, &Binder<'m>)| {
+                        (
+                            *name,
+                            binder.taints.clone(),
+                            binder.domain.map(|domain| domain.expr().id),
+                        )
                     };
-                    let variable = stored.global.unwrap_or(stored.parameter);
-                    let is_plain = matches!(stored.backing, Backing::Memory | Backing::Log);
-                    let is_copy = stored.delivery().is_some() || (is_plain && indices.is_empty());
-
-                    match step {
-                        Step::Read { bound, .. }
-                            if mapping.is_some() && stored.mapping == mapping =>
-                        {
-                            self.tainted
-                                .entry(Location::Bound(*bound))
-                                .or_default()
-                                .insert(Taint::default());
-                        }
-                        Step::Read { bound, .. } if is_copy => {
-                            _ = self.reads.insert(*bound, variable)
-                        }
-                        Step::Read { .. } if is_plain => self
-                            .lookups
-                            .push((Location::Variable(variable), &indices[0])),
-                        Step::Write { value, .. } if is_copy => {
-                            self.assignments.push((Location::Variable(variable), value))
-                        }
-                        _ => {}
+                    if self.visited.insert((
+                        body.id,
+                        is_condition,
+                        inner.names.iter().map(facts).collect(),
+                    )) {
+                        self.visit(body, &inner, is_condition);
                     }
                 }
-                _ => {}
-            }
-        }
-
-        for end in code.ends() {
-            if let End::If(condition, ..) = end {
-                self.add_lookups(condition);
-                self.conditions.push(condition);
-            }
-        }
-    }
-
-    /// Adds the assignments `f[i] := v` as lookups, because a node fails at a missing key.
-    fn add_updates(&mut self, storage: &ProcessStorage<'_>, code: &ProcessCode<'m>) {
-        for step in code.steps() {
-            if let Step::Assign { variable, path, .. } = step {
-                if let Some(PathStep::Index(index)) = path.first() {
-                    self.lookups.push((Location::Variable(*variable), index));
-                }
-            } else if let Step::Write {
-                parameter, indices, ..
-            } = step
-            {
-                let stored = storage.parameter(code.referent(*parameter));
-                let global = stored
-                    .filter(|stored| stored.mapping.is_none())
-                    .and_then(|stored| stored.global);
-                self.lookups
-                    .extend(global.map(Location::Variable).zip(indices.first()));
-            }
-        }
-    }
-
-    fn add_member_ids(&mut self, e: &Expr) {
-        if matches!(e.kind, ExprKind::SelfId) {
-            self.member_ids.insert(e.id);
-        }
-        e.each_child(&mut |child| self.add_member_ids(child));
-    }
-
-    fn add_lookups(&mut self, e: &'m Expr) {
-        match &e.kind {
-            ExprKind::Index(function, index) => self
-                .lookups
-                .extend(Location::of(function).zip(Some(&**index))),
-            ExprKind::If(condition, ..) => self.conditions.push(condition),
-            ExprKind::Case(arms, _) => self
-                .conditions
-                .extend(arms.iter().map(|(condition, _)| condition)),
-            ExprKind::And(conditions) | ExprKind::Or(conditions) => {
-                self.conditions.extend(conditions)
-            }
-            _ => {}
-        }
-        e.each_child(&mut |child| self.add_lookups(child));
-    }
-
-    fn propagate(&mut self) {
-        let mut has_changed = true;
-        while std::mem::take(&mut has_changed) {
-            for (target, value) in &self.assignments {
-                for taint in self.taints(value) {
-                    let is_shallow = taint.at.len().max(taint.part.len()) <= MAX_DEPTH;
-                    has_changed |=
-                        is_shallow && self.tainted.entry(*target).or_default().insert(taint);
-                }
-            }
-        }
-    }
-
-    fn origin(&self, location: Location) -> Location {
-        let Location::Bound(bound) = location else {
-            return location;
-        };
-        self.reads
-            .get(&bound)
-            .copied()
-            .map_or(location, Location::Variable)
-    }
-
-    fn taints(&self, e: &Expr) -> Vec<Taint> {
-        let mut found = Vec::new();
-        match &e.kind {
-            ExprKind::SelfId if self.member_ids.contains(&e.id) => found.push(Taint::default()),
-            ExprKind::Field(record, field) => {
-                for mut taint in self.taints(record) {
-                    match taint.at.pop() {
-                        Some(outermost) if outermost != *field => continue,
-                        Some(_) => {}
-                        None => taint.part.push(*field),
-                    }
-                    found.push(taint);
-                }
-            }
-            ExprKind::Record(fields) => {
-                for (field, value) in fields {
-                    for mut taint in self.taints(value) {
-                        taint.at.push(*field);
-                        found.push(taint);
-                    }
-                }
-            }
-            ExprKind::Builtin(operator, operands)
-                if matches!(operator.id, Op::Append | Op::Head) =>
-            {
-                found.extend(operands.iter().flat_map(|operand| self.taints(operand)));
             }
             _ => {
-                let known =
-                    Location::of(e).and_then(|location| self.tainted.get(&self.origin(location)));
-                found.extend(known.into_iter().flatten().cloned());
+                let inner = self.flow.inner_scope(e, scope);
+                e.each_child(&mut |child| self.visit(child, &inner, is_condition));
             }
         }
-        found
-    }
-
-    /// Collects the parts of the request that `e` tests. A lookup that may fail is not a test.
-    fn mentioned_parts(&self, model: &Model, e: &Expr, parts: &mut Vec<Vec<Symbol>>) {
-        let has_fixed_domain = |function| {
-            Location::of(function)
-                .and_then(|at| self.fixed_domain(model, at))
-                .is_some()
-        };
-        match &e.kind {
-            ExprKind::Index(function, _) if has_fixed_domain(function) => {}
-            ExprKind::Field(..) | ExprKind::Bound(_) | ExprKind::Variable(_) => {
-                parts.extend(self.taints(e).into_iter().map(|taint| taint.part));
-            }
-            _ => e.each_child(&mut |child| self.mentioned_parts(model, child, parts)),
-        }
-    }
-
-    /// Returns the domain of a variable that starts as a function and is never replaced as a whole.
-    fn fixed_domain<'a>(&self, model: &'a Model, function: Location) -> Option<&'a Expr> {
-        let location @ Location::Variable(variable) = self.origin(function) else {
-            return None;
-        };
-        let Initial::Value(initial) = &model.variable(variable).initial else {
-            return None;
-        };
-        let ExprKind::Function(bindings, _) = &initial.kind else {
-            return None;
-        };
-
-        let keeps_domain =
-            |value: &Expr| value.span == initial.span || matches!(value.kind, ExprKind::Except(..));
-        let is_fixed = self
-            .assignments
-            .iter()
-            .all(|(target, value)| *target != location || keeps_domain(value));
-        let [binding] = &bindings[..] else {
-            return None;
-        };
-        (is_fixed && !is_enumeration(model, &binding.set)).then_some(&binding.set)
     }
 }
 
-/// Returns `true` if `set` becomes a Rust type of its own, which has no other values.
-fn is_enumeration(model: &Model, set: &Expr) -> bool {
-    match &set.kind {
-        ExprKind::Builtin(operator, _) => operator.id == Op::Boolean,
-        ExprKind::Set(items) => items
+/// Returns `true` if the `part` of the elements of `set` may become a Rust type of its own, which has no other values.
+fn is_enumeration(model: &Model, set: &Expr, part: &[Symbol]) -> bool {
+    match (&set.kind, part) {
+        (ExprKind::Call(id, _), _) => {
+            let definition = &model.operators[id.index()];
+            !definition.recursive && is_enumeration(model, &definition.body, part)
+        }
+        (ExprKind::Builtin(operator, _), []) => operator.id == Op::Boolean,
+        (ExprKind::Set(items), []) => items
             .iter()
             .all(|item| matches!(item.kind, ExprKind::Str(_) | ExprKind::Bool(_))),
-        ExprKind::Call(id, _) => {
-            let definition = &model.operators[id.index()];
-            !definition.recursive && is_enumeration(model, &definition.body)
-        }
-        _ => false,
+        (ExprKind::RecordSet(fields), [field, rest @ ..]) => fields
+            .iter()
+            .any(|(name, values)| name == field && is_enumeration(model, values, rest)),
+        (_, _) => !part.is_empty(),
     }
+}
+
+/// Returns `true` if `set` is built from an infinite set.
+pub(crate) fn is_infinite(model: &Model, set: &Expr) -> bool {
+    let mut is_infinite = false;
+    production::walk(model, vec![set], &mut |e, pending| {
+        if let ExprKind::Builtin(operator, _) = &e.kind {
+            is_infinite |= matches!(operator.id, Op::Nat | Op::Int | Op::String);
+        }
+        e.each_child(&mut |child| pending.push(child));
+    });
+    is_infinite
 }

@@ -92,8 +92,10 @@ impl Emitter<'_> {
         let (model, normal) = self.written;
         let written = RequestSets::of(model, normal, slot.mapping?)?;
         let inferred = || {
-            let index = indices::find(self.source, model, normal, slot.mapping?)?;
-            index.needs_choices.then_some(written.choices)
+            let lookup = indices::find(model, normal, slot.mapping?)?;
+            lookup
+                .needs_choices(self.source, written.choices)
+                .then_some(written.choices)
         };
         let accepted = written.accepted().or_else(inferred)?;
         let ExprKind::Bound(bound) = sets.request.kind else {
