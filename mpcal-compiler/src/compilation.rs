@@ -391,6 +391,14 @@ impl Compilation {
             crate::front::check::check_open_sets(&model, &normal, self.configuration()?, out);
             crate::front::check::warn_unchecked_members(&self.sources, &model, &normal, out);
             crate::front::check::warn_early_exits(&model, &normal, out);
+            crate::front::check::warn_split_variables(
+                &model,
+                &normal,
+                &|mapping| {
+                    crate::middle::annotations::resource::find(&self.sources, mapping).is_some()
+                },
+                out,
+            );
             crate::front::check::warn_unassigned_variables(&model, &normal, out);
             crate::front::check::warn_old_values(&model, &normal, out);
             crate::middle::environment::warn_answers_in_one_step(

@@ -126,6 +126,39 @@ fn each_clause_of_a_library_is_checked() {
 }
 
 #[test]
+fn a_librarys_resource_goes_to_one_mapped_parameter() {
+    let resource = (
+        "  mapping macro Log",
+        "\\* @resource: some::Log;\nmapping macro Log",
+    );
+    let twice = (
+        "ref log, 0) mapping log via Log",
+        "ref log, ref log) mapping @1 via Log mapping @2 via Log",
+    );
+    let reader = ("count := log;", "print count;");
+    let second = ("ASSUME TRUE", r"\* @edition: 2;");
+
+    assert_silent(&project(LOG, &[resource]));
+    project(LOG, &[resource, twice, reader]).expect("check M.tla", 0, "resource of `log` twice");
+    project(LOG, &[resource, twice, reader, second]).expect(
+        ENGINES[0],
+        1,
+        "resource of `log` twice",
+    );
+
+    // A program that binds both parameters can give them one resource.
+    assert_silent(&project(LOG, &[twice, reader]));
+
+    let unmapped = ("ref log, 0", "ref log, ref log");
+    let by_position = ("mapping log via", "mapping @1 via");
+    project(LOG, &[resource, unmapped, by_position, reader]).expect(
+        "check M.tla",
+        0,
+        "split-variable",
+    );
+}
+
+#[test]
 fn a_loss_that_crashes_leave_out_is_reported() {
     let crashes = ("ASSUME TRUE", r"\* @crashes: 1;");
     assert_silent(&project(LOG, &[crashes]));

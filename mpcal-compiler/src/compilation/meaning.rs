@@ -32,6 +32,7 @@ impl Compilation {
                     | "contract-violation"
                     | "dropped-reply"
                     | "early-exit"
+                    | "split-variable"
                     | "unassigned-variable"
                     | "unchecked-initial-value"
                     | "unchecked-member"

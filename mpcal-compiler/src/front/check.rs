@@ -22,6 +22,7 @@ mod ref_mismatch;
 mod renamed_name;
 mod requests;
 mod seam;
+mod split_variable;
 mod standard_mapping;
 mod unassigned_variable;
 mod unchecked_crash;
@@ -41,6 +42,7 @@ pub(crate) use renamed_name::warn_renamed_in_model;
 #[cfg(feature = "interpret")]
 pub(super) use renamed_name::warn_renamed_in_spec;
 pub(crate) use requests::check_requests;
+pub(crate) use split_variable::warn_split_variables;
 pub(crate) use unassigned_variable::warn_unassigned_variables;
 pub(crate) use unchecked_crash::warn_unchecked_crashes;
 pub(crate) use unchecked_initial_value::unchecked_initial_values;
