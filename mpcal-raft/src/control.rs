@@ -6,15 +6,15 @@
 //! The model has no demotion, so that is a removal and the addition of a learner. A [`Notice`] in the log comes first.
 //! Because of it, no peer tells the node of its removal, and any member completes the demotion if its caller is gone.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::Once;
 
 use tokio::sync::mpsc;
-use tokio::time::Instant;
 
 use crate::ledger::Notice;
 use crate::model::Message;
+use crate::parts::followers::Followers;
 use crate::parts::signal;
 
 /// The operation that asks the leader for the first half of a demotion. The order's `base` is negated, so that a server
@@ -23,11 +23,9 @@ pub(crate) const DEMOTE: &str = "demote";
 
 const MAX_QUEUED: usize = 256;
 
-/// The time of each member's last `Standing`.
-pub(crate) type AnswerTimes = BTreeMap<i64, Instant>;
-
 pub(crate) struct Control {
-    pub answers: signal::Sender<AnswerTimes>,
+    /// The time of each member's last `Standing`, which has no term.
+    pub answers: Followers,
     notices: signal::Sender<BTreeSet<Notice>>,
     /// The warning that a leader still counts on a replica that this node has deleted or recovered.
     pub former_replica_warning: Once,
@@ -41,7 +39,7 @@ impl Control {
     pub(crate) fn new() -> Self {
         let (sender, outgoing) = mpsc::channel(MAX_QUEUED);
         Self {
-            answers: signal::Sender::default(),
+            answers: Followers::default(),
             notices: signal::Sender::default(),
             former_replica_warning: Once::new(),
             sender,

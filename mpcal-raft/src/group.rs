@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 use mpcal_runtime::host;
 use mpcal_runtime::resource::Shared;
+use mpcal_runtime::value::Str;
 use mpcal_runtime::wal::Wal;
 use tokio::sync::Notify;
 
@@ -24,7 +25,7 @@ use crate::measure::GroupMetrics;
 use crate::model::{self, Configuration, Constants, Machine, NOBODY};
 use crate::parts::followers::Followers;
 use crate::parts::inspection::Responders;
-use crate::parts::signal;
+use crate::parts::{retry, signal};
 use crate::pool::BlockingPool;
 use crate::snapshots::{SnapshotFiles, SnapshotState};
 use crate::storage::{self, Storage};
@@ -244,9 +245,18 @@ impl Group {
 
     /// Waits until the known leader is not `known`.
     pub(crate) async fn leader_changed(&self, known: i64) {
-        let mut version = 0;
-        while self.leader.load() == known {
-            version = self.leader.changed(version).await;
-        }
+        retry::wait_for_leader(&self.leader, |now| now != known).await;
+    }
+
+    /// Waits until `operation` is to be attempted again, after an attempt under `leader` and the configuration `base`.
+    pub(crate) async fn pause_after(&self, operation: &Str, leader: i64, base: i64) {
+        let settings = &self.settings;
+        let interval = retry::interval(
+            operation,
+            settings.election_timeout,
+            settings.request_timeout,
+        );
+        let reconfigured = self.progressed(|now| now.membership.index != base);
+        retry::pause(interval, &self.leader, leader, reconfigured).await;
     }
 }

@@ -10,7 +10,6 @@ mod problems;
 mod recovery;
 mod replica;
 mod restored;
-mod roll_call;
 mod server;
 mod status;
 

@@ -1,4 +1,4 @@
-//! The resources for `Raft.tla` that raftkv shares. Each importer of the model has its own generated types.
+//! The resources and policies for `Raft.tla` that raftkv shares. Each importer of the model has its own generated types.
 //!
 //! This module is not a stable interface.
 
@@ -8,12 +8,15 @@ pub mod compaction;
 pub mod evidence;
 pub mod followers;
 pub mod founding;
+pub mod handover;
 pub mod heartbeat;
 pub mod inquiry;
 pub mod inspection;
 pub mod keepalive;
 pub mod link;
 pub mod recovery;
+pub mod retry;
+pub mod roll_call;
 pub mod screen;
 pub mod signal;
 pub mod term_ids;

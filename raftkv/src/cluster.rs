@@ -9,6 +9,7 @@ use anyhow::{anyhow, bail, ensure, Context, Result};
 use mpcal_raft::parts::applied_file::AppliedFile;
 use mpcal_raft::parts::heartbeat;
 use mpcal_raft::parts::link::Outbox;
+use mpcal_raft::parts::roll_call::RollCall;
 use mpcal_raft::parts::term_ids::TermIds;
 use mpcal_runtime::host::{self, Address, Channels, Listener};
 use mpcal_runtime::resource::{input, output, InputSender, Shared};
@@ -26,7 +27,7 @@ use crate::consensus::peers::{self, Inbox, InboxContext, PeerPort};
 use crate::consensus::readmission::Readmission;
 use crate::consensus::recovery::RecoveryGate;
 use crate::consensus::requests::{Answers, Requests};
-use crate::consensus::roll_call::RollCall;
+use crate::consensus::roll_call::RollCallGate;
 use crate::consensus::sessions::Sessions;
 use crate::consensus::timer::ElectionTimer;
 use crate::consensus::unexpected_id::IdCheck;
@@ -185,13 +186,11 @@ impl Server {
         let settled = Shared::new(none);
 
         let (beat, beats) = input(1);
-        let (roll_call, confirmed, confirm_changes) = RollCall::new(
-            id,
-            leader.clone(),
-            configuration.clone(),
-            port.followers.clone(),
-            beat.clone(),
-        );
+        let followers = port.followers.clone();
+        let roll_call =
+            RollCall::by_heartbeat(id, settings.election_timeout, followers, beat.clone());
+        let (roll_call_gate, confirmed, confirm_changes) =
+            RollCallGate::new(roll_call.clone(), leader.clone(), configuration.clone());
         let clients = this_member.clients.as_ref().map(Address::to_string);
         let header = (
             own_address.to_string().into(),
@@ -215,7 +214,7 @@ impl Server {
             screen,
             failure: Arc::clone(&failure),
             timer: timer.clone(),
-            roll_call: roll_call.clone(),
+            roll_call: roll_call_gate.clone(),
             leader: leader.clone(),
             configuration: configuration.clone(),
             settled: settled.clone(),
@@ -252,6 +251,7 @@ impl Server {
             published: publisher.published.clone(),
             sessions: sessions.clone(),
             orders: order,
+            roll_call,
             leadership: signal::Sender::default(),
             is_removed,
             has_stopped: false.into(),
@@ -366,7 +366,7 @@ impl Server {
                 id,
                 orders,
                 wishes,
-                roll_call,
+                roll_call: roll_call_gate,
                 confirmed,
                 port,
                 configuration: configuration.clone(),

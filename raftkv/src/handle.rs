@@ -2,12 +2,12 @@
 
 mod changes;
 mod defragment;
-mod handover;
 pub(crate) mod leases;
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
+use mpcal_raft::parts::roll_call::RollCall;
 use mpcal_runtime::resource::{Durable, InputSender, Shared};
 use mpcal_runtime::value::Seq;
 use mpcal_runtime::wal::Wal;
@@ -56,6 +56,7 @@ pub(crate) struct HandleParts {
     pub published: Published,
     pub sessions: Arc<Sessions>,
     pub orders: InputSender<Order>,
+    pub roll_call: RollCall,
     pub leadership: signal::Sender<Leadership>,
     pub is_removed: signal::Receiver<bool>,
     /// `true` once the server has stopped. Its variables then keep their last values.

@@ -4,8 +4,6 @@
 //! acknowledgement only from the disk that the configuration names, so the new replica never stands in for the old one.
 //! But the model also halts a server that a peer knows by another disk, which is wrong if that peer merely lags.
 
-use mpcal_runtime::host;
-
 use super::Group;
 use crate::control::DEMOTE;
 use crate::model::{Envelope, Message, Order, PROMOTE, REMOVE};
@@ -33,10 +31,7 @@ impl Group {
 
         if let Message::Standing { from, .. } = &envelope.message {
             if self.is_from_member(&envelope) {
-                self.control.answers.send_if_modified(|answers| {
-                    answers.insert(*from, host::now());
-                    true
-                });
+                self.control.answers.observe_response(*from, 0, None);
             }
         } else if let Message::Propose { from, order, .. } = &mut envelope.message {
             // A learner of release 0.1.3 would promote itself unchecked. A later one announces itself, and asks again.

@@ -1,16 +1,16 @@
-//! The observation of a group's leader and followers, and the handover before a leader stops.
+//! The observation of a group's leader and followers.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use mpcal_runtime::host;
-use mpcal_runtime::resource::InputSender;
 
 use super::Replica;
 use crate::error::Result;
 use crate::group::Group;
-use crate::model::{Order, MOVE_LEADER, NOBODY};
+use crate::model::NOBODY;
+use crate::parts::retry;
 
 /// The leader's view of another member.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,7 +27,25 @@ impl<S> Replica<S> {
     /// Returns the progress of the other voters and learners by id, or `None` if this replica is not the leader.
     #[must_use]
     pub fn followers(&self) -> Option<BTreeMap<u64, Follower>> {
-        followers(&self.group)
+        let group = &self.group;
+        let id = group.settings.id;
+        if group.leader.load() != id || group.check_running().is_err() {
+            return None;
+        }
+
+        let term = group.storage.term.load();
+        let committed = group.machine.inspect(|machine| machine.index);
+        let members = group.configuration.load().members;
+        let mut followers = BTreeMap::new();
+        for member in members.keys().filter(|member| *member != id) {
+            let (matched, heard_at) = group.followers.progress(member, term);
+            let follower = Follower {
+                lag: (matched > 0).then(|| (committed - matched).max(0).cast_unsigned()),
+                last_contact: heard_at.map(|at| host::now() - at),
+            };
+            followers.insert(member.cast_unsigned(), follower);
+        }
+        Some(followers)
     }
 
     /// Waits until [`Status::leader`](crate::Status::leader) differs from `known`, and returns it. It may skip
@@ -41,77 +59,13 @@ impl<S> Replica<S> {
     /// # Cancel safety
     /// This method is cancel safe.
     pub async fn leader_changed(&self, known: Option<u64>) -> Result<Option<u64>> {
+        let node = |server: i64| (server != NOBODY).then_some(server.cast_unsigned());
         let changed = async {
-            loop {
-                let server = self.group.leader.load();
-                let leader = (server != NOBODY).then_some(server.cast_unsigned());
-                if leader != known {
-                    return Ok(leader);
-                }
-                self.group.leader_changed(server).await;
-            }
+            let leader = retry::wait_for_leader(&self.group.leader, |now| node(now) != known).await;
+            Ok(node(leader))
         };
         self.group.while_running(changed).await
     }
-}
-
-fn followers(group: &Group) -> Option<BTreeMap<u64, Follower>> {
-    let id = group.settings.id;
-    if group.leader.load() != id || group.check_running().is_err() {
-        return None;
-    }
-
-    let term = group.storage.term.load();
-    let committed = group.machine.inspect(|machine| machine.index);
-    let mut followers = BTreeMap::new();
-    for member in group
-        .configuration
-        .load()
-        .members
-        .keys()
-        .filter(|member| *member != id)
-    {
-        let (matched, heard_at) = group.followers.progress(member, term);
-        let follower = Follower {
-            lag: (matched > 0).then(|| (committed - matched).max(0).cast_unsigned()),
-            last_contact: heard_at.map(|at| host::now() - at),
-        };
-        followers.insert(member.cast_unsigned(), follower);
-    }
-    Some(followers)
-}
-
-/// Returns the voter that can take over soonest, or `None` if this replica does not lead or hears from none.
-fn successor(group: &Group) -> Option<i64> {
-    let timeout = group.settings.election_timeout;
-    let voters = group.configuration.load().voters;
-
-    let candidates = followers(group)?.into_iter().filter_map(|(id, follower)| {
-        let id = id.cast_signed();
-        let silence = follower.last_contact.filter(|silence| *silence < timeout)?;
-        voters.contains(&id).then_some((follower.lag?, silence, id))
-    });
-    candidates.min().map(|(_, _, id)| id)
-}
-
-/// Asks another voter to take over, if this replica leads. Returns `true` if it has asked one.
-pub(super) fn start_handover(group: &Group, orders: &InputSender<Order>) -> bool {
-    successor(group).is_some_and(|server| {
-        let order = Order {
-            operation: MOVE_LEADER,
-            server,
-            details: "".into(),
-            base: 0,
-        };
-        orders.try_send(order).is_ok()
-    })
-}
-
-/// Waits until another node leads. The successor may need this replica's vote until then.
-pub(super) async fn finish_handover(group: &Group) -> Result<()> {
-    group.leader_changed(group.settings.id).await;
-    group.leader_changed(NOBODY).await;
-    Ok(())
 }
 
 /// Forgets the progress of each member that leaves, because its id may return with an empty log. Never returns.

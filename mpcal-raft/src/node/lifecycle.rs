@@ -10,10 +10,12 @@ use mpcal_runtime::host;
 use mpcal_runtime::resource::InputSender;
 use tokio::task::JoinSet;
 
-use super::{check_name, leadership, Node, RunningNode};
+use super::{check_name, Node, RunningNode};
 use crate::error::{Error, Result};
 use crate::group::Group;
-use crate::model::{self, Order, NOBODY};
+use crate::model::{self, Order, MOVE_LEADER, NOBODY};
+use crate::parts::handover;
+use crate::parts::roll_call::RollCall;
 use crate::storage::{self, Storage};
 
 /// The longest wait for a successor, unless the election timeout is shorter.
@@ -23,6 +25,7 @@ const MAX_HANDOVER_TIME: Duration = Duration::from_secs(2);
 pub(super) struct StartedGroup {
     pub group: Arc<Group>,
     pub orders: InputSender<Order>,
+    pub roll_call: RollCall,
     pub tasks: JoinSet<()>,
 }
 
@@ -101,18 +104,15 @@ impl Node {
 
 impl RunningNode {
     /// Tries to pass the leadership of `groups` to other nodes, all at once.
-    pub(super) async fn hand_over(&self, mut groups: Vec<&StartedGroup>) {
-        groups.retain(|started| leadership::start_handover(&started.group, &started.orders));
-
-        let finished = async {
-            for StartedGroup { group, .. } in groups {
-                let _ = group
-                    .while_running(leadership::finish_handover(group))
-                    .await;
-            }
-        };
+    pub(super) async fn hand_over(&self, groups: Vec<&StartedGroup>) {
         let limit = self.settings.election_timeout.min(MAX_HANDOVER_TIME);
-        let _ = host::timeout(limit, finished).await;
+        let mut handovers = JoinSet::new();
+        for started in groups {
+            let group = started.group.clone();
+            let handover = hand_over(group, started.roll_call.clone(), started.orders.clone());
+            handovers.spawn(host::task(host::timeout(limit, handover)));
+        }
+        while handovers.join_next().await.is_some() {}
     }
 
     /// Waits until a stopped replica of the group `name` no longer touches its data, and forgets it.
@@ -136,4 +136,20 @@ impl RunningNode {
         self.watched.lock().remove(name);
         Ok(())
     }
+}
+
+async fn hand_over(group: Arc<Group>, roll_call: RollCall, orders: InputSender<Order>) {
+    let commit = group.machine.inspect(|machine| machine.index);
+    let voters = || group.configuration.load().voters;
+    let move_leader = |server| {
+        let _ = orders.try_send(Order {
+            operation: MOVE_LEADER,
+            server,
+            details: "".into(),
+            base: 0,
+        });
+    };
+
+    let handover = handover::run(&roll_call, &group.leader, commit, voters, move_leader);
+    let _ = group.while_running(async { Ok(handover.await) }).await;
 }

@@ -1,20 +1,21 @@
 //! Changes of a group's members and of its leader.
 //!
-//! The model drops a request that it cannot perform, so each is repeated until its effect shows. A request names the
-//! configuration that it was checked against, and applies to no other.
+//! Each order is [repeated](crate::parts::retry) until its effect shows. The calling node holds the roll call, not the
+//! leader, so that it can name the silent nodes, and so that the check also protects a leader of release 0.1.3.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use mpcal_runtime::host;
-use mpcal_runtime::value::Str;
+use mpcal_runtime::value::{Set, Str};
 
-use super::roll_call::RollCall;
 use super::Replica;
 use crate::config::{parse_address, server_id};
 use crate::control::DEMOTE;
 use crate::error::{Error, Result};
 use crate::ledger::{Member, Membership, Notice};
-use crate::model::{Order, ADD_LEARNER, MOVE_LEADER, PROMOTE, REMOVE};
+use crate::model::{Message, Order, ADD_LEARNER, MOVE_LEADER, PROMOTE, REMOVE};
+use crate::parts::roll_call::{self, RollCall};
 use crate::versions::Role;
 
 impl<S> Replica<S> {
@@ -157,12 +158,14 @@ impl<S> Replica<S> {
             details: address.into(),
             base: 0,
         };
-        let roll_call = RollCall::new(group);
+        let roll_call = self.roll_call();
+        let started_at = host::now();
         let mut is_submitted = false;
 
         // A demotion makes the group forget its node's disk, so the loss of an absent node's data would go unnoticed.
         let is_demotion = order.operation.as_str() == DEMOTE;
-        let is_target_silent = || is_demotion && !roll_call.is_present(id);
+        let target = Set::from([order.server]);
+        let is_target_silent = || is_demotion && roll_call.present(&target, started_at).is_empty();
 
         let repeat = async {
             loop {
@@ -184,11 +187,9 @@ impl<S> Replica<S> {
                 }
 
                 // A member that has just started is about to announce its release.
-                if !is_submitted && check_releases(&membership, &order).is_err() {
-                    host::sleep(timeout / 5).await;
-                    continue;
-                }
-                if order.operation == PROMOTE && !self.is_promotable(order.server).await? {
+                let is_unannounced = !is_submitted && check_releases(&membership, &order).is_err();
+                let is_promotion = order.operation == PROMOTE;
+                if is_unannounced || is_promotion && !self.is_promotable(order.server).await? {
                     host::sleep(timeout / 5).await;
                     continue;
                 }
@@ -199,9 +200,10 @@ impl<S> Replica<S> {
                 };
                 if !is_transfer {
                     let voters = voters_after(&membership, &order);
-                    let Ok(present) = host::timeout(timeout, roll_call.majority(&voters)).await
-                    else {
-                        continue;
+                    let present = tokio::select! {
+                        biased;
+                        _ = group.progressed(|now| now.membership.index != base) => continue,
+                        present = roll_call.majority(&voters) => present,
                     };
 
                     if !is_submitted && is_target_silent() {
@@ -209,43 +211,42 @@ impl<S> Replica<S> {
                         continue;
                     }
 
-                    // A leader hands over before it is demoted.
-                    if is_demotion && leader == order.server {
+                    // A leader hands over before it is demoted. Any voter will do, as only a leader knows who lags.
+                    if is_demotion && group.leader.load() == order.server {
                         attempt.operation = MOVE_LEADER;
-                        attempt.server = present
-                            .first()
-                            .expect("a majority is not empty")
-                            .cast_signed();
+                        attempt.server = *present.iter().next().expect("a majority is not empty");
                     }
                 }
 
-                // A leader takes no requests while it attempts a transfer, so leave it time between attempts.
-                let interval = if attempt.operation == MOVE_LEADER {
-                    4 * timeout
-                } else {
-                    timeout / 5
-                };
+                let operation = attempt.operation.clone();
                 self.submit(attempt, &membership);
                 is_submitted = true;
-
-                tokio::select! {
-                    biased;
-                    _ = group.progressed(|now| now.membership.index != base) => {}
-                    _ = host::timeout(interval, group.leader_changed(leader)) => {}
-                }
+                group.pause_after(&operation, leader, base).await;
+            }
+        };
+        let keep_asking = async {
+            loop {
+                (roll_call.ask)();
+                host::sleep(timeout / 5).await;
             }
         };
         let result = tokio::select! {
             biased;
             result = group.call(repeat) => result,
-            result = roll_call.greet(), if !is_transfer => result,
+            never = keep_asking, if !is_transfer => never,
         };
 
         // Once an order is under way, it may take effect, so the call can no longer be refused.
         if result == Err(Error::TimedOut) && !is_submitted && !is_transfer {
             let membership = group.progress.borrow().membership.clone();
-            if let Some(refusal) = roll_call.refusal(&voters_after(&membership, &order)) {
-                return Err(refusal);
+            let voters = voters_after(&membership, &order);
+            let present = roll_call.present(&voters, started_at);
+            let silent = voters.difference(&present);
+            if !silent.is_empty() && !roll_call::is_majority(&present, &voters) {
+                return Err(Error::Invalid(format!(
+                    "the change needs a majority of the resulting voters {voters:?}, but the nodes {silent:?} have not \
+                     answered: start them, check that they belong to this cluster, or remove them first"
+                )));
             }
             check_releases(&membership, &order)?;
             if is_target_silent() {
@@ -255,6 +256,23 @@ impl<S> Replica<S> {
             }
         }
         result
+    }
+
+    /// Returns a roll call that greets the other members, which any node can do.
+    fn roll_call(&self) -> RollCall {
+        let group = self.group.clone();
+        let from = group.settings.id;
+        RollCall {
+            id: from,
+            election_timeout: group.settings.election_timeout,
+            answers: group.control.answers.clone(),
+            ask: Arc::new(move || {
+                let members = group.configuration.load().members;
+                for to in members.keys().filter(|to| *to != from) {
+                    group.control.send(to, Message::Hello { from, term: 0 });
+                }
+            }),
+        }
     }
 
     /// Passes `order` on, or else the notice that has to precede it. Either may be lost.
@@ -312,26 +330,24 @@ fn is_removed(membership: &Membership, id: u64) -> bool {
     membership.removed.contains(&id) && !membership.members.contains_key(&id)
 }
 
-fn voters(membership: &Membership) -> BTreeSet<u64> {
+fn voters(membership: &Membership) -> Set<i64> {
     let members = membership.members.iter();
     members
-        .filter_map(|(id, member)| member.is_voter.then_some(*id))
+        .filter_map(|(id, member)| member.is_voter.then_some(id.cast_signed()))
         .collect()
 }
 
 /// Returns the voters that result from a change of the membership.
-fn voters_after(membership: &Membership, order: &Order) -> BTreeSet<u64> {
-    let mut voters = voters(membership);
-    if order.operation == PROMOTE {
-        voters.insert(order.server.cast_unsigned());
-    } else {
-        voters.remove(&order.server.cast_unsigned());
-    }
-    voters
+fn voters_after(membership: &Membership, order: &Order) -> Set<i64> {
+    let operation = match order.operation.as_str() {
+        DEMOTE => REMOVE,
+        _ => order.operation.clone(),
+    };
+    roll_call::voters_after(voters(membership), &operation, order.server)
 }
 
 fn check_other_voters(membership: &Membership, id: u64) -> Result<()> {
-    if voters(membership).into_iter().eq([id]) {
+    if voters(membership) == [id.cast_signed()].into() {
         return Err(Error::Invalid(format!(
             "node {id} is the only voter: add another first"
         )));

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use mpcal_runtime::health::DropCause;
 use mpcal_runtime::resource::{input, output, Dummy, InputSender, OutputReceiver};
 use mpcal_runtime::value::{Function, Set, Str};
-use mpcal_runtime::{atomically, host, Driver, MappingMacro};
+use mpcal_runtime::{atomically, Driver, MappingMacro};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
@@ -24,6 +24,7 @@ use crate::parts::compaction::GatedSnapshot;
 use crate::parts::founding::Founding;
 use crate::parts::heartbeat;
 use crate::parts::link::Outbox;
+use crate::parts::roll_call::RollCall;
 use crate::parts::screen::{LocalServer, Screen};
 use crate::parts::term_ids::TermIds;
 use crate::parts::timer::{ElectionTimer, HEARTBEATS_PER_TIMEOUT};
@@ -150,6 +151,7 @@ impl RunningNode {
         let started = StartedGroup {
             group: group.clone(),
             orders: orders.clone(),
+            roll_call: RollCall::by_heartbeat(id, timeout, group.followers.clone(), beat.clone()),
             tasks: JoinSet::new(),
         };
         self.groups.insert(group.name.clone(), started);
@@ -367,11 +369,12 @@ async fn repair_membership(
     loop {
         let progress = group.reconfigured(|now| next_order(now).is_some()).await;
         if let Some(order) = next_order(&progress) {
-            let _ = orders.try_send(order);
+            let leader = group.leader.load();
+            let _ = orders.try_send(order.clone());
+            group
+                .pause_after(&order.operation, leader, order.base)
+                .await;
         }
-
-        let changed = group.progressed(|now| now.membership.index != progress.membership.index);
-        let _ = host::timeout(group.settings.election_timeout, changed).await;
     }
 }
 

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpcal_runtime::host;
+use mpcal_runtime::value::Set;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
@@ -146,13 +147,21 @@ impl Followers {
         self.0.lock().followers.retain(|id, _| keep(*id));
     }
 
-    /// Returns `true` if the member `id` has acknowledged `index`, and has responded at or after `since`.
-    pub fn is_current(&self, id: i64, index: i64, since: Instant) -> bool {
+    /// Returns the time of the last response of the member `id`.
+    pub(super) fn heard_at(&self, id: i64) -> Option<Instant> {
+        self.0.lock().followers.get(&id)?.heard_at
+    }
+
+    /// Returns the member of `candidates` that has acknowledged the most, or `None` if none has acknowledged `index`.
+    pub(super) fn most_advanced(&self, candidates: &Set<i64>, index: i64) -> Option<i64> {
         let table = self.0.lock();
-        table
-            .followers
-            .get(&id)
-            .is_some_and(|follower| follower.matched >= index && follower.heard_at >= Some(since))
+        let followers = table.followers.iter();
+
+        // A tie that the id decided would move the leaders of all groups to the same node.
+        followers
+            .filter(|(id, follower)| candidates.contains(id) && follower.matched >= index)
+            .max_by_key(|(_, follower)| (follower.matched, follower.heard_at))
+            .map(|(id, _)| *id)
     }
 }
 

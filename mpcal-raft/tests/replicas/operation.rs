@@ -10,7 +10,7 @@ use mpcal_sim::simulation::{self, Faults};
 
 use crate::cluster::{append, assert_fails, length, stop, Journal};
 use crate::common_log::CommonLog;
-use crate::machine::simulate;
+use crate::machine::{simulate, simulate_seeds};
 
 pub const ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
 const GROUP: &str = "default";
@@ -279,6 +279,26 @@ fn a_leader_reports_its_followers_and_hands_over_when_it_stops() {
         assert_ne!(leader?, Some(1));
         append(&two, 1).await;
         assert!(host::now() - started_at < ELECTION_TIMEOUT / 2);
+        Ok::<_, Error>(())
+    });
+}
+
+#[test]
+fn a_leader_does_not_hand_over_to_a_voter_that_has_just_stopped() {
+    // One of the two followers has responded last, and so looks like the best successor.
+    simulate_seeds(0..4, |seed| async move {
+        let [one, two, three] = found().await?;
+        let (stopped, running) = if seed % 2 == 0 {
+            (two, three)
+        } else {
+            (three, two)
+        };
+
+        let started_at = host::now();
+        stopped.node().stop_group(GROUP).await?;
+        one.node().stop_group(GROUP).await?;
+        assert!(host::now() - started_at < ELECTION_TIMEOUT / 2);
+        assert!(running.followers().is_some());
         Ok::<_, Error>(())
     });
 }

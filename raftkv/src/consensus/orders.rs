@@ -6,7 +6,7 @@ use mpcal_runtime::{Abort, MappingMacro, Section, StepResult};
 use super::forbidden;
 use super::members::Details;
 use super::peers::PeerPort;
-use super::roll_call::RollCall;
+use super::roll_call::RollCallGate;
 use crate::model::Wish;
 use crate::raft::{self, Configuration, Order, ADD_VOTER, PROMOTE, REMOVE};
 
@@ -15,7 +15,7 @@ pub(crate) struct Orders {
     pub id: i64,
     pub orders: Input<Order>,
     pub wishes: Input<Wish>,
-    pub roll_call: RollCall,
+    pub roll_call: RollCallGate,
     /// The requests that have passed the roll call.
     pub confirmed: Input<Order>,
     pub port: PeerPort,

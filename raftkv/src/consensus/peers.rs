@@ -29,7 +29,7 @@ use super::admission::{Admission, Backlog};
 use super::forbidden;
 use super::members::Details;
 use super::readmission::Readmission;
-use super::roll_call::RollCall;
+use super::roll_call::RollCallGate;
 use super::timer::ElectionTimer;
 use crate::raft::{self, Configuration, Envelope, Message, NOBODY};
 use crate::settings::{ConsensusSettings, InitialMember, StorageSettings};
@@ -222,7 +222,7 @@ pub(crate) struct InboxContext {
     pub settled: Shared<Configuration>,
     pub timer: ElectionTimer,
     pub readmission: Readmission,
-    pub roll_call: RollCall,
+    pub roll_call: RollCallGate,
     pub screen: Arc<Screen>,
     /// The reason why the server must stop, once a background task has found one. The next read fails with it.
     pub failure: Arc<OnceLock<String>>,

@@ -1,8 +1,5 @@
-//! The leader's check that a change of the voters leaves a live majority.
-//!
-//! The model takes a voter for alive until it misses a whole quorum check. A removal in that time could leave a
-//! configuration that can never commit. The leader therefore holds each removal and promotion back, until a majority of
-//! the new voters has answered since it arrived. The model lets any request be late or lost.
+//! The gate at which the leader holds back each change of the voters, until the new voters have passed a [`RollCall`].
+//! The model lets any request be late or lost.
 //!
 //! A request that names its base configuration is repeated by its sender. The roll call only approves the next
 //! repetition, so that nothing changes after the sender has reported a refusal.
@@ -12,15 +9,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::{stream, StreamExt};
-use mpcal_raft::parts::followers::Followers;
+use mpcal_raft::parts::roll_call::{voters_after, RollCall};
 use mpcal_runtime::host;
-use mpcal_runtime::resource::{input, Input, InputSender, Shared};
+use mpcal_runtime::resource::{input, Input, Shared};
+use mpcal_runtime::value::Set;
 use mpcal_runtime::Section;
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
-use crate::raft::{Configuration, Order, PROMOTE, REMOVE};
+use crate::raft::{Configuration, Order};
 
 /// The longest time for which a request is held back. It is then dropped.
 const ROLL_CALL_TIMEOUT: Duration = Duration::from_secs(1);
@@ -28,14 +26,10 @@ const ROLL_CALL_TIMEOUT: Duration = Duration::from_secs(1);
 const APPROVAL_TIME: Duration = Duration::from_millis(500);
 /// The number of requests that can be held back.
 const CAPACITY: usize = 64;
-/// The interval at which the leader looks for answers.
-const POLL_INTERVAL: Duration = Duration::from_millis(5);
-/// The number of answers that a voter must give in turn. The first may have been under way when the voter failed.
-const ROUND_COUNT: usize = 2;
 
 /// The entrance for requests that need a roll call. Clones refer to the same one.
 #[derive(Clone)]
-pub(crate) struct RollCall {
+pub(crate) struct RollCallGate {
     id: i64,
     leader: Shared<i64>,
     configuration: Shared<Configuration>,
@@ -47,24 +41,22 @@ pub(crate) struct RollCall {
 struct HeldOrder {
     order: Order,
     /// The voters after the change.
-    voters: Vec<i64>,
+    voters: Set<i64>,
     is_repeated: bool,
 }
 
-impl RollCall {
-    /// Returns the entrance of server `id`, the requests that have passed, and the task between the two.
+impl RollCallGate {
+    /// Returns the entrance, the requests that have passed, and the task between the two.
     pub(crate) fn new(
-        id: i64,
+        roll_call: RollCall,
         leader: Shared<i64>,
         configuration: Shared<Configuration>,
-        followers: Followers,
-        beat: InputSender<bool>,
     ) -> (Self, Input<Order>, impl Future<Output = ()>) {
         let (held, mut queue) = mpsc::channel::<HeldOrder>(CAPACITY);
         let (pass, passed) = input(1);
         let approved = Arc::new(Mutex::new(None));
         let entrance = Self {
-            id,
+            id: roll_call.id,
             leader,
             configuration,
             held,
@@ -72,13 +64,13 @@ impl RollCall {
         };
 
         let task = async move {
-            let (followers, beat, pass, approved) = (&followers, &beat, &pass, &approved);
+            let (roll_call, pass, approved) = (&roll_call, &pass, &approved);
             let requests = stream::poll_fn(|context| queue.poll_recv(context));
             requests
                 .for_each_concurrent(CAPACITY, |held| async move {
                     let voters = held.voters;
                     let call = async {
-                        majority_answers(id, &voters, followers, beat).await;
+                        roll_call.majority(&voters).await;
                         if held.is_repeated {
                             *approved.lock() = Some((held.order, host::now()));
                         } else {
@@ -105,11 +97,9 @@ impl RollCall {
         }
 
         let configuration = self.configuration.get(section);
-        let mut voters: Vec<i64> = configuration.voters.iter().copied().collect();
-        match voters.contains(&order.server) {
-            true if order.operation == REMOVE => voters.retain(|voter| *voter != order.server),
-            false if order.operation == PROMOTE => voters.push(order.server),
-            true | false => return false,
+        let voters = voters_after(configuration.voters.clone(), &order.operation, order.server);
+        if voters == configuration.voters {
+            return false;
         }
 
         // The answers hold only for these voters. The base also keeps a repeated step from acting twice.
@@ -126,26 +116,5 @@ impl RollCall {
             });
         }
         true
-    }
-}
-
-/// Waits until a majority of `voters` has answered the leader `id`.
-async fn majority_answers(
-    id: i64,
-    voters: &[i64],
-    followers: &Followers,
-    beat: &InputSender<bool>,
-) {
-    for _ in 0..ROUND_COUNT {
-        let since = host::now();
-        let has_answered = |voter: &&i64| **voter == id || followers.is_current(**voter, 0, since);
-
-        let _ = beat.try_send(false);
-        loop {
-            host::sleep(POLL_INTERVAL).await;
-            if 2 * voters.iter().filter(has_answered).count() > voters.len() {
-                break;
-            }
-        }
     }
 }

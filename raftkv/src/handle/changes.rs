@@ -1,10 +1,10 @@
 //! Changes of the membership and of the leader, on behalf of an operator.
 //!
-//! The model drops a request that it cannot carry out, and the network may lose one. Each request is therefore repeated
-//! until its effect shows. It names the configuration that it was checked against, so it takes effect at most once.
+//! Each request is [repeated](retry) until its effect shows.
 
 use std::time::Duration;
 
+use mpcal_raft::parts::{handover, retry};
 use mpcal_runtime::host;
 use mpcal_runtime::value::Str;
 
@@ -15,8 +15,6 @@ use crate::raft::{
 };
 use crate::topology;
 
-/// The interval at which a request is repeated.
-const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// The time after which a request counts as refused, if the cluster has a working leader.
 const REFUSAL_TIMEOUT: Duration = Duration::from_secs(2);
 /// The time limit for a leadership transfer.
@@ -181,38 +179,45 @@ impl Handle {
     /// # Errors
     /// Fails if `id` is not a voter, or has not become the leader within five seconds.
     pub async fn move_leader(&self, id: i64) -> Result<(), ChangeError> {
-        self.read_barrier()
-            .await
-            .map_err(|_| ChangeError::TimedOut)?;
-        let mut leadership = self.leadership();
-        let mut settled = self.parts.published.configuration.subscribe();
-        let moved = async {
-            while self.leader() != Some(id) {
-                let configuration = self.parts.configuration.load();
-                if !configuration.voters.contains(&id) {
-                    return Err(ChangeError::NotVoter);
-                }
-                self.order((MOVE_LEADER, id, Details::default()), &configuration);
-                // The leader takes no writes during an attempt, so leave it time between attempts.
-                tokio::select! {
-                    biased;
-                    _ = leadership.wait_for(|leadership| leadership.leader == Some(id)) => {}
-                    // The leader drops a request that names an older configuration.
-                    _ = settled.wait_for(|settled| settled.index > configuration.index) => {}
-                    () = host::sleep(TRANSFER_TIMEOUT / 3) => {}
-                }
+        let plan = |configuration: &Configuration| {
+            if !configuration.voters.contains(&id) {
+                return Err(ChangeError::NotVoter);
             }
-            Ok(())
+            Ok((self.leader() != Some(id)).then(|| (MOVE_LEADER, id, Details::default())))
         };
+        let moved = self.reconfigure(ChangeError::TimedOut, plan);
         host::timeout(TRANSFER_TIMEOUT, moved)
             .await
             .map_err(|_| ChangeError::TimedOut)?
+    }
+
+    /// Transfers leadership to a voter that responds and has all committed entries, so that stopping this server causes
+    /// no election timeout. Does nothing if this server does not lead, or is the only voter.
+    ///
+    /// # Errors
+    /// Fails if no other voter has taken over within `limit`.
+    pub async fn hand_over(&self, limit: Duration) -> Result<(), ChangeError> {
+        let roll_call = &self.parts.roll_call;
+        let commit = self.commit_index();
+        let voters = || self.parts.configuration.load().voters;
+        let move_leader = |server| self.order((MOVE_LEADER, server, Details::default()), 0);
+
+        let handover = async {
+            if handover::run(roll_call, &self.leader, commit, voters, move_leader).await {
+                // The successor may need this server for its first commit, and waiting requests have yet to be forwarded.
+                let _ = self.read_barrier().await;
+            }
+        };
+        host::timeout(limit, handover)
+            .await
+            .map_err(|_| ChangeError::TimedOut)
     }
 
     /// Keeps this member's record in step with `configured`, the details in its settings. Never returns.
     pub(crate) async fn publish(self, configured: Details) {
         let mut settled = self.parts.published.configuration.subscribe();
         loop {
+            let leader = self.leader.load();
             let configuration = settled.borrow_and_update().clone();
             let outdated = configuration
                 .members
@@ -236,8 +241,8 @@ impl Handle {
                 });
             match outdated {
                 Some(new) => {
-                    self.order((DESCRIBE, self.id, new), &configuration);
-                    let _ = host::timeout(RETRY_INTERVAL, settled.changed()).await;
+                    let request = (DESCRIBE, self.id, new);
+                    self.attempt(request, configuration.index, leader).await;
                 }
                 None => _ = settled.changed().await,
             }
@@ -245,25 +250,20 @@ impl Handle {
     }
 
     /// Repeats the request that `plan` makes for the current configuration, until it makes none. Returns `refusal` if a
-    /// working leader does not carry the request out.
+    /// working leader does not carry the request out in time.
     async fn reconfigure(
         &self,
         refusal: ChangeError,
         mut plan: impl FnMut(&Configuration) -> Result<Option<Request>, ChangeError>,
     ) -> Result<(), ChangeError> {
-        let mut settled = self.parts.published.configuration.subscribe();
-        self.read_barrier()
-            .await
-            .map_err(|_| ChangeError::TimedOut)?;
-        let deadline = host::now() + REFUSAL_TIMEOUT;
+        let timed_out = |_| ChangeError::TimedOut;
+        self.read_barrier().await.map_err(timed_out)?;
+        let started_at = host::now();
+        let mut is_last = false;
         loop {
-            let is_last = host::now() >= deadline;
-            if is_last {
-                self.read_barrier()
-                    .await
-                    .map_err(|_| ChangeError::TimedOut)?;
-            }
-            let configuration = settled.borrow_and_update().clone();
+            // The leader is read before the plan, so that a transfer which completes in between ends the pause.
+            let leader = self.leader.load();
+            let configuration = self.parts.published.configuration.borrow().clone();
             let Some(request) = plan(&configuration)? else {
                 return Ok(());
             };
@@ -275,21 +275,48 @@ impl Handle {
                     refusal
                 });
             }
-            self.order(request, &configuration);
-            let _ = host::timeout(RETRY_INTERVAL, settled.changed()).await;
+
+            let deadline = started_at + time_limit(&request.0);
+            self.attempt(request, configuration.index, leader).await;
+
+            // A refusal says that nothing has changed, so it needs a current view of the configuration.
+            is_last = host::now() >= deadline;
+            if is_last {
+                self.read_barrier().await.map_err(timed_out)?;
+            }
         }
     }
 
-    fn order(&self, (operation, server, details): Request, base: &Configuration) {
+    /// Submits `request` for the configuration `base` under `leader`, and waits until it is to be repeated.
+    async fn attempt(&self, request: Request, base: i64, leader: i64) {
+        let limit = time_limit(&request.0);
+        let interval = retry::interval(&request.0, self.parts.roll_call.election_timeout, limit);
+
         // An index of 0 would make the request unconditional. No leader keeps that configuration.
-        if base.index != 0 {
-            let _ = self.parts.orders.try_send(Order {
-                operation,
-                server,
-                details: details.encode(),
-                base: base.index,
-            });
+        if base != 0 {
+            self.order(request, base);
         }
+
+        let mut settled = self.parts.published.configuration.subscribe();
+        let reconfigured = settled.wait_for(|settled| settled.index != base);
+        retry::pause(interval, &self.leader, leader, reconfigured).await;
+    }
+
+    fn order(&self, (operation, server, details): Request, base: i64) {
+        let _ = self.parts.orders.try_send(Order {
+            operation,
+            server,
+            details: details.encode(),
+            base,
+        });
+    }
+}
+
+fn time_limit(operation: &Str) -> Duration {
+    if *operation == MOVE_LEADER {
+        TRANSFER_TIMEOUT
+    } else {
+        REFUSAL_TIMEOUT
     }
 }
 
