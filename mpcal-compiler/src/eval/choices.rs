@@ -52,6 +52,7 @@ impl<'r> EvalContext<'r> {
             .forced_element(bound, rest)?
             .or_else(|| self.forced_function(bound, set, rest))
         {
+            // A hint or a log only names a candidate. Without this test, a read could yield any logged value.
             Some(element)
                 if self.contains(set, &element)? || self.is_renumbered_choice(set, &element)? =>
             {
@@ -137,6 +138,7 @@ impl<'r> EvalContext<'r> {
         let [assignments @ .., Step::Yield(yielded)] = rest else {
             return None;
         };
+        // The assignments are skipped below, so the `yield` must not read anything that they could change.
         let is_assignment =
             |step: &Step| matches!(step, Step::Assign { .. } | Step::AssignMapped { .. });
         if assignments.is_empty()
@@ -148,6 +150,7 @@ impl<'r> EvalContext<'r> {
         let len = self.replay_mut().bound.len();
         options.iter().position(|element| {
             self.bind_value(bound, Ok(element.clone()));
+            // An element that cannot be evaluated here may still be the logged one.
             let may_match = self.steps(lets).is_err()
                 || self.shortcut(yielded).is_none_or(|value| value == result);
             self.replay_mut().bound.truncate(len);
@@ -198,6 +201,7 @@ impl<'r> EvalContext<'r> {
                 let first = (list.len() > 1)
                     .then(|| self.first_yielding(bound, list, rest))
                     .flatten();
+                // Later elements stay, because they may yield the same result with another effect.
                 list.drain(..first.unwrap_or(0));
             }
             let cache = &mut self.replay_mut().options;
@@ -257,6 +261,7 @@ fn only_copies(e: &Expr, function: BoundId, key: BoundId) -> bool {
 /// Returns the values of `name` for which `steps` can yield `result`.
 fn solve_steps(steps: &[Step], result: &Value, name: BoundId) -> Solution {
     match steps.iter().find(|step| has_yield(step)) {
+        // The `yield` may come after the enclosing branch, so this rules out no element.
         None => Solution::Any,
         Some(Step::Yield(e)) => solve(e, result, name),
         Some(branching) => {

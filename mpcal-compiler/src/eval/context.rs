@@ -149,6 +149,7 @@ impl<'r> EvalContext<'r> {
 
     /// Undoes the changes of the current path, so that the next path starts from the same state.
     pub(super) fn reset(&mut self, globals: &[Value], process: &Process) {
+        // `touched` is kept: a memoized result also depends on the variables that made other paths block.
         for (at, _) in self.old_values.iter().chain(&self.step_start_values) {
             self.globals[*at as usize].clone_from(&globals[*at as usize]);
         }
@@ -243,6 +244,7 @@ impl<'r> EvalContext<'r> {
     /// Assigns `value` to the global variable with index `at`. The first assignment on an execution path also saves the
     /// variable's old value.
     pub(super) fn set_global(&mut self, at: u16, value: Value) {
+        // A write counts as a dependency, because `input` returns the saved value without marking the variable.
         self.touched[at as usize].set(true);
         let previous = std::mem::replace(&mut self.globals[at as usize], value);
         if self.old_values.iter().all(|(changed, _)| *changed != at) {
@@ -271,6 +273,8 @@ impl<'r> EvalContext<'r> {
                     .as_ref()
                     .ok_or("`$variable` is used outside a mapping macro")?;
                 self.check_known(mapped.variable)?;
+                // Unlike a variable's name, `$variable` sees the earlier writes of this step. Two sends would otherwise
+                // both append to the old queue.
                 part(self.variable(mapped.variable)?, &mapped.indices)
             }
             Input::MappedValue => {
@@ -322,6 +326,7 @@ impl<'r> EvalContext<'r> {
         self.log_name(id, &value);
         self.session().bind(LocalId(id.0), value.map_err(deferred));
         if let Some(replay) = &mut self.replay {
+            // This hides an older value of the name, which the shortcut would use if a macro runs twice in a step.
             replay.bound.push((id, None));
         }
     }
@@ -382,6 +387,7 @@ impl<'r> EvalContext<'r> {
                 value.map_err(deferred),
             );
         }
+        // `bind_value` has not told the session about these names, so it may still hold their earlier values.
         if self.replay.is_some() {
             e.any(&mut |e| {
                 if let ExprKind::Bound(id) | ExprKind::CallBound(id, _) = e.kind {

@@ -167,6 +167,7 @@ impl<'p> Crashes<'p> {
         let is_chosen = |id: VariableId| matches!(model.variable(id).initial, Initial::Element(_));
         let mut starts: Vec<_> = self.initial.iter().collect();
         let mut prefer = |agrees: &dyn Fn(&State) -> bool| {
+            // A step may have assigned the variable. Dropping every start would then make the crash impossible.
             if starts.iter().any(|start| agrees(start)) {
                 starts.retain(|start| agrees(start));
             }
@@ -217,6 +218,7 @@ impl<'p> Crashes<'p> {
             }
         }
 
+        // The restart has changed labels and local variables, which mapping macros read through the mirrors.
         self.program.fill_mirrors(&mut state);
         state
     }

@@ -506,6 +506,7 @@ impl<'e> Direct<'e> {
         chosen: &mut Vec<Value>,
         visit: Visitor<'_, 'e>,
     ) -> Outcome<bool> {
+        // The last name changes fastest, as on a node but not in TLC. The order decides whether an error is reached.
         let Some(((names, is_tuple, elements), rest)) = groups.split_first() else {
             return visit(self, chosen);
         };

@@ -159,6 +159,7 @@ impl Program {
                 value.clone_from(new);
             }
         }
+        // Without procedures, a variable called `stack` is the model's own.
         if let Some(Value::Seq(frames)) =
             named("stack").filter(|_| !self.model.procedures.is_empty())
         {

@@ -95,6 +95,7 @@ impl Program {
                 if !matches!(argument, Argument::Ref(passed, ..) if *passed == variable) {
                     continue;
                 }
+                // The scan below sees neither the writes of a mapping macro nor those of a procedure.
                 is_shared |= mapping.is_some() || self.is_passed_on(archetype, *parameter);
                 self.each_step_of(archetype, &mut |step| match step {
                     Step::Write {
@@ -160,6 +161,7 @@ impl Program {
             }
             Argument::Ref(..) | Argument::Value(_) => None,
         });
+        // If the depths differ, a read and the write of its message have different indices, and would not be paired.
         let first = depths.next().flatten();
         first.is_some() && depths.all(|depth| depth == first) && !self.is_named_in_macro(variable)
     }
@@ -276,10 +278,12 @@ impl Program {
         let matcher =
             StepMatcher::new(self, &before.process, accesses, &none).isolated(&before.known);
         let (successors, matcher) = self.run_with(&before.globals, &before.process, Some(matcher));
+        // Even if other paths match, the undecided one may be the real one. Without it, a later step could be rejected.
         if matcher.is_some_and(|matcher| matcher.is_undecided) {
             return IsolatedStep::Undecided;
         }
         let mut known = before.known.clone();
+        // Another process may change a shared variable before the next step, so its logged value expires.
         known.retain(|location| before.owned.iter().any(|owned| covers(owned, location)));
         let after = successors.ways.into_iter().map(|way| {
             let mut globals = before.globals.clone();
@@ -325,6 +329,7 @@ impl Program {
         }
         for (used, initial_value) in matcher.plain_accesses() {
             let location = (used.variable, used.indices.clone());
+            // A known value is kept, so that matching can reject a read that contradicts it.
             if known.iter().any(|known| covers(known, &location)) {
                 continue;
             }

@@ -134,6 +134,7 @@ impl<'p> Lowering<'p> {
     pub(super) fn finish(mut self) -> Spec {
         self.define_used();
         if self.program.is_mpcal {
+            // Even empty marks tell the evaluator to follow the rules of an MPCal model instead of TLC's.
             Marks::default().attach(&mut self.spec);
         }
         self.spec
@@ -141,12 +142,14 @@ impl<'p> Lowering<'p> {
 
     /// Changes the target. Later expressions get their own copies of the operators.
     pub(super) fn retarget(&mut self, target: Target<'p>) {
+        // The pending operators belong to the old target, which decides their parameters and their variables.
         self.define_used();
         self.definitions.clear();
         self.target = target;
     }
 
     fn define_used(&mut self) {
+        // All sections share a definition, so it must not capture the names of the one that was translated last.
         self.substitutions.clear();
         while let Some(id) = self.used.get(self.spec.definitions.len()).copied() {
             let operator = &self.program.model.operators[id.index()];

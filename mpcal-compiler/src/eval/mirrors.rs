@@ -47,6 +47,7 @@ impl EvalContext<'_> {
     pub(super) fn update_mirrors(&mut self) {
         for (at, value) in self.program.mirrored(self.process()) {
             let mirror = with_entry(&self.globals()[usize::from(at)], &self.process().id, value);
+            // The new value includes the entries of other processes, so the step must depend on the whole mirror.
             self.set_global(at, mirror);
         }
     }

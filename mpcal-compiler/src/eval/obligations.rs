@@ -232,6 +232,7 @@ fn compile<'s>(
     term: &'s Term,
 ) -> Result<CompiledClause, mpcal_eval::Error> {
     Ok(match (is_temporal, &clause.formula) {
+        // The subscript `vars` was lowered to `<<>>`, which never changes. Keeping that `v` would excuse every step.
         (true, Formula::Steps(_, subscript)) => CompiledClause::Steps(
             builder
                 .steps(term)?

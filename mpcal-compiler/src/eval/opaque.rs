@@ -193,6 +193,7 @@ impl Narrowing<'_> {
                 let mut contained = BTreeSet::new();
                 contained_names(element, &mut contained);
                 for binding in bindings {
+                    // A name that is not part of the element may need a value that the logged result lacks.
                     if binding.names.iter().all(|name| contained.contains(name)) {
                         self.set(&mut binding.set);
                     }

@@ -196,6 +196,7 @@ impl Program {
         next: &StateView<'_>,
     ) -> Evaluation {
         let mut session = a.code.load(self, &a.variables, now, Some(next));
+        // One session evaluates both, so that the reported reads include those of `v`.
         let holds = a.truth(&mut session).and_then(|is_a_step| match v {
             Some(v) if !is_a_step => session
                 .is_unchanged(v.index)

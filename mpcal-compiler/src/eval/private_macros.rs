@@ -49,6 +49,7 @@ impl Program {
 
                 let parameter = self.model.archetypes[archetype].parameters[position];
                 let mut is_changed = self.is_passed_on(archetype, parameter);
+                // The scan below does not see a procedure's accesses, which may have any index.
                 is_indexed_by_self &= !is_changed;
                 self.each_step_of(archetype, &mut |step| {
                     let (Step::Read {
@@ -133,6 +134,7 @@ impl Program {
                         next.push(after);
                     }
                 }
+                // A dropped outcome may be the real one, and going on without it could reject a valid log.
                 if !is_complete || next.len() > MAX_STATE_COUNT {
                     return None;
                 }

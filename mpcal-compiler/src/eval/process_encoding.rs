@@ -46,6 +46,7 @@ impl Process {
     pub fn part(&self, part: Part) -> Option<Value> {
         match part {
             Part::Variable(id) => self.locals.get(&id).cloned(),
+            // A read of a procedure's variable is reported as `Control`, so that must cover frames and leftovers too.
             Part::Control if self.stack.is_empty() && self.leftovers.is_empty() => {
                 Some(of_pc(self.pc))
             }

@@ -342,6 +342,7 @@ impl Program {
             is_mpcal: self.is_mpcal,
             watch: None,
             is_counting: false,
+            // The arms and the code are keyed by addresses in the original, so a copy cannot share them.
             arms: OnceLock::new(),
             without_environment: None,
             code: OnceLock::new(),

@@ -207,6 +207,8 @@ impl Source {
         let mut owners: Vec<_> = (0..processes.len())
             .filter(|at| observation.involves(processes[*at]))
             .collect();
+        // The evaluator takes and reports entries by their position in the domain. Another order would attribute
+        // values and reads to the wrong process.
         owners.sort_by_key(|at| &processes[*at].id);
         let ids = owners.iter().map(|at| processes[*at].id.clone());
         let domain = program
@@ -325,6 +327,7 @@ impl PropertyCode {
         for variable in variables {
             let value =
                 self.sources[*variable].load(program, (now, next), &mut session, &mut entries);
+            // `None` is loaded too, because a session starts with the values of this thread's previous one.
             session.load(*variable, value);
         }
         for (next, variable) in next
@@ -387,6 +390,7 @@ pub(super) fn mentioned_variables<'s>(spec: &'s Spec, mut pending: Vec<&'s Term>
     while let Some(term) = pending.pop() {
         match term.kind {
             TermKind::Variable(at) => is_mentioned[at] = true,
+            // A variable that is missed here is neither loaded nor reported as read, so it would keep an old value.
             TermKind::Call(id, _) if !std::mem::replace(&mut is_visited[id.0 as usize], true) => {
                 pending.push(&spec.definitions[id.0 as usize].body);
             }

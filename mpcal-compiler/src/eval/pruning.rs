@@ -100,6 +100,7 @@ impl EvalContext<'_> {
         };
         let can_match = |arm: &usize| {
             required.iter().all(|used| {
+                // Referents are compared, because the log names the archetype's parameter even inside a procedure.
                 let is_same = |&(parameter, is_write): &(VariableId, bool)| {
                     is_write == used.access.is_write && used.goes_to(&self.target(parameter))
                 };
@@ -121,6 +122,7 @@ impl Program {
                 may_jump |= match &block.end {
                     End::Goto(Jump::Label(label)) => other.pc == Pc::At(*label),
                     End::Goto(Jump::Done) => other.has_ended(),
+                    // The block does not name the next label, and a wrong `false` would rule out a real step.
                     End::Return | End::Call(..) => true,
                     End::Goto(Jump::Error) | End::If(..) | End::Either(_) => false,
                 };

@@ -309,6 +309,7 @@ impl<'r> EvalContext<'r> {
     /// A `with` runs them for each element before it chooses one, so that the section does not run again from its start
     /// for an element that blocks.
     pub(super) fn filter_of(&self, steps: &'r [Step]) -> &'r [Step] {
+        // A mapped read may choose or assign, and the filter has no way to undo that for the next element.
         let is_pure = |step: &&Step| match step {
             Step::Read { parameter, .. } => self.target(*parameter).mapping.is_none(),
             step => matches!(step, Step::Let { .. } | Step::Await(_)),
@@ -316,6 +317,7 @@ impl<'r> EvalContext<'r> {
         let pure = &steps[..steps.iter().take_while(is_pure).count()];
         let last = pure.iter().rposition(|step| matches!(step, Step::Await(_)));
         // The reports of waiting processes and of type coverage need each step to run where it stands, and only once.
+        // A matcher would remember the false guard of one element, and then reject the path of another.
         let is_allowed =
             self.blocked_at.is_none() && self.matcher.is_none() && !self.program.is_counting;
         last.filter(|_| is_allowed)
@@ -390,6 +392,7 @@ impl<'r> EvalContext<'r> {
                 }
             }
         }
+        // The arguments may use the caller's frame, so a tail call pops it only now.
         let return_to = match to {
             Some(jump) => pc(jump)?,
             None => {
@@ -551,6 +554,7 @@ impl<'r> EvalContext<'r> {
                 let filter = self.filter_of(rest);
                 let element = self.pick(set, |run, element| {
                     run.bind(*bound, Ok(element));
+                    // An element that fails is kept, so that its own path reports the error.
                     !matches!(run.steps(filter), Err(PathStop::Blocked))
                 })?;
                 self.log_pick(*bound, set, |run| run.session().export(element).ok());
@@ -586,6 +590,7 @@ impl<'r> EvalContext<'r> {
                 let value = self.eval(value)?;
                 self.write(*span, *parameter, indices, value)?;
             }
+            // A real run has any number of faults, so a replay must not use up a budget.
             Step::Assign { variable, .. }
                 if self.replay.is_some() && self.program.model.is_budget(*variable) => {}
             Step::Assign {
@@ -629,6 +634,7 @@ impl<'r> EvalContext<'r> {
                     return Err(Fault::at("assertion failed", e.span).into());
                 }
             }
+            // Nothing is printed, but a node fails if the argument has no value.
             Step::Print(e) => drop(self.eval(e)?),
             Step::If(c, a, b) => {
                 let holds = self.truth(c)?;
@@ -689,6 +695,8 @@ impl<'r> EvalContext<'r> {
         };
         let indices = self.indices(indices)?;
         let recorded = self.match_mapped_access(span, &target, &indices, None)?;
+        // `effects` has checked the macro only for a global variable. A local one runs here, or any logged value
+        // would be accepted.
         if let (Some(value), true) = (&recorded, self.is_global(&target)) {
             return Ok(Ok(value.clone()));
         }

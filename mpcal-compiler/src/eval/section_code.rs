@@ -122,6 +122,7 @@ impl SectionCode {
         let spec = lowering.finish();
 
         let mut settings = Settings::default();
+        // TLC's laziness would hide a failure that stops a node.
         (settings.is_strict, settings.is_watching) = (true, program.watch.is_some());
         let mut builder = Builder::new(&spec, settings);
         let mut entries = HashMap::default();

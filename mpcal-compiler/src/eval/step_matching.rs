@@ -174,6 +174,7 @@ impl<'r> StepMatcher<'r> {
                 used.access
                     .value
                     .as_ref()
+                    // The range includes the access itself, so that a written value is never taken for the old one.
                     .filter(|_| !self.plain[..=n].iter().any(writes)),
             )
         })
@@ -244,6 +245,7 @@ impl<'r> StepMatcher<'r> {
     ) -> Result<(), PathStop> {
         let is_logged =
             |used: &ResolvedAccess<'_>| used.access.is_write && used.overlaps(variable, indices);
+        // Only the archetype's `ref` parameters are logged. A procedure may also write a local that was passed to it.
         if self.variables.contains(&variable) && !self.plain.iter().any(is_logged) {
             return Err(self.reject(Some(at), || {
                 let subscripts: String = indices.iter().map(|index| format!("[{index}]")).collect();
@@ -339,6 +341,8 @@ impl<'r> StepMatcher<'r> {
                 _ => continue,
             };
             let found = whole.and_then(|whole| part(whole, indices));
+            // A macro may assign the variable in mid-step, so the values before and after the step need not be the
+            // logged ones. Exempting the variable would accept any value.
             let is_match = match self.is_exposed_to_macro(model, *variable) {
                 true => {
                     self.has_observed(model, used, recorded)
@@ -378,6 +382,7 @@ impl<'r> StepMatcher<'r> {
                 format!("the model changes {name}, but no write of it was recorded")
             }));
         }
+        // An explaining path has run on after its false guard, and must not become a transition.
         if let Some(at) = self.path.false_guard {
             self.path.is_complete = true;
             self.block(Guard::Await(at));
@@ -691,6 +696,7 @@ impl<'r> EvalContext<'r> {
         };
         let count = matcher.path.matched.len();
         let effects = matcher.effects;
+        // The effects were computed from the logged value, so only this comparison ties a write to the model.
         let is_same = |used: &&ResolvedAccess<'_>| {
             used.goes_to(target)
                 && used.indices == indices

@@ -181,6 +181,7 @@ fn cleared(
                 candidate == parameter && via.is_some_and(|via| macros.contains(&via))
             })
         });
+        // A procedure's parameter has the macro of whichever argument is passed, so any suspect macro counts.
         of_instances
             || !macros.is_empty()
                 && model

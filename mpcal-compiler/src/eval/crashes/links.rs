@@ -63,6 +63,7 @@ impl Crashes<'_> {
         let key = inbox_key(link, indices);
         let mut unacknowledged = added.unacknowledged.get(&key).cloned().unwrap_or_default();
 
+        // A sender whose messages were all read has no entry in the inbox, but those messages can be repeated.
         let senders: BTreeSet<_> = inbox.keys().chain(unacknowledged.keys()).collect();
         for id in senders {
             let Some(&sender) = self.indices.get(&id) else {
@@ -104,6 +105,7 @@ impl Crashes<'_> {
             };
 
             unacknowledged.remove(&id);
+            // A link's `read` takes the head of any entry, so an inbox must hold no empty queue.
             if kept.is_empty() {
                 inbox.remove(&id);
             } else {

@@ -107,6 +107,7 @@ impl Crashes<'_> {
             .ended_calls
             .iter()
             .filter(|(caller, _)| *caller == process);
+        // Only the first access can see the ended call. After a write, a read belongs to a new call.
         let reads = ended.filter_map(|(_, (variable, indices))| {
             let first = self
                 .resolve(process, accesses)
@@ -161,6 +162,7 @@ impl Crashes<'_> {
         accesses: &[Access],
         effects: &Effects,
     ) {
+        // A step may read a link several times, so each read is compared with the value after the previous access.
         let mut current: Vec<_> = globals.iter().collect();
         let mapped = self
             .resolve(process, accesses)

@@ -45,6 +45,7 @@ impl<'e> Direct<'e> {
             (Op::SelectSeq, [a, test]) => self.select(a, test)?,
             (Op::Single, [a, b]) => Value::function(rt::single(&self.value(a)?, &self.value(b)?)),
             (Op::Merge, [a, b]) => merge(self.value(a)?, self.value(b)?)?,
+            // Generated code evaluates the message even if the assertion holds, and fails if it has no value.
             (Op::Assert, [a, message]) if self.truth(a)? => {
                 self.inspect(message, |_| Ok(Value::Bool(true)))?
             }
@@ -69,6 +70,7 @@ impl<'e> Direct<'e> {
             (Op::Equivalent, [a, b]) => self.truth(a)? == self.truth(b)?,
             (Op::Equal | Op::NotEqual, [a, b]) => {
                 let b = self.value(b)?;
+                // `==` would return `false` for values that cannot be compared, where a node fails.
                 self.inspect(a, |a| Ok(a.equal(&b)?))? == (op == Op::Equal)
             }
             (Op::In | Op::NotIn, [element, set]) => {
@@ -142,6 +144,7 @@ fn merge(first: Value, second: Value) -> Outcome<Value> {
     let (first, second) = match (first, second) {
         (first, Value::Seq(mut items)) if length(&first) <= items.len() => {
             let first = function(first)?;
+            // The result is a sequence only if the new keys leave no gap.
             let fits = first.keys().all(|key| matches!(key, Value::Int(1..)))
                 && first
                     .keys()

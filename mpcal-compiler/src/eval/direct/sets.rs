@@ -249,6 +249,7 @@ impl<'e> Direct<'e> {
 
     /// Evaluates `element \in set`.
     pub(in crate::eval) fn contains(&mut self, set: &'e Expr, element: &Value) -> Outcome<bool> {
+        // `has_element` may skip an operand, and would thus accept a step that has no value in the model.
         self.check_operands(set)?;
         self.has_element(set, element)
     }

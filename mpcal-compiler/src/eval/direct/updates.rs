@@ -90,6 +90,7 @@ impl<'e> Direct<'e> {
     fn domain_with(&mut self, set: &'e Expr, original: &Value, key: &Value) -> Outcome<bool> {
         match &set.kind {
             ExprKind::Builtin(op, operands) => match (op.id, &operands[..]) {
+                // The result copies the entries of `original`, so the domain must be that of the same function.
                 (Op::Domain, [function])
                     if self
                         .stored(function)
@@ -112,6 +113,7 @@ impl<'e> Direct<'e> {
                 },
                 test,
             ) if names.len() == 1 => {
+                // The comparison must come first, because a disjunct before it could fail for an untested element.
                 let first = disjuncts(test).and_then(<[Expr]>::first).unwrap_or(test);
                 match comparison(first, names[0]) {
                     Some((other, false)) if self.value(other)? == *key => Ok(self

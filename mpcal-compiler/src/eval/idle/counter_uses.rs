@@ -201,6 +201,7 @@ impl Finder<'_> {
                 self.call_depth -= 1;
                 vec![uses]
             }
+            // Any other form may hide an id. Calling it a selection would let a used id pass for a fresh one.
             _ => vec![self.operands(e).derivation()],
         }
     }

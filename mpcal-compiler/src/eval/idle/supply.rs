@@ -231,6 +231,7 @@ impl Program {
         };
 
         let mut run = EvalContext::new(self, state.globals.clone(), process.clone());
+        // Collecting the waits turns off the environment steps, which are not the process's own.
         run.blocked_at = Some(Vec::new());
 
         let mut has_step = false;
@@ -277,6 +278,7 @@ impl Program {
                 }
             }
 
+            // With kept ids, every path must run, because the test below needs the outcome for each id.
             if attempt.turns.len() >= max_count && has_succeeded.is_empty() {
                 return ControlFlow::Break(());
             }

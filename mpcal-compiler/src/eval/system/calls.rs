@@ -69,6 +69,7 @@ impl SectionLowering<'_, '_> {
             return self.fail(NO_CALLER, Span::default());
         }
         let [frame, stack] = self.frame_and_stack();
+        // Terms read the state from before the step, so `label` is still that of the frame that is dropped below.
         let label = apply(value_of(frame.clone()), number(RETURN_LABEL));
         let callers = value_of(stack.clone());
         let count = builtin(Builtin::Length, [callers.clone()]);
@@ -99,6 +100,7 @@ impl SectionLowering<'_, '_> {
         let [frame, stack] = self.frame_and_stack();
         let return_label = match return_to {
             Some(jump) => {
+                // The section may have assigned the caller's variables, so the saved frame must be the current one.
                 let callers = sequences(
                     "Append",
                     [value_of(stack.clone()), self.current(frame.clone())],
@@ -154,6 +156,7 @@ impl SectionLowering<'_, '_> {
             Initial::None | Initial::Element(_) => literal(Value::DEFAULT_INIT),
         };
         let value = self.variable(parameter, Vec::new());
+        // `=` would fail if the two values are of different kinds.
         let is_initial = self.define(|id| Statement::Compare(id, [initial, value.clone()]));
 
         let leftover = builtin(

@@ -119,6 +119,7 @@ impl Observer<'_> {
         };
         let initial = match self.layout.processes.iter().map(before_call).collect() {
             Ok(values) => apply(literal(Value::function(values)), name(self.process)),
+            // This is an error only if a property reads the variable outside its procedure.
             Err(fault) => self.failed_initializer(id, &fault),
         };
         let Some(leftover) = self.layout.leftovers.get(&id) else {

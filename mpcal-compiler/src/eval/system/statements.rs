@@ -103,6 +103,7 @@ impl<'l, 'p> SectionLowering<'l, 'p> {
 
     /// Returns the value that `part` has at this point of the section.
     pub(super) fn current(&mut self, part: Part) -> Term {
+        // A term reads the state from before the step. Only a `Load` sees this step's assignments.
         if self.written.contains(&part.variable) {
             return self.define(|id| Statement::Load(id, part));
         }
@@ -193,6 +194,7 @@ impl<'l, 'p> SectionLowering<'l, 'p> {
     fn is_current_value(&self, term: &Term, variable: usize) -> bool {
         match (&term.kind, self.statements.last()) {
             (TermKind::Variable(read), _) => *read == variable && !self.written.contains(read),
+            // The load must be the last statement, or an assignment since then would have outdated it.
             (TermKind::Local(local, _), Some(Statement::Load(loaded, part))) => {
                 local == loaded && part.variable == variable && part.keys.is_empty()
             }
@@ -253,6 +255,7 @@ impl<'l, 'p> SectionLowering<'l, 'p> {
             self.statements
                 .extend(self.program.arm_flag(*arm).map(Statement::Mark));
             translate(self, arm);
+            // The code after the branch must load whatever any arm may have assigned.
             self.written.extend(written_by_others);
             lists.push(std::mem::take(&mut self.statements));
             results.push(std::mem::replace(&mut self.yielded, yielded));
@@ -422,6 +425,7 @@ impl<'l, 'p> SectionLowering<'l, 'p> {
             return self.variable(target.variable, indices);
         };
 
+        // A node evaluates the indices before the access, so they fail even if the macro does not use them.
         let indices = indices.iter().map(|index| self.evaluate(index)).collect();
         let access = Access {
             variable: target.variable,
@@ -450,6 +454,7 @@ impl<'l, 'p> SectionLowering<'l, 'p> {
             return self.assign(target.variable, indices, value, span);
         };
 
+        // A node evaluates the value before the write, so it fails even if the macro blocks or drops it.
         let value = Some(self.evaluate(value));
         let indices: Vec<_> = indices.iter().map(|index| self.evaluate(index)).collect();
         let on_block = Some(program.blocked_writes[mapping.index()].clone());
