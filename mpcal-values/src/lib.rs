@@ -16,6 +16,8 @@ pub mod common;
 mod compat;
 pub mod generated;
 pub mod operators;
+#[doc(hidden)]
+pub mod pairing;
 mod persistent;
 pub mod steps;
 mod value;

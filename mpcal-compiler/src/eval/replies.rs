@@ -7,6 +7,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap, HashSet};
 use std::rc::Rc;
 
+use mpcal_values::pairing::{Pairing, Rule, NO_KEY};
 use mpcal_values::Value;
 
 use super::paths::{PathAccess, PathFinder};
@@ -28,6 +29,9 @@ use crate::middle::infer::TypedModel;
 const MAX_TRANSITION_COUNT: usize = 2_000;
 
 const ID_FIELD: &str = "requestId";
+
+/// The correlation key of every call. Distinct keys would make equal states differ.
+const CALL: Value = Value::Int(0);
 
 impl Compilation {
     /// Searches for dropped replies, and adds them to the diagnostics. Returns the names of the other process
@@ -66,18 +70,9 @@ impl Compilation {
     }
 }
 
-/// The rule by which a generated node finds the caller for a reply without a `requestId`.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Pairing {
-    /// A reply answers the request that was read last.
-    Sequential,
-    /// A reply answers the request of its own step, or else the only open call.
-    Overlapping,
-}
-
 /// A process declaration that the lint neither reports nor clears.
 struct Suspect {
-    pairing: Pairing,
+    rule: Rule,
     /// `true` if a reply without an id can follow overlapping requests, in the search or after a crash.
     may_overlap: bool,
 }
@@ -93,18 +88,16 @@ fn suspects(Trees { model, normal }: &Trees, has_crashes: bool) -> BTreeMap<usiz
         let may_forget = may_crash && has_volatile_state(model, normal, &storage);
         let may_restart = may_forget && !storage.is_durable;
 
-        let pairing = match overlap::find(model, normal, &storage) {
+        let rule = match overlap::find(model, normal, &storage) {
             Some(reply) if reply.is_certain => continue,
-            Some(_) => Pairing::Overlapping,
-            None if overlap::is_possible(model, normal, &storage, may_restart) => {
-                Pairing::Sequential
-            }
+            Some(_) => Rule::Overlapping,
+            None if overlap::is_possible(model, normal, &storage, may_restart) => Rule::Sequential,
             None => continue,
         };
         suspects.insert(
             declaration,
             Suspect {
-                pairing,
+                rule,
                 may_overlap: may_forget,
             },
         );
@@ -148,11 +141,10 @@ fn has_volatile_state(model: &Model, normal: &Normal, storage: &ProcessStorage<'
 }
 
 /// The callers that wait for one process.
-#[derive(Clone, Copy, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Default, PartialEq, Eq, Hash)]
 struct Callers {
     count: usize,
-    /// `true` if the node knows whose the next reply is.
-    is_next_known: bool,
+    pairing: Pairing,
     /// `true` if the process has replied with a `requestId`, so that a reply without one may be a notification.
     has_used_id: bool,
 }
@@ -160,14 +152,10 @@ struct Callers {
 impl Callers {
     /// Returns the callers after a step with these `accesses`, or `None` if the node drops a reply while a caller waits.
     /// Marks `suspect` if the node has to guess the caller.
-    ///
-    /// This must agree with `standard/client/pairing.rs` in the runtime.
     fn after(mut self, suspect: &mut Suspect, accesses: &[PathAccess]) -> Option<Self> {
-        let pairing = suspect.pairing;
-        let mut before_reads = self;
         for access in accesses {
             if access.standard.map(Standard::kind) == Some(Kind::Requests) {
-                self.is_next_known = pairing == Pairing::Sequential || self.count == 0;
+                self.pairing.on_request(suspect.rule, CALL);
                 self.count += 1;
             }
             if access.standard.map(Standard::kind) != Some(Kind::Replies) || self.count == 0 {
@@ -176,23 +164,22 @@ impl Callers {
 
             // The model does not say whether a reply is meant for the latest caller or for an earlier one.
             let has_id = access.value.field(ID_FIELD).is_ok();
-            suspect.may_overlap |= !has_id && (self.count > 1 || !self.is_next_known);
+            suspect.may_overlap |= !has_id && (self.count > 1 || self.pairing.key == NO_KEY);
 
-            if has_id {
-                self = Self {
-                    count: self.count - 1,
-                    is_next_known: false,
-                    has_used_id: true,
-                };
-            } else if pairing == Pairing::Overlapping && self.count == before_reads.count + 1 {
-                self = before_reads;
-            } else if std::mem::take(&mut self.is_next_known) {
-                self.count -= 1;
-            } else if !self.has_used_id {
+            let is_delivered = self.pairing.on_reply(suspect.rule) == CALL || has_id;
+            if !is_delivered && !self.has_used_id {
                 return None;
             }
-            before_reads = self;
+            self.count -= usize::from(is_delivered);
+            self.has_used_id |= has_id;
+
+            // The node may still hold the key of a call that has ended, and a reply with that key reaches no caller.
+            if has_id || suspect.rule == Rule::Sequential {
+                self.pairing.key = NO_KEY;
+            }
         }
+
+        self.pairing.reads.clear();
         Some(self)
     }
 }
@@ -258,7 +245,7 @@ fn search(
 
                 let mut callers = callers.clone();
                 if let Some(suspect) = suspects.get_mut(&process.declaration) {
-                    if let Some(after) = callers[position].after(suspect, &path.accesses) {
+                    if let Some(after) = callers[position].clone().after(suspect, &path.accesses) {
                         callers[position] = after;
                     } else {
                         suspects.remove(&process.declaration);

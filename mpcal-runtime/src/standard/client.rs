@@ -10,14 +10,15 @@ use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::sync::Arc;
 use std::time::Duration;
 
+use self::pairing::Pairing;
 pub(crate) use self::pairing::PairingTable;
-use self::pairing::{Pairing, NO_KEY};
 use super::RequestError;
 use crate::base::error::{Error, StepResult};
 use crate::host::{self, Warnings};
 use crate::resource::{input, AnswerError, Backlog, Client, Input, InputSender, SizeLimit};
 use crate::txn::mapping::{Durability, MappingMacro};
 use crate::txn::section::Section;
+use crate::value::pairing::NO_KEY;
 use crate::value::{Data, Schema, Value};
 
 /// The record field that pairs a reply with its request.

@@ -1,4 +1,4 @@
-//! The choice of the call that a reply without a `requestId` answers.
+//! The transactional storage of each process's [`pairing::Pairing`], which finds the call for a reply without a `requestId`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,13 +11,8 @@ use crate::resource::{Durable, Shared};
 use crate::txn::cell::{Cell, CellHeader};
 use crate::txn::mapping::MappingMacro;
 use crate::txn::section::Section;
+use crate::value::pairing::{self, Rule, AMBIGUOUS, NO_KEY};
 use crate::value::Value;
-
-/// The correlation key of a request or a reply for which no call waits.
-pub(super) const NO_KEY: Value = Value::Bool(false);
-
-/// The correlation key of a reply that could answer several calls.
-const AMBIGUOUS: Value = Value::Bool(true);
 
 /// The pairing state of each process that uses a handle.
 #[derive(Default)]
@@ -65,16 +60,11 @@ enum Counter {
 }
 
 impl Counter {
-    /// Adds `amount` without going below 0, and returns the previous count.
-    fn add(&mut self, section: &mut Section, amount: i64) -> StepResult<i64> {
-        let variable: &mut dyn MappingMacro<Index = (), Read = i64, Write = i64> = match self {
+    fn variable(&mut self) -> &mut dyn MappingMacro<Index = (), Read = i64, Write = i64> {
+        match self {
             Self::Volatile(variable) => variable,
             Self::Durable(variable) => variable,
-        };
-
-        let previous = variable.read(section, &())?;
-        variable.write(section, &(), (previous + amount).max(0))?;
-        Ok(previous)
+        }
     }
 }
 
@@ -83,7 +73,7 @@ struct StepCell(Arc<CellHeader>);
 
 #[derive(Default)]
 struct StepEvents {
-    /// For each request since the step's last reply, its key and the value that [`Pairing::key`] had before.
+    /// See [`pairing::Pairing::reads`].
     reads: Vec<(Value, Value)>,
     /// The id of the process, if it has written an ambiguous reply.
     ambiguous: Option<Value>,
@@ -109,7 +99,6 @@ impl Cell for StepCell {
 }
 
 impl Pairing {
-    /// Returns a pairing in which a reply answers the request that was read last.
     fn sequential() -> Self {
         Self {
             key: Shared::new(NO_KEY),
@@ -117,7 +106,6 @@ impl Pairing {
         }
     }
 
-    /// Returns a pairing in which a reply answers the request of its own step, or else the only open call.
     fn overlapping(open_count: Option<Durable<i64>>) -> Self {
         let open_count =
             open_count.map_or_else(|| Counter::Volatile(Shared::new(0)), Counter::Durable);
@@ -130,45 +118,50 @@ impl Pairing {
 
     /// Records that the process has read the request with `key`.
     pub(super) fn on_request(&mut self, section: &mut Section, key: Value) -> StepResult<()> {
-        let Some(overlap) = &mut self.overlap else {
-            return self.key.write(section, &(), key);
-        };
-
-        let previous = self.key.read(section, &())?;
-        section
-            .stage(&overlap.step)
-            .reads
-            .push((key.clone(), previous));
-        if key == NO_KEY {
-            return Ok(());
-        }
-
-        let is_alone = overlap.open_count.add(section, 1)? == 0;
-        self.key
-            .write(section, &(), if is_alone { key } else { NO_KEY })
+        self.update(section, |state, rule| state.on_request(rule, key))
     }
 
     /// Records a reply, and returns the key of the request that it answers.
     pub(super) fn on_reply(&mut self, section: &mut Section) -> StepResult<Value> {
-        let Some(overlap) = &mut self.overlap else {
-            return self.key.read(section, &());
-        };
-
-        let reads = std::mem::take(&mut section.stage(&overlap.step).reads);
-        if let [(key, previous)] = &reads[..] {
-            overlap
-                .open_count
-                .add(section, -i64::from(*key != NO_KEY))?;
-            self.key.write(section, &(), previous.clone())?;
-            return Ok(key.clone());
-        }
-
-        let key = std::mem::replace(self.key.get_mut(section), NO_KEY);
-        let has_open_call = overlap.open_count.add(section, -1)? > 0;
-        if has_open_call && key == NO_KEY {
+        let key = self.update(section, pairing::Pairing::on_reply)?;
+        if let Some(overlap) = self.overlap.as_ref().filter(|_| key == AMBIGUOUS) {
             section.stage(&overlap.step).ambiguous = Some(section.process().clone());
-            return Ok(AMBIGUOUS);
         }
         Ok(key)
+    }
+
+    /// Runs `event` on the state. Its parts are cells, so an attempt that aborts leaves no trace.
+    fn update<T>(
+        &mut self,
+        section: &mut Section,
+        event: impl FnOnce(&mut pairing::Pairing, Rule) -> T,
+    ) -> StepResult<T> {
+        let mut state = pairing::Pairing {
+            key: self.key.read(section, &())?,
+            ..pairing::Pairing::default()
+        };
+
+        let result = if let Some(overlap) = &mut self.overlap {
+            let open_count = overlap.open_count.variable();
+            let previous_count = open_count.read(section, &())?;
+            state.open_count = previous_count;
+            state.reads = std::mem::take(&mut section.stage(&overlap.step).reads);
+
+            let result = event(&mut state, Rule::Overlapping);
+            section.stage(&overlap.step).reads = state.reads;
+
+            // A durable write costs a record in the log.
+            if state.open_count != previous_count {
+                open_count.write(section, &(), state.open_count)?;
+            }
+            result
+        } else {
+            event(&mut state, Rule::Sequential)
+        };
+
+        if state.key != *self.key.get(section) {
+            self.key.write(section, &(), state.key)?;
+        }
+        Ok(result)
     }
 }
