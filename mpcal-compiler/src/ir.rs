@@ -14,10 +14,12 @@
 //! * `types`: the static types that inference assigns.
 //! * `layout`: the encodings of those types, for comparing two versions of a model.
 //! * `production`: the part of a model that a node evaluates.
+//! * `evaluation`: the expressions that a node skips, or does not build.
 //! * `open_sets`: the sets of processes whose members join and leave.
 //! * `opaque`: the sets whose elements are bound to Rust types.
 //! * `translated` and `origins`: maps between the model's names and those of its PlusCal translation.
 //! * `terms`: the translation of expressions and operators to those of `mpcal-eval`.
+//! * `patterns`: basic patterns of expressions.
 //! * `alpha_rename`: capture-avoiding copies of expressions.
 //!
 //! Names are interned and nodes refer to each other by index, so every tree can be sent to another thread.
@@ -25,6 +27,7 @@
 pub(crate) mod alpha_rename;
 pub(crate) mod contract;
 pub(crate) mod environment;
+pub(crate) mod evaluation;
 pub(crate) mod layout;
 pub(crate) mod normal;
 pub(crate) mod observed;
@@ -32,6 +35,7 @@ pub(crate) mod opaque;
 pub(crate) mod open_sets;
 pub(crate) mod origins;
 pub(crate) mod overrides;
+pub(crate) mod patterns;
 pub(crate) mod production;
 pub(crate) mod regions;
 pub(crate) mod requests;

@@ -24,7 +24,6 @@ mod frames;
 mod guard;
 mod inlining;
 mod inputs;
-mod loops;
 mod member;
 mod path;
 mod probes;

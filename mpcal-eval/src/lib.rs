@@ -56,6 +56,8 @@ pub use self::explanation::{Explanation, Operand, Reason, ReasonKind};
 #[doc(hidden)]
 pub use self::history::History;
 pub use self::host::Host;
+#[doc(hidden)]
+pub use self::machine::MAX_ELEMENTS;
 pub use self::machine::{Error, ErrorKind, Options, Statistics};
 #[doc(hidden)]
 pub use self::marks::Marks;

@@ -120,6 +120,16 @@ impl Module {
     }
 }
 
+/// Returns `true` if a node runs the native operator `name` as a recursion, which evaluates the values that its operator
+/// arguments capture.
+#[doc(hidden)]
+#[must_use]
+pub fn is_recursive_fold(name: &str) -> bool {
+    ["FoldBag", "FoldLeft", "FoldRight", "MapThenFold"]
+        .iter()
+        .any(|prefix| name.starts_with(prefix))
+}
+
 impl Native {
     /// Returns `true` if the number of evaluations of this impure operator can be observed.
     pub(crate) fn has_output(&self) -> bool {
@@ -127,13 +137,6 @@ impl Native {
             || ["Print", "Write", "Serialize", "TLCSet"]
                 .iter()
                 .any(|verb| self.name.contains(verb))
-    }
-
-    /// Returns `true` for a fold that the generated Rust runs as a recursion, and not as a loop.
-    pub(crate) fn is_recursive_fold(&self) -> bool {
-        ["FoldBag", "FoldLeft", "FoldRight", "MapThenFold"]
-            .iter()
-            .any(|prefix| self.name.starts_with(prefix))
     }
 
     pub(crate) fn runs_command(&self) -> bool {

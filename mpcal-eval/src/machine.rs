@@ -44,6 +44,7 @@ pub(crate) use self::sets::Operation;
 use self::sets::OperationCache;
 pub(crate) use self::state::{ReadSet, Registers, NEXT, NOW};
 pub(crate) use self::symbolic::Size;
+pub use self::symbolic::MAX_ELEMENTS;
 use crate::difference::Difference;
 use crate::marks::Marks;
 use crate::spec::{Dialect, Location, Spec};
@@ -219,7 +220,7 @@ impl Machine {
             traced_arguments: Vec::new(),
             keeps_arguments: false,
             is_strict: false,
-            is_mpcal: Marks::of(spec).is_some(),
+            is_mpcal: Marks::of(spec).is_some_and(|marks| !marks.is_plain_algorithm),
             is_pinned: false,
             exhaustion: Exhaustion::default(),
             is_watching: dialect == Dialect::Rust,

@@ -8,7 +8,7 @@ CONSTANT Rate
 After[years \in 0..3] == IF years = 0 THEN 0 ELSE Rate + After[years - 1]";
 
 /// Creates a model whose only step stores `condition`. The invariant `Unset` is violated if that is true.
-fn project(head: &str, condition: &str, entries: &str) -> Project {
+pub(super) fn project(head: &str, condition: &str, entries: &str) -> Project {
     let text = format!(
         "{head}
 (* --mpcal M {{

@@ -2,6 +2,7 @@
 
 mod accepted;
 mod dependencies;
+mod loops;
 mod overrides;
 mod renamings;
 

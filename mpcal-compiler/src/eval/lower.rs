@@ -21,9 +21,10 @@ use crate::base::operators::{Op, Operator, Runtime};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::front::community;
+use crate::ir::evaluation::{is_streamed, SetLoop};
 use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, OperatorId, VariableId};
 use crate::ir::scenario::ACCESS_KEY;
-use crate::ir::terms::{builtin_of, term, Lower};
+use crate::ir::terms::{builtin_of, loop_operands, term, Lower};
 
 /// The place where the translated expressions are evaluated.
 pub(super) enum Target<'p> {
@@ -50,6 +51,7 @@ pub(super) struct Lowering<'p> {
     used: Vec<OperatorId>,
     definitions: HashMap<OperatorId, DefinitionId>,
     next_local: u32,
+    marks: Marks,
     /// The terms that replace free names, outside the definitions of operators.
     pub(super) substitutions: HashMap<LocalId, TermKind>,
 }
@@ -127,16 +129,15 @@ impl<'p> Lowering<'p> {
             definitions: HashMap::new(),
             substitutions: HashMap::new(),
             next_local,
+            marks: Marks::default(),
         }
     }
 
     /// Translates the operators that have been used, and returns them as a specification without variables.
     pub(super) fn finish(mut self) -> Spec {
         self.define_used();
-        if self.program.is_mpcal {
-            // Even empty marks tell the evaluator to follow the rules of an MPCal model instead of TLC's.
-            Marks::default().attach(&mut self.spec);
-        }
+        self.marks.is_plain_algorithm = !self.program.is_mpcal;
+        self.marks.attach(&mut self.spec);
         self.spec
     }
 
@@ -164,6 +165,10 @@ impl<'p> Lowering<'p> {
                     .map(|id| Parameter { id, arity: 0 }),
             );
             self.spec.definitions.push(definition);
+
+            if let Some(found) = SetLoop::of_operator(&self.program.model, id) {
+                self.marks.loop_operands.extend(loop_operands(&found));
+            }
         }
     }
 
@@ -199,6 +204,10 @@ impl<'p> Lowering<'p> {
     }
 
     pub(super) fn expr(&mut self, e: &Expr) -> Term {
+        if is_streamed(e) {
+            self.marks.streamed.push(location(e.span));
+        }
+
         let mut kind = self.kind(e);
         if self.program.is_counting && is_counted(e, &kind) {
             kind = TermKind::Builtin(Builtin::WithCounter(e.id.0), vec![term(kind, e.span)]);

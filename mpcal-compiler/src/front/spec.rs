@@ -96,7 +96,8 @@ pub(crate) fn resolve(
         );
     }
     if follows_nodes {
-        marks::add(&mut spec, files, sources, added_variables);
+        let marks = marks::of_definitions(&program, &overrides);
+        marks::add(marks, &mut spec, files, sources, added_variables);
     }
     spec.names = name_order::names(files, configuration);
     spec.dialect = if is_compilable {

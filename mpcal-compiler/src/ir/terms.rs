@@ -14,6 +14,7 @@ use mpcal_values::Value;
 use crate::base::operators::{Op, Operator};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
+use crate::ir::evaluation::SetLoop;
 use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind, PathStep};
 use crate::syntax::ast::Quantifier;
 
@@ -26,6 +27,12 @@ pub(crate) fn term(kind: TermKind, Span { start, end }: Span) -> Term {
 
 fn locals(ids: &[BoundId]) -> Vec<LocalId> {
     ids.iter().map(|id| LocalId(id.0)).collect()
+}
+
+/// Returns the parameters that a node evaluates before the loop `found`.
+pub(crate) fn loop_operands(found: &SetLoop<'_>) -> impl Iterator<Item = LocalId> {
+    let names = [Some(found.set), found.accumulator.map(|(name, _)| name)];
+    names.into_iter().flatten().map(|id| LocalId(id.0))
 }
 
 /// Returns the evaluator's version of a built-in operator, or `None` if it has none. The operator of a module

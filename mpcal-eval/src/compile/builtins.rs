@@ -421,7 +421,7 @@ impl<'s> Compiler<'s> {
                     continue;
                 }
             };
-            if native.is_recursive_fold() && self.machine.is_on_node() {
+            if library::is_recursive_fold(native.name) && self.machine.is_on_node() {
                 captured.extend(self.captures(t.with(operand), &[], None));
             }
 

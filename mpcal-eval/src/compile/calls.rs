@@ -11,7 +11,6 @@ use foldhash::HashMap;
 
 use super::action::{Action, Continuation, Mode};
 use super::analysis::{address, is_loop, Level};
-use super::loops::unchanging_parameters;
 use super::scope::{Binding, Callee};
 use super::strict::after_captures;
 use super::{Compiler, Scoped};
@@ -224,8 +223,10 @@ impl<'s> Compiler<'s> {
 
         let mut eager = Vec::new();
         if callee.is_recursive && self.machine.is_on_node() {
-            let lazy = unchanging_parameters(&callee).unwrap_or_default();
-            eager.extend(callee.parameters.iter().filter(|id| !lazy.contains(id)));
+            eager.extend(callee.parameters.iter());
+            if self.runs_as_loop(&callee) {
+                eager.retain(|id| self.marks.loop_operands.contains(id));
+            }
         }
         CallPlan {
             callee,
@@ -393,7 +394,7 @@ impl<'s> Compiler<'s> {
         let callee = &plan.callee;
         let is_outermost = !self.instances.open.contains(&plan.key[0]);
         let starts_recursion = callee.is_recursive && is_outermost && self.machine.is_on_node();
-        if !starts_recursion || unchanging_parameters(callee).is_some() {
+        if !starts_recursion || self.runs_as_loop(callee) {
             return Vec::new();
         }
 

@@ -1,10 +1,10 @@
 //! The quantifiers and `CHOOSE` expressions that follow the generated Rust in their order and their limits.
 //!
-//! A search succeeds on a huge, unbuilt set if it ends early. The compiler's `back/rust/streams.rs` has the same rule: if
-//! this one accepted more sets, the checker would pass a step that stops a node.
+//! A search succeeds on a huge, unbuilt set if it ends early. Apart from a range, which no search builds, only a
+//! [marked](crate::Marks::streamed) set may stay unbuilt, or the checker would pass a step that stops a node.
 
 use super::bounds::{any_element, Bounds};
-use super::loops::form;
+use super::strict::form;
 use super::{Compiler, Scoped};
 use crate::difference::Difference;
 use crate::machine::{Code, Eval, Machine};
@@ -14,31 +14,22 @@ use crate::value::ValueId;
 impl<'s> Compiler<'s> {
     /// Returns `true` if `binder` belongs to a step, and its set is written in a form that a search does not build.
     pub(super) fn is_unbuilt(&self, binder: &Binder) -> bool {
-        let definitions = &self.spec.definitions;
-        let mut set = form(&binder.set);
-        if matches!(set, TermKind::Builtin(Builtin::Interval, _)) {
+        let mut set = &binder.set;
+        if matches!(form(set), TermKind::Builtin(Builtin::Interval, _)) {
             return self.machine.is_strict;
         }
 
         // The other forms may have a name. The count ends a cycle of definitions.
+        let definitions = &self.spec.definitions;
         for _ in definitions {
-            match set {
+            match form(set) {
                 TermKind::Call(id, arguments) if arguments.is_empty() => {
-                    set = form(&definitions[id.0 as usize].body);
+                    set = &definitions[id.0 as usize].body;
                 }
                 _ => break,
             }
         }
-
-        self.machine.is_strict
-            && matches!(
-                set,
-                TermKind::RecordSet(_)
-                    | TermKind::Builtin(
-                        Builtin::PowerSet | Builtin::FunctionSet | Builtin::Product,
-                        _
-                    )
-            )
+        self.machine.is_strict && self.marks.streamed.contains(&set.location)
     }
 
     /// Compiles the quantifier `t` as nested loops. As in the generated Rust, the last name changes fastest.

@@ -6,8 +6,7 @@
 use mpcal_values::Value;
 
 use super::action::{Action, Mode};
-use super::loops::form;
-use super::scope::{Binding, Scope};
+use super::scope::{Binding, Callee, Scope};
 use super::{Compiler, Scoped};
 use crate::difference::Difference;
 use crate::machine::{Code, Machine};
@@ -21,6 +20,14 @@ fn with_strictness<T>(m: &mut Machine, is_strict: bool, work: impl FnOnce(&mut M
     let result = work(m);
     m.is_strict = outer;
     result
+}
+
+/// Returns the form of `term` without any counter for coverage, which must not change a verdict.
+pub(super) fn form(term: &Term) -> &TermKind {
+    match &term.kind {
+        TermKind::Builtin(Builtin::WithCounter(_), operands) => form(&operands[0]),
+        kind => kind,
+    }
 }
 
 fn strictly(code: Code) -> Code {
@@ -116,6 +123,17 @@ impl<'s> Compiler<'s> {
             }
             Ok(ValueId::boolean(outcome.unwrap_or(false) == expected))
         }))
+    }
+
+    /// Returns `true` if a node runs the recursive operator or function `callee` as a loop.
+    pub(super) fn runs_as_loop(&self, callee: &Callee<'_>) -> bool {
+        let binders = match form(callee.body.term) {
+            TermKind::Function(binders, _) => &binders[..],
+            _ => &[],
+        };
+        let keys = binders.iter().flat_map(|binder| &binder.names);
+        let mut names = callee.parameters.iter().chain(keys);
+        names.any(|id| self.marks.loop_operands.contains(id))
     }
 
     /// Compiles the values that the `body` of a local operator takes from its scope. The generated Rust passes them to a

@@ -5,7 +5,7 @@ use crate::value::{Symbolic, ValueId};
 
 /// The largest number of elements of an explicit set, or of keys of an explicit function, that is built from a
 /// description.
-pub(crate) const MAX_ELEMENTS: u64 = 1 << 22;
+pub const MAX_ELEMENTS: u64 = 1 << 22;
 
 /// The size up to which enumerating a symbolic set builds and caches the explicit set. A larger set is streamed.
 const MAX_CACHED_ELEMENTS: u64 = 1 << 16;

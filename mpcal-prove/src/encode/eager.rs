@@ -1,15 +1,14 @@
 //! The values that a node evaluates before a recursion, even if the recursion never uses them.
 //!
-//! The checker fails on such a value in a step of an MPCal model, so a proof needs its checks.
+//! The checker fails on such a value in a step of an MPCal model, so a proof needs its checks. A proof also has them for a
+//! recursion that is a loop, which is sound, because they are never assumed.
 
+use mpcal_eval::library::is_recursive_fold;
 use mpcal_eval::spec::{DefinitionId, LocalId, Term, TermKind};
 
 use super::scope::Scope;
 use super::Encoder;
 use crate::terms::reachable;
-
-/// The prefixes of the folds that a node runs as a recursion, as in the evaluator's `is_recursive_fold`.
-const RECURSIVE_FOLDS: [&str; 4] = ["FoldBag", "FoldLeft", "FoldRight", "MapThenFold"];
 
 impl<'p> Encoder<'p> {
     fn checks_eagerly(&self) -> bool {
@@ -58,11 +57,7 @@ impl<'p> Encoder<'p> {
         operands: &'p [Term],
         scope: &Scope<'p>,
     ) {
-        if !self.checks_eagerly()
-            || !RECURSIVE_FOLDS
-                .iter()
-                .any(|prefix| name.starts_with(prefix))
-        {
+        if !self.checks_eagerly() || !is_recursive_fold(name) {
             return;
         }
         for operand in operands {

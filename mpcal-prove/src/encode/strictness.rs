@@ -3,7 +3,7 @@
 //! The evaluator stops a quantifier at the element that decides it, and builds some collections only on demand. Assuming
 //! a check that it skips would remove real steps. Ignoring a check that it makes is sound, but a proof may need it.
 //!
-//! If `mpcal-eval` learns to skip another evaluation, this module must stop assuming its checks.
+//! `tests/prove/soundness.rs` runs the evaluator on the forms whose checks are assumed, and fails if it skips one.
 
 use mpcal_eval::spec::{Builtin, Term, TermKind};
 
@@ -12,7 +12,7 @@ use crate::smt::Formula;
 use crate::symbolic::{Part, Set, Symbolic};
 
 /// The size of the largest collection that the evaluator builds.
-const MAX_BUILT_ELEMENTS: i128 = 1 << 22;
+const MAX_BUILT_ELEMENTS: i128 = mpcal_eval::MAX_ELEMENTS as i128;
 
 /// The native operators that build their operands in full, by module and name.
 const FORCING_NATIVES: &[(&str, &str)] = &[

@@ -114,9 +114,12 @@ fn an_evaluation_that_cannot_be_skipped_is_assumed_to_succeed() {
         r"Append(F, 0)[1] = 0",
         r"(s \o F)[1] = 0",
         r"SelectSeq(F, LAMBDA n : TRUE)[1] = 0",
+        r"Max({i \in 1..2 : s[i] = 0}) > 0",
+        r"Min({i \in 1..2 : s[i] = 0}) > 0",
     ] {
         let body = format!(
-            r"VARIABLES x, s
+            r"INSTANCE FiniteSetsExt
+              VARIABLES x, s
               F == [i \in 1..2 |-> s[i]]
               Init == x = 2 /\ s \in {{<<0>>, <<0, 0>>}}
               Next == x' = (IF {condition} THEN Len(s) ELSE 2) /\ UNCHANGED s

@@ -1,16 +1,17 @@
 //! Code generation for a quantifier or `CHOOSE` over a power set, a function set, a record set or a product.
 //!
-//! The search builds one element at a time, so it succeeds on a huge set if it ends early. The checker's
-//! `compile/searches.rs` relies on that for each set that is written in one of these forms.
+//! The search builds one element at a time. The checker accepts a huge set wherever [`is_streamed`] holds, so each further
+//! condition for a stream is a difference between the checker and a node.
 
 use super::code::{Code, Scope};
 use super::expr::element_of;
 use super::expression::{rust, Rust};
 use super::Emitter;
 use crate::base::operators::Op;
+use crate::ir::evaluation::is_streamed;
 use crate::ir::resolved::{Binding, Expr, ExprKind};
 use crate::ir::types::{Type, MAX_TUPLE};
-use crate::middle::plan::terms::{builtin, children, is_streamed};
+use crate::middle::plan::terms::{builtin, children};
 
 /// The loops that a stream has.
 const LOOPS: [&str; 5] = ["exists", "for_all", "choose", "least", "unique_least"];
@@ -20,6 +21,8 @@ impl Emitter<'_> {
     pub(super) fn stream(&self, name: &str, bindings: &[Binding], scope: &Scope) -> Option<Rust> {
         let [binding] = bindings else { return None };
         let set = &*binding.set;
+
+        // The planner has turned a quantifier over such a product into nested loops. Only a `CHOOSE` builds it.
         let is_too_wide =
             matches!(builtin(set), Some((Op::Product, factors)) if factors.len() > MAX_TUPLE);
         if self.is_for_signatures || !LOOPS.contains(&name) || is_too_wide {

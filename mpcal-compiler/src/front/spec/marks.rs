@@ -7,9 +7,14 @@ use mpcal_eval::spec::{Builtin, Definition, Location, Spec, Term, TermKind};
 use mpcal_eval::{Difference, Marks};
 
 use super::load::Files;
+use super::overrides::Overrides;
+use crate::base::operators::{self, Op};
 use crate::base::source::{Source, Sources, Span};
 use crate::front::community;
-use crate::ir::resolved::Variable;
+use crate::front::modules::program::{EntityId, EntityKind, Program};
+use crate::ir::evaluation::{is_streamed, SetLoop, Target};
+use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition, Variable};
+use crate::ir::terms::loop_operands;
 use crate::ir::translated::TranslatedItem;
 use crate::syntax::region;
 
@@ -19,9 +24,106 @@ pub(super) fn runs_copy(module: &str) -> bool {
     module != "TLCExt" && community::module(module).is_some()
 }
 
-/// Marks the translations of the MPCal models among `files`, which have `added_variables` for their environment.
-pub(super) fn add(spec: &mut Spec, files: &Files, sources: &Sources, added_variables: &[Variable]) {
+/// Returns the marks that the rules of [`evaluation`](crate::ir::evaluation) give to the definitions of `program`.
+pub(super) fn of_definitions(program: &Program<'_>, overrides: &Overrides) -> Marks {
+    let defined = program.entities.iter().filter_map(|entity| {
+        let EntityKind::Defined(definition) = &entity.kind else {
+            return None;
+        };
+        Some(definition)
+    });
+    let substitutions = program.instances.iter().flat_map(|one| &one.substitutions);
+
     let mut marks = Marks::default();
+    for definition in defined.chain(substitutions.map(|(_, value)| value)) {
+        let mut scope = Scope {
+            program,
+            overrides,
+            locals: Vec::new(),
+            parameters: Vec::new(),
+        };
+        scope.mark_definition(&definition.parameters, &definition.body, &mut marks);
+    }
+    marks
+}
+
+/// The names that a part of a top-level definition can use. Ids are unique, so no name has to leave the scope.
+///
+/// A node runs the specialized model, in which a recursive `LET` and the operators around it are at the top level.
+struct Scope<'p> {
+    program: &'p Program<'p>,
+    overrides: &'p Overrides,
+    locals: Vec<&'p LetDefinition>,
+    parameters: Vec<BoundId>,
+}
+
+impl<'p> Scope<'p> {
+    fn mark_definition(&mut self, parameters: &[BoundId], body: &'p Expr, marks: &mut Marks) {
+        self.parameters.extend(parameters);
+        if let Some(found) = SetLoop::of(parameters, body, &|e| self.target(e)) {
+            marks.loop_operands.extend(loop_operands(&found));
+        }
+        self.mark(body, marks);
+    }
+
+    fn mark(&mut self, e: &'p Expr, marks: &mut Marks) {
+        if is_streamed(e) {
+            let Span { start, end } = e.span;
+            marks.streamed.push(Location { start, end });
+        }
+
+        let ExprKind::Let(locals, body) = &e.kind else {
+            return e.each_child(&mut |child| self.mark(child, marks));
+        };
+        self.locals.extend(locals);
+        for local in locals {
+            self.mark_definition(&local.parameters, &local.body, marks);
+        }
+        self.mark(body, marks);
+    }
+
+    fn target(&self, e: &Expr) -> Option<Target<'p>> {
+        match e.kind {
+            ExprKind::Call(id, ref arguments) => self.entity(id, !arguments.is_empty()),
+            ExprKind::CallBound(id, _) if self.parameters.contains(&id) => Some(Target::Unknown),
+            ExprKind::Bound(id) | ExprKind::CallBound(id, _) => {
+                let local = self.locals.iter().find(|local| local.bound == id)?;
+                Some(Target::Defined(&local.parameters, &local.body))
+            }
+            _ => None,
+        }
+    }
+
+    fn entity(&self, id: EntityId, has_arguments: bool) -> Option<Target<'p>> {
+        let program = self.program;
+        if program.is_declaration(id) {
+            // An instance substitutes an operator for any constant that the root module lacks.
+            let is_root = program.lookup(program.root, &program.entity(id).name) == Some(id);
+            return has_arguments.then_some(if is_root {
+                Target::Program
+            } else {
+                Target::Unknown
+            });
+        }
+
+        let entity = program.original(self.overrides.replacement(program, id).unwrap_or(id));
+        if let EntityKind::Defined(definition) = &entity.kind {
+            return Some(Target::Defined(&definition.parameters, &definition.body));
+        }
+        let row = operators::named(&entity.name).filter(|row| row.id != Op::User);
+        Some(row.map_or(Target::Unknown, |row| Target::Builtin(row.id)))
+    }
+}
+
+/// Adds `marks` to `spec`, with those for the translations of the MPCal models among `files`, which have
+/// `added_variables` for their environment.
+pub(super) fn add(
+    mut marks: Marks,
+    spec: &mut Spec,
+    files: &Files,
+    sources: &Sources,
+    added_variables: &[Variable],
+) {
     for file in files.by_name.values() {
         if let Some(generated) = file
             .model

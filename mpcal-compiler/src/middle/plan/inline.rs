@@ -8,11 +8,12 @@ use std::rc::Rc;
 use super::sets::is_composite;
 use super::terms::{
     as_emptiness_test, as_filter, as_loop, as_loop_mut, builtin, children, is_name, is_path,
-    is_streamed, mentions, node_count,
+    mentions, node_count,
 };
 use super::unbuilt::is_infinite_function;
 use super::{Callee, Intrinsic, Planner};
 use crate::base::operators::Op;
+use crate::ir::evaluation::is_streamed;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition};
 use crate::ir::types::Type;
 

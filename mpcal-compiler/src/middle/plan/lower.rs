@@ -3,11 +3,10 @@
 use super::build::set_of;
 use super::membership::Mismatch;
 use super::sets::is_composite;
-use super::terms::{
-    as_filter, as_image, as_loop_mut, as_simple_loop, builtin, is_path, is_streamed,
-};
+use super::terms::{as_filter, as_image, as_loop_mut, as_simple_loop, builtin, is_path};
 use super::{Intrinsic, Planner};
 use crate::base::operators::Op;
+use crate::ir::evaluation::is_streamed;
 use crate::ir::resolved::{Expr, ExprKind};
 use crate::ir::types::Type;
 use crate::syntax::ast::Quantifier;

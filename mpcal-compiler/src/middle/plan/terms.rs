@@ -5,37 +5,14 @@ use crate::base::operators::Op;
 use crate::ir::alpha_rename::free::{bound_by, FreeName};
 use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind};
 
-/// Returns the built-in operator that `e` applies, with its operands.
-pub(crate) fn builtin(e: &Expr) -> Option<(Op, &[Expr])> {
-    let ExprKind::Builtin(op, operands) = &e.kind else {
-        return None;
-    };
-    Some((op.id, operands))
-}
-
-pub(crate) fn children(e: &Expr) -> Vec<&Expr> {
-    let mut all = Vec::new();
-    e.each_child(&mut |child| all.push(child));
-    all
-}
+pub(crate) use crate::ir::patterns::{
+    as_loop, as_simple_loop, builtin, children, conjuncts, is_name, mentions,
+};
 
 pub(crate) fn node_count(e: &Expr) -> usize {
     let mut count = 1;
     e.each_child(&mut |child| count += node_count(child));
     count
-}
-
-/// Returns the bindings and the body of a quantifier, `CHOOSE`, comprehension or function constructor.
-pub(crate) fn as_loop(e: &Expr) -> Option<(&[Binding], &Expr)> {
-    match &e.kind {
-        ExprKind::Filter(binding, body) | ExprKind::Choose(binding, body) => {
-            Some((std::slice::from_ref(binding), body))
-        }
-        ExprKind::Map(body, bindings)
-        | ExprKind::Function(bindings, body)
-        | ExprKind::Quantified(_, bindings, body) => Some((bindings, body)),
-        _ => None,
-    }
 }
 
 pub(super) fn as_loop_mut(e: &mut Expr) -> Option<(&mut [Binding], &mut Expr)> {
@@ -48,17 +25,6 @@ pub(super) fn as_loop_mut(e: &mut Expr) -> Option<(&mut [Binding], &mut Expr)> {
         | ExprKind::Quantified(_, bindings, body) => Some((bindings, body)),
         _ => None,
     }
-}
-
-/// Returns the name, the set and the body of a loop that binds one name.
-pub(crate) fn as_simple_loop(e: &Expr) -> Option<(BoundId, &Expr, &Expr)> {
-    let ([binding], body) = as_loop(e)? else {
-        return None;
-    };
-    let ([name], false) = (&binding.names[..], binding.tuple) else {
-        return None;
-    };
-    Some((*name, &binding.set, body))
 }
 
 /// Returns `x`, `S` and `p` of `{x \in S : p}`.
@@ -81,15 +47,6 @@ pub(crate) fn as_emptiness_test(e: &Expr) -> Option<(&Expr, bool)> {
         .into_iter()
         .find(|(_, other)| is_empty(other))?;
     Some((set, op == Op::Equal))
-}
-
-/// Returns the operands of a possibly nested conjunction. `TRUE` has none.
-pub(crate) fn conjuncts(e: &Expr) -> Vec<&Expr> {
-    match &e.kind {
-        ExprKind::And(operands) => operands.iter().flat_map(conjuncts).collect(),
-        ExprKind::Bool(true) => Vec::new(),
-        _ => vec![e],
-    }
 }
 
 /// The predicate of a `CHOOSE` that ends in [`Intrinsic::Least`].
@@ -150,14 +107,6 @@ impl<'e> IndexSearch<'e> {
             bounds: children(bounds),
         })
     }
-}
-
-pub(crate) fn is_name(e: &Expr, name: BoundId) -> bool {
-    matches!(e.kind, ExprKind::Bound(bound) if bound == name)
-}
-
-pub(crate) fn mentions(e: &Expr, name: BoundId) -> bool {
-    e.any(&mut |e| FreeName::of(e) == Some(FreeName::Bound(name)))
 }
 
 /// Returns `true` if `e` is a scalar literal, a name, or a field or entry of one, and so is cheap to repeat.
@@ -233,10 +182,4 @@ pub(super) fn is_same_under(a: &Expr, b: &Expr, renamed: &mut Vec<(BoundId, Boun
         && std::iter::zip(left, right).all(|(a, b)| is_same_under(a, b, renamed));
     renamed.truncate(outer_count);
     are_equal
-}
-
-/// Returns `true` if a quantifier or `CHOOSE` over `set` builds one element at a time.
-pub(crate) fn is_streamed(set: &Expr) -> bool {
-    matches!(set.kind, ExprKind::RecordSet(_) | ExprKind::FunctionSet(..))
-        || matches!(builtin(set), Some((Op::PowerSet | Op::Product, _)))
 }

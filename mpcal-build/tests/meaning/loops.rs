@@ -1,0 +1,50 @@
+//! The checker skips an unused value exactly if a node runs the recursion as a loop.
+
+use super::accepted::project;
+
+const HEAD: &str = r"EXTENDS Naturals, Sequences, FiniteSets, TLC
+None == {1} \ {1}
+Bad == Head(Tail(<<1>>))
+Add(a, b) == a + b
+First(a, b) == a";
+
+/// Asserts that `condition`, which passes `Bad` on and never uses it, succeeds everywhere if it `is_loop`, and nowhere
+/// otherwise.
+#[track_caller]
+fn check(definitions: &str, condition: &str, is_loop: bool) {
+    let project = project(&format!("{HEAD}\n{definitions}"), condition, "");
+    let rust = project.expect("rust M.tla", 0, "MODEL_HASH");
+    assert_eq!(rust.contains(".fold("), is_loop, "{rust}");
+
+    let outcome = if is_loop { "Unset is violated" } else { "Head" };
+    for command in ["verify M.tla", "verify --as-tla M.tla"] {
+        project.expect(command, 1, outcome);
+    }
+}
+
+#[test]
+fn only_a_loop_skips_an_unused_argument() {
+    for (test, step, is_loop) in [
+        ("S = {}", r"x + d + F(S \ {x}, d)", true),
+        ("0 = Cardinality(S)", r"Add(x + d, F(S \ {x}, d))", true),
+        ("Cardinality(S) < 1", r"x + d + F(S \ {x}, d)", false),
+        ("S = {}", r"Cardinality(S) + d + F(S \ {x}, d)", false),
+        ("S = {}", r"d + F(S \ {x, 1}, d)", false),
+        ("S = {}", r"First(x + d, F(S \ {x}, d))", false),
+        ("S = {}", r"Print(x, d) + F(S \ {x}, d)", false),
+    ] {
+        let definition = format!(
+            r"RECURSIVE F(_, _) F(S, d) == IF {test} THEN 0 ELSE LET x == CHOOSE x \in S : TRUE IN {step}"
+        );
+        check(&definition, "F(None, Bad) = 0", is_loop);
+    }
+}
+
+#[test]
+fn only_a_loop_skips_an_unused_capture() {
+    for (domain, is_loop) in [("SUBSET (1..2)", true), ("{{}, {1}}", false)] {
+        let body = r"IF S = {} THEN 0 ELSE LET x == CHOOSE x \in S : TRUE IN d + f[S \ {x}]";
+        let condition = format!(r"LET d == Bad IN LET f[S \in {domain}] == {body} IN f[None] = 0");
+        check("", &condition, is_loop);
+    }
+}
