@@ -61,10 +61,20 @@ fn guarded_and_tolerated_uses_are_not_reported() {
         "call Fill(ref x); later: seen := {x};",
         "copy := x; print x; has := x = 1;",
         "seen := {x + 1};",
+        r"has := has /\ 1 \in shared;",
     ];
     for statement in uses {
         assert_silent(&project(COLLECTOR, &[(USE, statement)]));
     }
+}
+
+#[test]
+fn a_node_copies_an_unassigned_parameter_to_a_dynamic_variable() {
+    let statements = r#"copy := shared; a: shared := 1; copy := <<1>>; b: copy := {{"a"}};
+        c: copy := [f |-> 1]; d: copy := defaultInitValue; print copy[1] + copy.f;"#;
+    let model = project(COLLECTOR, &[(USE, statements)]);
+    model.expect("check M.tla", 0, "`copy` has no single type");
+    model.expect("rust M.tla", 0, "rt::read_slot(");
 }
 
 #[test]

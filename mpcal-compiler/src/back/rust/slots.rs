@@ -14,8 +14,9 @@ use quote::quote;
 use super::code::Scope;
 use super::expression::{rust, Rust};
 use super::Emitter;
-use crate::base::operators::Op;
+use crate::ir::evaluation::tolerates_unassigned;
 use crate::ir::normal::{End, Normal, Step};
+use crate::ir::patterns::{children, is_name, mentions};
 use crate::ir::resolved::{
     Argument, BoundId, Expr, ExprKind, Initial, Model, VariableId, VariableKind,
 };
@@ -212,15 +213,21 @@ impl Emitter<'_> {
     /// from an unassigned variable. Such uses are comparing the value, printing it, and copying it to a variable that
     /// may itself be unassigned.
     fn tolerates_unassigned(&self, step: &Step, bound: BoundId) -> bool {
-        let is_bound = |e: &Expr| matches!(e.kind, ExprKind::Bound(b) if b == bound);
         let mut found = match step {
             Step::Assign {
                 variable,
                 path,
                 value,
                 ..
-            } => self.is_slot(*variable) && path.is_empty() && value.any(&mut |e| is_bound(e)),
-            Step::Print(e) => is_bound(e),
+            } => {
+                // The lint `unassigned-variable` has no types, so a copy must succeed whatever the type of its target.
+                let is_dynamic_copy = self.types.variables[variable.index()] == Type::Value
+                    && self.slots.may_be_unassigned(value);
+                (self.is_slot(*variable) || is_dynamic_copy)
+                    && path.is_empty()
+                    && mentions(value, bound)
+            }
+            Step::Print(e) => is_name(e, bound),
             _ => false,
         };
         step.each_expr(&mut |e| found |= compares(e, bound));
@@ -296,16 +303,12 @@ impl Emitter<'_> {
     }
 }
 
-/// Returns `true` if `e` contains a comparison (`=`, `#`, `\in` or `\notin`) that has the name `bound` itself as an
-/// operand. Such a comparison must work even for an unassigned value.
+/// Returns `true` if `e` contains a comparison that has the name `bound` itself as an operand.
 fn compares(e: &Expr, bound: BoundId) -> bool {
-    e.any(&mut |e| match &e.kind {
-        ExprKind::Builtin(op, args)
-            if matches!(op.id, Op::Equal | Op::NotEqual | Op::In | Op::NotIn) =>
-        {
-            args.iter()
-                .any(|a| matches!(a.kind, ExprKind::Bound(b) if b == bound))
-        }
-        _ => false,
+    e.any(&mut |e| {
+        tolerates_unassigned(e)
+            && children(e)
+                .into_iter()
+                .any(|operand| is_name(operand, bound))
     })
 }

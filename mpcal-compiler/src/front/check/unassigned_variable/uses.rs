@@ -1,12 +1,11 @@
 //! The uses of an unassigned variable that stop a node, although the checker continues.
-//!
-//! The tolerated uses must agree with `back/rust/slots.rs`.
 
 use std::collections::BTreeMap;
 
 use super::paths::{Name, Paths};
 use crate::base::operators::Op;
 use crate::base::source::Span;
+use crate::ir::evaluation::tolerates_unassigned;
 use crate::ir::resolved::{Expr, ExprKind, VariableId};
 
 /// The way in which a statement or an operator uses a value.
@@ -85,7 +84,14 @@ impl Findings {
                 let is_skippable = is_skippable || !evaluates_all_operands(e);
                 let mut position = 0;
                 e.each_child(&mut |operand| {
-                    self.visit(operand, operand_use(e, position), paths, is_skippable);
+                    let is_compared =
+                        tolerates_unassigned(e) && paths.unassigned(operand).is_some();
+                    let usage = if is_compared {
+                        Use::Inspection
+                    } else {
+                        operand_use(e, position)
+                    };
+                    self.visit(operand, usage, paths, is_skippable);
                     position += 1;
                 });
             }
@@ -94,16 +100,14 @@ impl Findings {
     }
 }
 
-/// Returns the use that `e` makes of its child at `position`.
+/// Returns the use that `e` makes of its child at `position`, unless that is a variable which `e` compares.
 fn operand_use(e: &Expr, position: usize) -> Use {
     match &e.kind {
         ExprKind::Builtin(operator, _) => match (operator.id, position) {
-            (Op::Equal | Op::NotEqual, _) | (Op::In | Op::NotIn, 0) => Use::Inspection,
             (Op::Append | Op::Assert, 1)
-            | (Op::BagIn | Op::CopiesIn, 0)
-            | (Op::Single | Op::ToString | Op::Print | Op::PrintT | Op::TLCEval, _) => {
-                Use::Embedding
-            }
+            | (Op::In | Op::NotIn | Op::BagIn | Op::CopiesIn, 0)
+            | (Op::Equal | Op::NotEqual | Op::Single | Op::ToString, _)
+            | (Op::Print | Op::PrintT | Op::TLCEval, _) => Use::Embedding,
             _ => Use::Operation,
         },
         ExprKind::Map(_, bindings) | ExprKind::Function(bindings, _)
