@@ -7,6 +7,8 @@ pub(crate) mod code;
 #[cfg(feature = "runtime")]
 pub(crate) mod compiled;
 #[cfg(feature = "interpret")]
+pub(crate) mod context;
+#[cfg(feature = "interpret")]
 pub(crate) mod excerpt;
 #[cfg(feature = "interpret")]
 pub(crate) mod explanation;

@@ -115,6 +115,8 @@ mod engine;
 #[cfg(feature = "runtime")]
 pub mod kit;
 mod model;
+#[cfg(all(feature = "runtime", feature = "interpret"))]
+mod observer;
 mod search;
 mod store;
 #[cfg(feature = "interpret")]
@@ -136,8 +138,6 @@ pub use crate::engine::compiled::{Compiled, Sections as CompiledWorker};
 pub use crate::engine::excerpt::Excerpt;
 #[cfg(feature = "interpret")]
 pub use crate::engine::explanation::{Explanation, ExplanationStep};
-#[cfg(all(feature = "runtime", feature = "interpret"))]
-pub use crate::engine::interpreted::observer::progress::ProgressCheck;
 #[cfg(feature = "interpret")]
 pub use crate::engine::interpreted::{sections::Sections as InterpretedWorker, Interpreted};
 #[cfg(feature = "runtime")]
@@ -158,6 +158,8 @@ pub use crate::model::report::{Report, State, Verdict};
 pub use crate::model::system::{
     Action, Component, ComponentValue, Failure, Fairness, StateStatus, StateVector, System, Worker,
 };
+#[cfg(all(feature = "runtime", feature = "interpret"))]
+pub use crate::observer::progress::ProgressCheck;
 pub use crate::search::breadth_first::{breadth_first, Counterexample, SearchResult};
 pub use crate::search::depth_first::depth_first;
 pub use crate::search::graph::{Edge, Graph};

@@ -24,6 +24,11 @@ pub struct Excerpt {
     pub text: String,
 }
 
+/// Converts a location of the evaluator to a span of the compiler.
+pub(crate) fn span(Location { start, end }: Location) -> Span {
+    Span { start, end }
+}
+
 impl Excerpt {
     pub(crate) fn new(sources: &Sources, span: Span) -> Self {
         let (file, origin) = sources.origin(span);
@@ -37,8 +42,8 @@ impl Excerpt {
         }
     }
 
-    pub(crate) fn at(sources: &Sources, Location { start, end }: Location) -> Self {
-        Self::new(sources, Span { start, end })
+    pub(crate) fn at(sources: &Sources, location: Location) -> Self {
+        Self::new(sources, span(location))
     }
 
     /// Like [`at`](Self::at), but for a part of a translation it quotes the text that the part was generated from.

@@ -8,36 +8,29 @@
 //! differ from the deployed code. Compiled predicates would also share any bugs of the generated code.
 
 mod batches;
-pub(crate) mod checkpoint;
+mod checkpoint;
 mod diagnosis;
-pub(crate) mod display;
-pub(crate) mod engine;
+mod engine;
 mod generated;
-mod idleness;
-#[cfg(feature = "runtime")]
-pub(crate) mod observer;
 pub(crate) mod scenario;
 pub(crate) mod sections;
 mod setup;
 pub(crate) mod trace_state;
-pub(crate) mod view;
 mod warnings;
 
 use std::sync::Arc;
 
 use mpcal_compiler::diagnostic::Diagnostic;
-use mpcal_compiler::eval::{Fault, Predicate, Process, Program, StateView};
-use mpcal_compiler::{Compilation, Sources, Span};
-use mpcal_values::EvalError;
+use mpcal_compiler::eval::Program;
+use mpcal_compiler::Compilation;
 
-use self::engine::Archetypes;
-use self::idleness::Idleness;
 #[cfg(feature = "distributed")]
 use crate::distributed::{self, Cluster, Usage};
 use crate::engine::code::Code;
+use crate::engine::context::{describe_fault, view, ModelContext};
+use crate::engine::specification::fast_path::FastPath;
 use crate::engine::specification::{SetupError, Specification};
 use crate::model::report::Report;
-use crate::model::system::{Component, ComponentValue, Failure};
 use crate::search::limits::Progress;
 use crate::search::liveness::Property;
 use crate::search::{Error, SearchOptions};
@@ -77,7 +70,7 @@ use crate::search::{Error, SearchOptions};
 /// # Ok::<(), mpcal_check::Error>(())
 /// ```
 pub struct Interpreted {
-    shared: Arc<ModelContext>,
+    pub(crate) shared: Arc<ModelContext>,
     /// The system of the archetypes' steps. The private variants for recordings and simulations have none.
     specification: Option<Specification>,
     /// The system that replaces `specification` if nodes crash, or the reason why it cannot be built.
@@ -92,40 +85,6 @@ pub struct Interpreted {
     /// The variant of a model with opaque types that simulations use, or the reason why it cannot be built.
     #[cfg(feature = "runtime")]
     simulated: std::sync::OnceLock<Result<Box<Interpreted>, String>>,
-}
-
-/// A model with its source text, as searches, simulations and trace validation share it.
-pub(crate) struct ModelContext {
-    pub(crate) program: Program,
-    pub(crate) sources: Sources,
-    /// The test for idle states, if the model uses `Requests`.
-    pub(crate) idleness: Option<Idleness>,
-    /// The local state of each process in the first initial state.
-    first: Vec<Process>,
-    /// The invariants and action properties, for the states of a running system.
-    predicates: Vec<NamedPredicate>,
-    /// The indices of the invariants in `predicates`.
-    invariants: Vec<usize>,
-    /// The indices of the action properties `[][A]_v` in `predicates`.
-    steps: Vec<usize>,
-}
-
-/// A predicate, with the name of the invariant or property that it comes from.
-struct NamedPredicate {
-    name: Arc<str>,
-    kind: PredicateKind,
-}
-
-#[cfg_attr(
-    not(feature = "runtime"),
-    allow(dead_code, reason = "only simulations check steps")
-)]
-enum PredicateKind {
-    /// A predicate on one state.
-    State(Predicate),
-    /// A condition on a step from one state to the next, written `[A]_v` in TLA+: either the action `A` holds, or `v`
-    /// is unchanged. The fields are `A` and the optional `v`.
-    Step(Predicate, Option<Predicate>),
 }
 
 impl Interpreted {
@@ -340,116 +299,9 @@ impl Interpreted {
             .expect("every public constructor prepares a search")
     }
 
-    fn archetypes(&self) -> &Archetypes {
+    fn archetypes(&self) -> &dyn FastPath {
         self.without_crashes()
             .archetypes()
             .expect("the specification was built from archetypes")
     }
-}
-
-impl ModelContext {
-    /// Creates a context without predicates.
-    fn new(program: Program, sources: Sources, first: Vec<Process>) -> Self {
-        Self {
-            idleness: Idleness::new(&program),
-            program,
-            sources,
-            first,
-            predicates: Vec::new(),
-            invariants: Vec::new(),
-            steps: Vec::new(),
-        }
-    }
-
-    /// Returns the failure of the next step of `process`.
-    fn step_failure(&self, process: &Process, message: &str) -> Failure {
-        let advice = self.advice(message);
-        Failure::Step(
-            format!(
-                "{} at {}: {message}{advice}",
-                self.name(process),
-                process.label()
-            )
-            .into(),
-        )
-    }
-
-    /// Returns the text to append to a step's error `message`. It is empty unless the step has compared two process ids
-    /// of different kinds, which a standard macro does out of the user's sight.
-    pub(crate) fn advice(&self, message: &str) -> &'static str {
-        let ids = || self.first.iter().filter_map(Process::id);
-        let compares_ids =
-            message
-                .split_once(" cannot be compared")
-                .is_some_and(|(operands, _)| {
-                    ids()
-                        .filter_map(|right| operands.strip_suffix(&format!(" and {right}")))
-                        .any(|rest| ids().any(|left| rest.ends_with(&format!(" {left}"))))
-                });
-
-        if !compares_ids {
-            return "";
-        }
-        "\nhelp: both values are process ids, which a standard macro compares if the processes share it, as the senders \
-         to one inbox do; use ids of one kind, or a constant that the configuration makes a model value"
-    }
-
-    /// Returns the display name of `process`, such as `Client(1)`, made of the archetype and the process id.
-    fn name(&self, process: &Process) -> String {
-        let archetype = self.program.archetype(process);
-        process
-            .id()
-            .map_or_else(|| archetype.to_owned(), |id| format!("{archetype}({id})"))
-    }
-
-    /// Converts a state to named components for display.
-    fn components(
-        &self,
-        StateView {
-            globals, processes, ..
-        }: &StateView<'_>,
-    ) -> Vec<Component> {
-        let globals = self.program.globals().zip(globals);
-        let globals = globals.map(|(name, value)| Component {
-            name: name.to_owned(),
-            value: ComponentValue::Value((*value).clone()),
-        });
-        let processes = processes.iter().map(|process| {
-            let variables = self.program.variables(process);
-            let variables = variables
-                .map(|(name, value)| (name.to_owned(), value.clone()))
-                .collect();
-            Component {
-                name: self.name(process),
-                value: ComponentValue::Process(process.label().to_owned(), variables),
-            }
-        });
-        globals.chain(processes).collect()
-    }
-
-    /// Returns the failure for an evaluation error in the invariant or property `name`.
-    fn evaluation_failure(&self, name: &Arc<str>, fault: &Fault) -> Failure {
-        Failure::Evaluation(
-            name.clone(),
-            EvalError(describe_fault(&self.sources, fault)),
-        )
-    }
-}
-
-/// Formats an evaluation error with its source location.
-fn describe_fault(sources: &Sources, fault: &Fault) -> String {
-    let place = |span| file_and_line(sources, span);
-    match (fault.at.map(place), fault.used_at.map(place)) {
-        (Some(at), Some(used_at)) if at != used_at => {
-            format!("{at}: {}; used at {used_at}", fault.message)
-        }
-        (Some(at), _) => format!("{at}: {}", fault.message),
-        (None, _) => fault.message.clone(),
-    }
-}
-
-/// Formats the start of `span` as `file:line`.
-fn file_and_line(sources: &Sources, span: Span) -> String {
-    let file = sources.file(span);
-    format!("{}:{}", file.path, file.line(span.start))
 }

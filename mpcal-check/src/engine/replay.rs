@@ -13,7 +13,7 @@ use mpcal_runtime::Model;
 #[cfg(feature = "runtime")]
 use crate::engine::compiled::Compiled;
 #[cfg(feature = "interpret")]
-use crate::engine::interpreted::display::is_departure;
+use crate::engine::context::display::is_departure;
 #[cfg(feature = "interpret")]
 use crate::engine::interpreted::scenario::translation_of;
 use crate::model::report::State;

@@ -1,6 +1,6 @@
 //! The transition system of any TLA+ specification, with the checks that its TLC configuration names.
 //!
-//! The successors come from the next-state relation, or from the [`Archetypes`] of an MPCal model. Everything else is
+//! The successors come from the next-state relation, or from the [`FastPath`] of an MPCal model. Everything else is
 //! the same for both.
 //!
 //! `mpcal-eval` compiles and evaluates the formulas. A state vector is the evaluator's, followed by the state's level if
@@ -14,6 +14,7 @@ mod diagnosis;
 #[cfg(feature = "distributed")]
 mod distribution;
 mod exclusion;
+pub(crate) mod fast_path;
 mod growth;
 mod history;
 mod inputs;
@@ -43,13 +44,14 @@ use parking_lot::Mutex;
 
 use self::coverage::ActionCounters;
 use self::exclusion::EXCLUDED;
+use self::fast_path::FastPath;
 use self::growth::Growth;
 use self::history::SearchTree;
 use self::inputs::RecordingHost;
 use self::queue::QueueTracker;
 use self::worker::SpecificationWorker;
-use crate::engine::interpreted::engine::Archetypes;
-use crate::engine::interpreted::view::ProcessView;
+use crate::engine::context::view::ProcessView;
+use crate::engine::excerpt::span;
 use crate::model::fingerprint::Fingerprint;
 use crate::model::formula::Formula;
 use crate::model::report::{Report, State, Verdict};
@@ -183,7 +185,7 @@ pub struct Specification {
 pub(crate) struct SpecificationContext {
     program: Arc<Program>,
     /// The source of the initial states and the successors, if the program has no next-state relation.
-    archetypes: Option<Arc<Archetypes>>,
+    archetypes: Option<Arc<dyn FastPath>>,
     /// The processes behind the states, if the next-state relation is the translation of a model.
     view: OnceLock<ProcessView>,
     /// `true` to count how often each branch of a model is taken.
@@ -238,10 +240,6 @@ const ASSERTION: &str = "assertion failed: ";
 
 /// The register in which a postcondition finds the number of witnesses of each entry of `_POSSIBLE`.
 const WITNESS_REGISTER: &str = "s:_possible";
-
-pub(crate) fn span(Location { start, end }: Location) -> Span {
-    Span { start, end }
-}
 
 /// Formats a message with the file, line and column of its location.
 fn located(sources: &Sources, location: Option<Location>, message: &str) -> String {
@@ -397,7 +395,7 @@ impl Specification {
         spec: Spec,
         program: Arc<Program>,
         sources: &Sources,
-        archetypes: Archetypes,
+        archetypes: Arc<dyn FastPath>,
     ) -> Self {
         let options = SpecificationOptions {
             finds_vacuity: true,
@@ -411,7 +409,7 @@ impl Specification {
         program: Arc<Program>,
         sources: &Sources,
         options: &SpecificationOptions,
-        archetypes: Option<Archetypes>,
+        archetypes: Option<Arc<dyn FastPath>>,
     ) -> Self {
         let is_simulation = options.is_simulation;
         let history = SearchTree::attach(
@@ -429,10 +427,10 @@ impl Specification {
         let properties: Vec<Property> = checks.liveness.iter().map(property).collect();
 
         // The evaluator can drop an excluded successor cheaply, before the search stores it.
-        let may_defer_constraints = |archetypes: &Archetypes| {
+        let may_defer_constraints = |archetypes: &dyn FastPath| {
             archetypes.runs_generated_code() || checks.constraints.is_empty()
         };
-        let is_batched = archetypes.as_ref().is_some_and(may_defer_constraints)
+        let is_batched = archetypes.as_deref().is_some_and(may_defer_constraints)
             && !program.identifies_states()
             && [&checks.initial, &checks.action_constraints, &checks.steps]
                 .iter()
@@ -455,7 +453,7 @@ impl Specification {
         });
 
         let context = SpecificationContext {
-            archetypes: archetypes.map(Arc::new),
+            archetypes,
             view: OnceLock::new(),
             counts_branches: AtomicBool::new(false),
             checks_deadlock: AtomicBool::new(true),
@@ -514,7 +512,7 @@ impl Specification {
         &self.context.program
     }
 
-    pub(crate) fn archetypes(&self) -> Option<&Archetypes> {
+    pub(crate) fn archetypes(&self) -> Option<&dyn FastPath> {
         self.context.archetypes.as_deref()
     }
 
@@ -771,7 +769,7 @@ impl System for Specification {
 
     fn fairness(&self) -> Vec<Fairness> {
         self.archetypes()
-            .map_or_else(Vec::new, Archetypes::fairness)
+            .map_or_else(Vec::new, |archetypes| archetypes.model().fairness())
     }
 
     fn temporal_assumptions(&self) -> Vec<Formula> {
@@ -883,7 +881,7 @@ impl System for Specification {
         let result = match self.archetypes() {
             Some(archetypes) => {
                 let _ = archetypes
-                    .initial
+                    .initial()
                     .chunks(self.program().width())
                     .try_for_each(on_state);
                 Ok(())

@@ -228,10 +228,15 @@ fn first_segments(text: &str) -> Vec<&str> {
     segments
 }
 
-/// Returns the top-level modules of the library in `source`, each with the other top-level modules that it uses.
-fn module_graph(source: &Path) -> BTreeMap<String, BTreeSet<String>> {
+/// Returns the modules directly below `parent` in the library in `source`, each with the other such modules that it
+/// uses. `parent` is a top-level module, or `None` for the crate root.
+fn module_graph(source: &Path, parent: Option<&str>) -> BTreeMap<String, BTreeSet<String>> {
     let library = production_code(&source.join("lib.rs"));
-    let declared = library
+    let parent_code = production_code(&source.join(format!("{}.rs", parent.unwrap_or("lib"))));
+    let directory = source.join(parent.unwrap_or_default());
+    let prefix = parent.map_or_else(String::new, |parent| format!("{parent}::"));
+
+    let declared = parent_code
         .lines()
         .filter_map(|line| line.split_once("mod ")?.1.strip_suffix(';'));
     let modules: BTreeSet<&str> = declared.collect();
@@ -246,6 +251,9 @@ fn module_graph(source: &Path) -> BTreeMap<String, BTreeSet<String>> {
         let path = statement
             .trim_start_matches("crate::")
             .trim_start_matches("self::");
+        let Some(path) = path.strip_prefix(&prefix) else {
+            continue;
+        };
         let Some(module) = modules.get(leading_name(path)) else {
             continue;
         };
@@ -259,16 +267,16 @@ fn module_graph(source: &Path) -> BTreeMap<String, BTreeSet<String>> {
     }
     let mut graph: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for module in modules.iter().copied() {
-        let top_file = source.join(format!("{module}.rs"));
-        let mut files = rust_files(&source.join(module));
+        let top_file = directory.join(format!("{module}.rs"));
+        let mut files = rust_files(&directory.join(module));
         files.retain(|path| {
             !path.to_string_lossy().ends_with("tests.rs") && !path.ends_with("output_commit.rs")
         });
         files.extend(top_file.is_file().then(|| top_file.clone()));
         let used = graph.entry(module.to_owned()).or_default();
         for path in files {
-            let code = production_code(&path);
-            // `super` is the crate root only in the module's own file.
+            let code = production_code(&path).replace(&format!("crate::{prefix}"), "crate::");
+            // `super` is the parent only in the module's own file.
             let roots: &[&str] = if path == top_file {
                 &["crate::", "super::"]
             } else {
@@ -313,7 +321,7 @@ fn top_level_modules_have_no_import_cycles() {
     for entry in fs::read_dir(root()).unwrap().flatten() {
         let krate = entry.file_name().to_string_lossy().into_owned();
         if krate.starts_with("mpcal-") || krate == "raftkv" {
-            let graph = module_graph(&entry.path().join("src"));
+            let graph = module_graph(&entry.path().join("src"), None);
             import_count += graph.values().map(BTreeSet::len).sum::<usize>();
             let cyclic = cyclic_part(graph);
             assert!(
@@ -325,6 +333,18 @@ fn top_level_modules_have_no_import_cycles() {
     assert!(
         import_count > 50,
         "the scan found only {import_count} imports between modules"
+    );
+}
+
+#[test]
+fn the_engines_of_the_checker_have_no_import_cycles() {
+    let graph = module_graph(&root().join("mpcal-check/src"), Some("engine"));
+    assert!(graph["interpreted"].contains("specification"), "{graph:#?}");
+
+    let cyclic = cyclic_part(graph);
+    assert!(
+        cyclic.is_empty(),
+        "the engines import each other in a cycle: {cyclic:#?}"
     );
 }
 
@@ -346,7 +366,7 @@ fn a_cycle_through_a_re_export_is_found() {
         fs::write(directory.path().join(file), code).unwrap();
     }
     assert_eq!(
-        cyclic_part(module_graph(directory.path()))
+        cyclic_part(module_graph(directory.path(), None))
             .keys()
             .collect::<Vec<_>>(),
         ["a", "b"]

@@ -11,6 +11,7 @@ use super::engine::Archetypes;
 use crate::engine::memo::{
     local_state, MemoClient, MemoTable, Outcomes, SectionRunner, StateDelta,
 };
+use crate::engine::specification::fast_path::FastPath;
 use crate::engine::specification::SpecificationContext;
 use crate::model::system::StateVector;
 

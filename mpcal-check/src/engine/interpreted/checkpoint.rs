@@ -2,31 +2,20 @@
 //! generated code.
 
 use std::path::Path;
-use std::sync::atomic::Ordering;
-
-use serde::{Deserialize, Serialize};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::engine::Archetypes;
-use super::{warnings, ModelContext};
+use super::warnings;
+use crate::engine::context::ModelContext;
+use crate::engine::specification::fast_path::{ArchetypeCheckpoint, FastPathRecords};
 use crate::model::fingerprint::{checksum, Fingerprint};
 
-/// The part of a checkpoint that belongs to archetypes.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct ArchetypeCheckpoint {
-    model: u128,
-    branches: Option<Vec<bool>>,
-    /// A hash of the generated code's text, and the code's values for each component, if it computes the successors.
-    generated: Option<(u64, Vec<Vec<u8>>)>,
-}
-
-impl Archetypes {
-    /// Makes the next search keep its warnings beside the `checkpoint` file.
-    pub(crate) fn save_warnings_beside(&self, checkpoint: Option<&Path>) {
+impl FastPathRecords for Archetypes {
+    fn save_warnings_beside(&self, checkpoint: Option<&Path>) {
         *self.warnings_file.lock() = checkpoint.map(warnings::path);
     }
 
-    /// Returns the data for a checkpoint of a search of `program`, or `None` if serialization fails.
-    pub(crate) fn save(&self, program: &mpcal_eval::Program) -> Option<ArchetypeCheckpoint> {
+    fn save(&self, program: &mpcal_eval::Program) -> Option<ArchetypeCheckpoint> {
         if let Some(path) = &*self.warnings_file.lock() {
             warnings::collect(&self.model, program);
             warnings::save(&self.model, path);
@@ -46,8 +35,7 @@ impl Archetypes {
         })
     }
 
-    /// Restores the result of [`save`](Self::save). `greatest` has the largest id of each component in the saved states.
-    pub(crate) fn restore(
+    fn restore(
         &self,
         saved: Option<ArchetypeCheckpoint>,
         greatest: &[u32],
@@ -80,23 +68,19 @@ impl Archetypes {
         Ok(())
     }
 
-    /// Returns the record of the branches that steps have taken, if it is complete.
-    pub(crate) fn save_branches(&self) -> Option<Vec<bool>> {
+    fn save_branches(&self) -> Option<Vec<bool>> {
         let is_complete = self.finds_vacuity.load(Ordering::Relaxed)
             && !self.has_lost_flags.load(Ordering::Relaxed);
         is_complete.then(|| self.model.program.save_branches())
     }
 
-    /// Adds a result of [`save_branches`](Self::save_branches) to the record, or notes that it is missing.
-    pub(crate) fn restore_branches(&self, saved: Option<Vec<bool>>) {
+    fn restore_branches(&self, saved: Option<Vec<bool>>) {
         let is_restored = saved.is_some_and(|saved| self.model.program.restore_branches(&saved));
         self.has_lost_flags.store(!is_restored, Ordering::Relaxed);
     }
 
-    /// Returns the settings on which the processes of a distributed search must agree.
-    #[cfg(feature = "distributed")]
-    pub(crate) fn settings(&self, counts_branches: bool) -> [bool; 2] {
-        [counts_branches, self.finds_vacuity.load(Ordering::Relaxed)]
+    fn finds_vacuity(&self) -> &AtomicBool {
+        &self.finds_vacuity
     }
 }
 

@@ -3,14 +3,15 @@
 use std::sync::atomic::Ordering;
 
 use foldhash::HashSet;
-use mpcal_compiler::diagnostic::{count_of, Diagnostic};
+use mpcal_compiler::diagnostic::count_of;
 use mpcal_compiler::eval::{Arm, Process, Program, UntakenBranch};
 use mpcal_compiler::Span;
 use mpcal_eval::Probes;
 use mpcal_values::Value;
 
 use super::engine::Archetypes;
-use super::{warnings, Interpreted, ModelContext};
+use super::Interpreted;
+use crate::engine::context::ModelContext;
 use crate::engine::excerpt::Excerpt;
 use crate::engine::explanation::Explanation;
 use crate::engine::vacuity::{Vacuity, VacuityKind};
@@ -61,7 +62,7 @@ impl Interpreted {
     #[must_use]
     pub fn find_vacuity(self) -> Self {
         self.archetypes()
-            .finds_vacuity
+            .finds_vacuity()
             .store(true, Ordering::Relaxed);
         self
     }
@@ -98,7 +99,7 @@ impl Interpreted {
     #[doc(hidden)]
     #[must_use]
     pub fn unreached(&self, report: &Report) -> Option<Vacuity> {
-        let is_requested = self.archetypes().finds_vacuity.load(Ordering::Relaxed);
+        let is_requested = self.archetypes().finds_vacuity().load(Ordering::Relaxed);
         is_requested.then(|| self.specification().unreached(report))?
     }
 
@@ -110,93 +111,90 @@ impl Interpreted {
     }
 }
 
-impl Archetypes {
-    /// Returns the warnings of the searches of `searched` so far.
-    pub(crate) fn warnings(&self, searched: &mpcal_eval::Program) -> Vec<Diagnostic> {
-        warnings::collect(&self.model, searched);
-        self.model.program.warnings()
+/// Returns the labels, branches and `probes` that the search of `report` has not reached, if it has recorded them.
+pub(super) fn unreached(
+    archetypes: &Archetypes,
+    report: &Report,
+    probes: &Probes,
+) -> Option<Vacuity> {
+    let absence = Vacuity::absence(report);
+    let ModelContext {
+        program,
+        sources,
+        first,
+        ..
+    } = &*archetypes.model;
+    let mut vacuity = archetypes
+        .finds_vacuity
+        .load(Ordering::Relaxed)
+        .then(Vacuity::default)?;
+
+    for (archetype, label) in report.never_taken() {
+        let mut processes = first
+            .iter()
+            .filter(|process| program.archetype(process) == archetype);
+        // With `count_branches`, the report also lists branches, which have no label's name.
+        let Some(span) = processes.find_map(|process| program.label_span(process, label)) else {
+            continue;
+        };
+        let message = format!("the label {label} of {archetype} is {absence}");
+        vacuity.add(
+            VacuityKind::Action,
+            label,
+            Excerpt::new(sources, span),
+            message,
+        );
     }
 
-    /// Returns the labels, branches and `probes` that the search of `report` has not reached, if it has recorded them.
-    pub(crate) fn unreached(&self, report: &Report, probes: &Probes) -> Option<Vacuity> {
-        let absence = Vacuity::absence(report);
-        let ModelContext {
-            program,
-            sources,
-            first,
-            ..
-        } = &*self.model;
-        let mut vacuity = self
-            .finds_vacuity
-            .load(Ordering::Relaxed)
-            .then(Vacuity::default)?;
+    // Without the flags from before a checkpoint, a branch that was taken then would be reported as never taken.
+    if archetypes.has_lost_flags.load(Ordering::Relaxed) {
+        vacuity.add_missing_flags();
+        return Some(vacuity);
+    }
+    vacuity.add_probes(probes, sources);
 
-        for (archetype, label) in report.never_taken() {
-            let mut processes = first
-                .iter()
-                .filter(|process| program.archetype(process) == archetype);
-            // With `count_branches`, the report also lists branches, which have no label's name.
-            let Some(span) = processes.find_map(|process| program.label_span(process, label))
-            else {
-                continue;
-            };
-            let message = format!("the label {label} of {archetype} is {absence}");
-            vacuity.add(
-                VacuityKind::Action,
-                label,
-                Excerpt::new(sources, span),
-                message,
+    let (certain, open): (Vec<_>, Vec<_>) = program
+        .untaken_branches()
+        .into_iter()
+        .partition(|branch| branch.is_certain);
+    for UntakenBranch { label, branch, .. } in certain {
+        let excerpt = Excerpt::new(sources, branch.at);
+        // A branch at a label stands for the label's own code, beside its environment steps.
+        if let Some(process) = first
+            .iter()
+            .find(|process| program.label_span(process, &label) == Some(branch.at))
+        {
+            let message = format!(
+                "the label {label} of {} is {absence}",
+                program.archetype(process)
             );
+            vacuity.add(VacuityKind::Action, &label, excerpt, message);
+            continue;
         }
-        if self.has_lost_flags.load(Ordering::Relaxed) {
-            vacuity.add_missing_flags();
-            return Some(vacuity);
-        }
-        vacuity.add_probes(probes, sources);
 
-        let (certain, open): (Vec<_>, Vec<_>) = program
-            .untaken_branches()
-            .into_iter()
-            .partition(|branch| branch.is_certain);
-        for UntakenBranch { label, branch, .. } in certain {
-            let excerpt = Excerpt::new(sources, branch.at);
-            // A branch at a label stands for the label's own code, beside its environment steps.
-            if let Some(process) = first
-                .iter()
-                .find(|process| program.label_span(process, &label) == Some(branch.at))
-            {
-                let message = format!(
-                    "the label {label} of {} is {absence}",
-                    program.archetype(process)
-                );
-                vacuity.add(VacuityKind::Action, &label, excerpt, message);
-                continue;
+        let message = match branch.arm {
+            Arm::If(holds) => {
+                format!(
+                    "at {label}, no step is taken with this condition {}: {}",
+                    Value::Bool(holds),
+                    excerpt.text
+                )
             }
-
-            let message = match branch.arm {
-                Arm::If(holds) => {
-                    format!(
-                        "at {label}, no step is taken with this condition {}: {}",
-                        Value::Bool(holds),
-                        excerpt.text
-                    )
-                }
-                Arm::Either(arm) => format!(
-                    "at {label}, arm {} of this `either` is never taken",
-                    arm + 1
-                ),
-            };
-            vacuity.add(VacuityKind::Branch, &label, excerpt, message);
-        }
-        if !open.is_empty() {
-            let mut labels: Vec<_> = open.iter().map(|branch| &*branch.label).collect();
-            labels.dedup();
-            vacuity.undecided.push(format!(
+            Arm::Either(arm) => format!(
+                "at {label}, arm {} of this `either` is never taken",
+                arm + 1
+            ),
+        };
+        vacuity.add(VacuityKind::Branch, &label, excerpt, message);
+    }
+    if !open.is_empty() {
+        let mut labels: Vec<_> = open.iter().map(|branch| &*branch.label).collect();
+        labels.dedup();
+        vacuity.undecided.push(format!(
                 "the branches at {} ({}), because only some steps of generated code are repeated in the interpreter",
                 count_of(labels.len(), "label"),
                 labels.join(", ")
             ));
-        }
-        Some(vacuity)
     }
+    Some(vacuity)
 }

@@ -1,36 +1,40 @@
-//! The successors of an MPCal model, from the evaluator or from generated code.
-//!
-//! A [`Specification`](crate::Specification) calls this engine in place of a next-state relation.
+//! The [`FastPath`] of an MPCal model: its successors, from the evaluator or from generated code.
 
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
 
+use foldhash::HashMap;
+use mpcal_compiler::diagnostic::Diagnostic;
 use mpcal_compiler::eval::{Fairness, State, StateLayout};
 use mpcal_eval::processes::Processes;
-use mpcal_eval::{ErrorKind, Evaluator};
+use mpcal_eval::{ErrorKind, Evaluator, Probes};
 use mpcal_values::{EvalError, Value};
 use parking_lot::Mutex;
 
 use super::batches::{EvaluatorRunner, StepCache};
 use super::generated::{GeneratedCode, GeneratedRunner};
-use super::{describe_fault, ModelContext};
+use super::{diagnosis, warnings};
+use crate::engine::context::display::BranchCounts;
+use crate::engine::context::{describe_fault, ModelContext};
 use crate::engine::memo::{MemoClient, MemoTable};
+use crate::engine::specification::fast_path::{FastPath, FastWorker};
 use crate::engine::specification::SpecificationContext;
+use crate::engine::vacuity::Vacuity;
 use crate::model::expansion::{Expansion, ExpansionView};
-use crate::model::report::is_shortened;
-use crate::model::system::{self, fairness_of, Action, Failure, StateStatus, StateVector};
+use crate::model::report::Report;
+use crate::model::system::{Action, Component, ComponentValue, Failure, StateStatus, StateVector};
 
 /// The part of the engine that all threads share.
-pub(crate) struct Archetypes {
-    pub(crate) model: Arc<ModelContext>,
+pub(super) struct Archetypes {
+    pub(super) model: Arc<ModelContext>,
     pub(super) layout: Arc<StateLayout>,
     /// The critical sections, for the analysis of reductions.
-    pub(crate) processes: Processes,
+    pub(super) processes: Processes,
     /// The code that computes the successors, unless the evaluator does. State vectors then hold that code's ids.
     pub(super) generated: Option<Arc<GeneratedCode>>,
     /// The concatenated vectors of the initial states.
-    pub(crate) initial: Vec<u32>,
+    pub(super) initial: Vec<u32>,
     pub(super) memo: Arc<MemoTable>,
     /// `true` to find the branches that are never taken.
     pub(super) finds_vacuity: AtomicBool,
@@ -41,31 +45,16 @@ pub(crate) struct Archetypes {
 }
 
 /// One thread's part of the engine.
-pub(crate) struct Engine {
-    pub(super) shared: Arc<Archetypes>,
-    pub(super) generated: Option<(MemoClient, GeneratedRunner)>,
+struct Engine {
+    shared: Arc<Archetypes>,
+    generated: Option<(MemoClient, GeneratedRunner)>,
     /// The cache for the steps that the evaluator computes.
-    pub(super) cache: Option<StepCache>,
-    /// The action of each of the latest successors.
-    pub(crate) actions: Vec<Action>,
+    cache: Option<StepCache>,
     /// The number of steps that the evaluator has computed, by process and section.
-    pub(super) taken: Vec<Vec<u64>>,
+    taken: Vec<Vec<u64>>,
 }
 
 impl Archetypes {
-    pub(crate) fn runs_generated_code(&self) -> bool {
-        self.generated.is_some()
-    }
-
-    pub(crate) fn fairness(&self) -> Vec<system::Fairness> {
-        let names = self
-            .model
-            .first
-            .iter()
-            .map(|process| self.model.name(process));
-        fairness_of(names, self.model.program.is_fair())
-    }
-
     fn decode(&self, evaluator: &mut Evaluator) -> State {
         let mut read = |variable, key: Option<&Value>, tuple_depth| {
             evaluator
@@ -73,32 +62,6 @@ impl Archetypes {
                 .expect("a state has every entry of its layout")
         };
         self.layout.decode(&self.model.program, &mut read)
-    }
-
-    /// Returns the failure for an error in the step of `process` from the evaluator's current state.
-    #[cold]
-    pub(crate) fn step_failure(
-        &self,
-        context: &SpecificationContext,
-        evaluator: &mut Evaluator,
-        process: usize,
-        error: &mpcal_eval::Error,
-    ) -> Failure {
-        let model = &self.model;
-        let state = &self.decode(evaluator);
-        let process = &state.processes[process];
-
-        // The interpreter repeats the step, because it also knows which access has invoked a mapping macro.
-        let is_repeatable =
-            error.kind != ErrorKind::Stopped && model.shortened_components(state).is_empty();
-        let fault = is_repeatable
-            .then(|| model.program.run(&state.globals, process).fault)
-            .flatten();
-        let message = fault.map_or_else(
-            || context.message(error),
-            |fault| describe_fault(&model.sources, &fault),
-        );
-        model.step_failure(process, &message)
     }
 
     /// Returns the status of the current state, in which some process has not ended and none has a step.
@@ -144,80 +107,97 @@ impl Archetypes {
     }
 }
 
-/// Each method that takes an evaluator and a state needs that state to be the evaluator's current one.
-impl Engine {
-    pub(crate) fn new(
-        shared: &Arc<Archetypes>,
+impl FastPath for Archetypes {
+    fn model(&self) -> &ModelContext {
+        &self.model
+    }
+
+    fn processes(&self) -> &Processes {
+        &self.processes
+    }
+
+    fn initial(&self) -> &[u32] {
+        &self.initial
+    }
+
+    fn runs_generated_code(&self) -> bool {
+        self.generated.is_some()
+    }
+
+    fn worker(
+        self: Arc<Self>,
         evaluator: &mut Evaluator,
-    ) -> Result<Self, EvalError> {
-        let counters = |process| vec![0; shared.layout.positions(process).len()];
-        let records_branches = shared.finds_vacuity.load(Ordering::Relaxed);
-        let generated = match &shared.generated {
+    ) -> Result<Box<dyn FastWorker>, EvalError> {
+        let counters = |process| vec![0; self.layout.positions(process).len()];
+        let records_branches = self.finds_vacuity.load(Ordering::Relaxed);
+        let generated = match &self.generated {
             Some(code) => Some((
-                code.memo_client(&shared.memo),
+                code.memo_client(&self.memo),
                 GeneratedRunner::new(code, records_branches)?,
             )),
             None => None,
         };
         let cache = match generated {
             Some(_) => None,
-            None => StepCache::new(&shared.memo, evaluator, shared.model.first.len()),
+            None => StepCache::new(&self.memo, evaluator, self.model.first.len()),
         };
 
-        Ok(Self {
+        Ok(Box::new(Engine {
             cache,
-            shared: shared.clone(),
             generated,
-            actions: Vec::new(),
-            taken: shared.model.first.iter().map(counters).collect(),
-        })
+            taken: self.model.first.iter().map(counters).collect(),
+            shared: self,
+        }))
     }
 
-    /// Fills the evaluator's list of successors, and `actions`. After a failure, they have the steps before it.
-    pub(crate) fn compute_successors(
-        &mut self,
+    #[cold]
+    fn step_failure(
+        &self,
         context: &SpecificationContext,
         evaluator: &mut Evaluator,
-        state: &StateVector,
-    ) -> Result<StateStatus, Failure> {
-        evaluator.clear_successors();
-        self.actions.clear();
+        process: usize,
+        error: &mpcal_eval::Error,
+    ) -> Failure {
+        let model = &self.model;
+        let state = &self.decode(evaluator);
+        let process = &state.processes[process];
 
-        let status = match &mut self.generated {
-            Some((memo, runner)) => memo.steps(state, None, runner, |_, action, next| {
-                self.actions.push(action);
-                evaluator.push_successor(next);
-                Ok(())
-            })?,
-            None => self.run_processes(context, evaluator)?,
-        };
-        if status == StateStatus::Goes && self.actions.is_empty() {
-            let runner = self.generated.as_ref().map(|(_, runner)| runner);
-            return self
-                .shared
-                .blocked_status(context, evaluator, runner, state);
-        }
-        self.shared.status(context, evaluator, status)
+        // The interpreter repeats the step, because it also knows which access has invoked a mapping macro.
+        let is_repeatable =
+            error.kind != ErrorKind::Stopped && model.shortened_components(state).is_empty();
+        let fault = is_repeatable
+            .then(|| model.program.run(&state.globals, process).fault)
+            .flatten();
+        let message = fault.map_or_else(
+            || context.message(error),
+            |fault| describe_fault(&model.sources, &fault),
+        );
+        model.step_failure(process, &message)
     }
 
-    /// Counts a sampled step of `process` from the evaluator's current state.
-    pub(crate) fn count_step(&mut self, evaluator: &mut Evaluator, process: usize) {
-        if let Some(section) = evaluator.section(process) {
-            self.taken[process][section] += 1;
-        }
+    fn warnings(&self, searched: &mpcal_eval::Program) -> Vec<Diagnostic> {
+        warnings::collect(&self.model, searched);
+        self.model.program.warnings()
     }
 
+    fn unreached(&self, report: &Report, probes: &Probes) -> Option<Vacuity> {
+        diagnosis::unreached(self, report, probes)
+    }
+}
+
+impl Engine {
     fn run_processes(
         &mut self,
         context: &SpecificationContext,
         evaluator: &mut Evaluator,
+        actions: &mut Vec<Action>,
     ) -> Result<StateStatus, Failure> {
         let mut status = StateStatus::MayEnd;
         for process in 0..self.taken.len() {
             let section = evaluator.run_process(process);
-            let count = evaluator.successors().len() - self.actions.len();
+            let count = evaluator.successors().len() - actions.len();
             for way in 0..count as u32 {
-                self.actions.push(Action {
+                actions.push(Action {
                     process: process as u32,
                     way,
                 });
@@ -235,8 +215,68 @@ impl Engine {
         Ok(status)
     }
 
-    /// Returns `true` if the next `state_count` states should go to [`expand_batch`](Self::expand_batch).
-    pub(crate) fn accepts_batch(&mut self, state_count: usize) -> bool {
+    /// Returns the number of steps that a process has taken at each label.
+    fn label_counts(&self, process: usize) -> HashMap<&str, u64> {
+        let mut counts = HashMap::default();
+        let positions = self
+            .shared
+            .layout
+            .positions(&self.shared.model.first[process]);
+        for (section, position) in positions.iter().enumerate() {
+            let cached = self
+                .cache
+                .as_ref()
+                .map_or(0, |cache| cache.taken(process, section));
+            *counts.entry(position.label()).or_default() += self.taken[process][section] + cached;
+        }
+        if let Some((memo, runner)) = &self.generated {
+            for (id, count) in memo.taken(process) {
+                *counts
+                    .entry(runner.states.machine.label(process, id))
+                    .or_default() += count;
+            }
+        }
+        counts
+    }
+}
+
+impl FastWorker for Engine {
+    fn compute_successors(
+        &mut self,
+        context: &SpecificationContext,
+        evaluator: &mut Evaluator,
+        state: &StateVector,
+        actions: &mut Vec<Action>,
+    ) -> Result<StateStatus, Failure> {
+        evaluator.clear_successors();
+        actions.clear();
+
+        let status = match &mut self.generated {
+            Some((memo, runner)) => memo.steps(state, None, runner, |_, action, next| {
+                actions.push(action);
+                evaluator.push_successor(next);
+                Ok(())
+            })?,
+            None => self.run_processes(context, evaluator, actions)?,
+        };
+
+        // A state without steps is a deadlock unless it only waits for further requests.
+        if status == StateStatus::Goes && actions.is_empty() {
+            let runner = self.generated.as_ref().map(|(_, runner)| runner);
+            return self
+                .shared
+                .blocked_status(context, evaluator, runner, state);
+        }
+        self.shared.status(context, evaluator, status)
+    }
+
+    fn count_step(&mut self, evaluator: &mut Evaluator, process: usize) {
+        if let Some(section) = evaluator.section(process) {
+            self.taken[process][section] += 1;
+        }
+    }
+
+    fn accepts_batch(&mut self, state_count: usize) -> bool {
         self.generated.is_some()
             || self
                 .cache
@@ -244,8 +284,7 @@ impl Engine {
                 .is_some_and(|cache| cache.accepts(state_count))
     }
 
-    /// Expands a batch of states with the memo table of whole steps. No check may need a successor.
-    pub(crate) fn expand_batch<'e>(
+    fn expand_batch<'e>(
         &'e mut self,
         context: &SpecificationContext,
         evaluator: &mut Evaluator,
@@ -300,16 +339,14 @@ impl Engine {
         }
     }
 
-    /// Converts `state` for the interpreter, with any value that is too large to display [shortened](is_shortened).
-    pub(crate) fn decode(&self, evaluator: &mut Evaluator, state: &StateVector) -> State {
+    fn decode(&self, evaluator: &mut Evaluator, state: &StateVector) -> State {
         if let Some((_, runner)) = &self.generated {
             return runner.states.decode(state).clone();
         }
         self.shared.decode(evaluator)
     }
 
-    /// Appends the indices of the [fairness conditions](fairness_of) that cover the step `action` from `state`.
-    pub(crate) fn fair(
+    fn fair(
         &self,
         evaluator: &mut Evaluator,
         state: &StateVector,
@@ -328,6 +365,7 @@ impl Engine {
             }
         };
 
+        // The indices follow the order of `fairness_of`: two for each process, then one for the whole algorithm.
         match fairness {
             Fairness::Unfair => {}
             Fairness::Weak => conditions.push(2 * process as u16),
@@ -337,24 +375,36 @@ impl Engine {
             conditions.push(2 * first.len() as u16);
         }
     }
-}
 
-impl ModelContext {
-    /// Returns the global variables and processes of a decoded state that have a shortened value.
-    pub(super) fn shortened_components(&self, state: &State) -> Vec<usize> {
-        let has_shortened = |process| {
-            self.program
-                .variables(process)
-                .any(|(_, value)| is_shortened(value))
+    fn variables(&self, state: &State) -> Vec<Component> {
+        let program = &self.shared.model.program;
+        let with_procedures = self.generated.is_none() || program.hidden_procedure().is_none();
+        let component = |(name, value): (&str, Value)| Component {
+            name: name.to_owned(),
+            value: ComponentValue::Value(value),
         };
-        let flags = state
-            .globals
-            .iter()
-            .map(is_shortened)
-            .chain(state.processes.iter().map(has_shortened));
-        flags
-            .enumerate()
-            .filter_map(|(at, is_shortened)| is_shortened.then_some(at))
+        program
+            .translated(&state.view(), with_procedures)
+            .into_iter()
+            .map(component)
             .collect()
+    }
+
+    fn coverage(&self, branches: Option<&BranchCounts>) -> Vec<(String, String, u64)> {
+        let model = &*self.shared.model;
+        let mut coverage = Vec::new();
+        for (index, process) in model.first.iter().enumerate() {
+            let archetype = model.program.archetype(process);
+            let mut counts = self.label_counts(index);
+            for label in model.program.labels(process) {
+                let count = counts.remove(label).unwrap_or(0);
+                coverage.push((archetype.to_owned(), label.to_owned(), count));
+            }
+
+            if let Some(branches) = branches {
+                coverage.extend(branches.of_process(model, index));
+            }
+        }
+        coverage
     }
 }

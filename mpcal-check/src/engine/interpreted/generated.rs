@@ -12,8 +12,8 @@ use mpcal_values::{EvalError, Value};
 
 use super::diagnosis::BranchSampler;
 use super::warnings::{RepeatReason, Sampler};
-use super::ModelContext;
 use crate::engine::code::{Code, Machine};
+use crate::engine::context::ModelContext;
 use crate::engine::memo::{MemoClient, MemoTable, Outcomes, SectionRunner};
 use crate::model::system::StateVector;
 

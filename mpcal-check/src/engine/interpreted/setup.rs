@@ -13,11 +13,13 @@ use parking_lot::Mutex;
 
 use super::engine::Archetypes;
 use super::generated::{GeneratedCode, GeneratedStates};
-use super::{
-    describe_fault, file_and_line, Interpreted, ModelContext, NamedPredicate, PredicateKind,
-};
+use super::Interpreted;
 use crate::engine::code::Code;
-use crate::engine::specification::{span, Specification};
+use crate::engine::context::{
+    describe_fault, file_and_line, ModelContext, NamedPredicate, PredicateKind,
+};
+use crate::engine::excerpt::span;
+use crate::engine::specification::Specification;
 use crate::search::liveness::Property;
 
 const NO_START: &str = "the specification has no initial state, so nothing would be checked";
@@ -88,7 +90,7 @@ impl Interpreted {
 
     /// Returns the system whose predicates a simulation evaluates, in which opaque sets have the values of the run.
     #[cfg(feature = "runtime")]
-    pub(super) fn simulated(&self) -> Result<&Self, String> {
+    pub(crate) fn simulated(&self) -> Result<&Self, String> {
         let ModelContext {
             program, sources, ..
         } = &*self.shared;
@@ -272,7 +274,8 @@ impl ModelContext {
             has_lost_flags: false.into(),
             warnings_file: Mutex::default(),
         };
-        let specification = Specification::of_archetypes(spec, program, &self.sources, archetypes);
+        let specification =
+            Specification::of_archetypes(spec, program, &self.sources, Arc::new(archetypes));
         specification
             .properties()
             .iter()

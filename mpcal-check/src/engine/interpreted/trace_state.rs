@@ -17,7 +17,8 @@ use mpcal_compiler::Sources;
 use mpcal_values::steps::Access;
 use mpcal_values::Value;
 
-use super::{describe_fault, Interpreted, PredicateKind};
+use super::Interpreted;
+use crate::engine::context::{describe_fault, PredicateKind};
 use crate::model::system::{Component, Failure};
 
 /// The limit on the work for a step that is missing from the recorded trace. Trace validation has to guess the

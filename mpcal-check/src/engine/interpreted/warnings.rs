@@ -14,8 +14,8 @@ use std::{fs, io};
 use foldhash::HashMap;
 use mpcal_eval::spec::Location;
 
-use super::ModelContext;
-use crate::engine::specification::span;
+use crate::engine::context::ModelContext;
+use crate::engine::excerpt::span;
 use crate::model::fingerprint::checksum;
 
 /// Returns the path of the file in which a search saves its warnings, so that it can still report them after it

@@ -4,9 +4,9 @@ use std::sync::atomic::Ordering;
 
 use serde::{Deserialize, Serialize};
 
+use super::fast_path::ArchetypeCheckpoint;
 use super::inputs::Inputs;
 use super::Specification;
-use crate::engine::interpreted::checkpoint::ArchetypeCheckpoint;
 use crate::model::fingerprint::Fingerprint;
 
 #[derive(Serialize, Deserialize)]

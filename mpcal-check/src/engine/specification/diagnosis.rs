@@ -8,9 +8,9 @@ use mpcal_eval::Evaluator;
 use mpcal_values::Value;
 
 use super::Specification;
+use crate::engine::context::view::written_span;
 use crate::engine::excerpt::Excerpt;
 use crate::engine::explanation::{Explanation, ExplanationStep};
-use crate::engine::interpreted::view::written_span;
 use crate::engine::vacuity::{Vacuity, VacuityFinding, VacuityKind};
 use crate::model::report::{is_shortened, Report, State};
 use crate::model::system::{StateVector, System};
@@ -98,8 +98,8 @@ impl Specification {
         let found = with_stack(|| {
             if self.archetypes().is_some() {
                 let worker = self.worker().ok()?;
-                let (engine, state) = worker.decoded(state)?;
-                return engine.explain(name, &state);
+                let (model, state) = worker.decoded(state)?;
+                return model.explain(name, &state);
             }
 
             let mut evaluator = Evaluator::new(program.clone());

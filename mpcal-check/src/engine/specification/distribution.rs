@@ -7,10 +7,10 @@ use std::sync::atomic::Ordering;
 use mpcal_eval::spec::Location;
 use mpcal_eval::Difference;
 
+use super::fast_path::{FastPath, FastPathRecords};
 use super::Specification;
 use crate::distributed::system::{Distributable, ValueCodec};
 use crate::distributed::{self, Cluster, Error, Usage};
-use crate::engine::interpreted::engine::Archetypes;
 use crate::model::fingerprint::Fingerprint;
 use crate::model::report::Report;
 use crate::search::limits::Progress;
@@ -68,10 +68,7 @@ impl Distributable for Specification {
                     .to_owned(),
             );
         }
-        if self
-            .archetypes()
-            .is_some_and(Archetypes::runs_generated_code)
-        {
+        if self.archetypes().is_some_and(FastPath::runs_generated_code) {
             return Err("the values of generated code cannot be sent, so the interpreter must run the model".to_owned());
         }
 
@@ -80,8 +77,12 @@ impl Distributable for Specification {
             self.identity(),
             program.effective_seed(),
             self.finds_vacuity,
-            self.archetypes()
-                .map(|archetypes| archetypes.settings(self.context.counts_branches())),
+            self.archetypes().map(|archetypes| {
+                [
+                    self.context.counts_branches(),
+                    archetypes.finds_vacuity().load(Ordering::Relaxed),
+                ]
+            }),
         ))
         .bits())
     }
@@ -130,7 +131,7 @@ impl Distributable for Specification {
                 .into_iter()
                 .filter_map(named)
                 .collect(),
-            self.archetypes().and_then(Archetypes::save_branches),
+            self.archetypes().and_then(FastPathRecords::save_branches),
         );
         postcard::to_allocvec(&findings).expect("serializing to memory cannot fail")
     }

@@ -9,8 +9,8 @@ use mpcal_values::{EvalError, Value};
 
 use super::worker::SpecificationWorker;
 use super::{Specification, SpecificationContext};
-use crate::engine::interpreted::view::ProcessView;
-use crate::engine::interpreted::ModelContext;
+use crate::engine::context::view::ProcessView;
+use crate::engine::context::ModelContext;
 use crate::model::expansion::Expansion;
 use crate::model::report::Report;
 use crate::model::system::{ComponentValue, Failure, StateStatus};
@@ -60,7 +60,7 @@ impl Specification {
     #[must_use]
     pub fn blocked_writes(&self) -> Option<Vec<Span>> {
         let archetypes = self.archetypes()?;
-        (!archetypes.runs_generated_code()).then(|| archetypes.model.program.blocked_writes())
+        (!archetypes.runs_generated_code()).then(|| archetypes.model().program.blocked_writes())
     }
 
     /// Returns `true` if a search has accepted a state without steps because it waits for a further request.
@@ -133,7 +133,7 @@ impl SpecificationContext {
 
     pub(super) fn shown_model(&self) -> Option<&ModelContext> {
         match &self.archetypes {
-            Some(archetypes) => Some(&archetypes.model),
+            Some(archetypes) => Some(archetypes.model()),
             None => Some(&self.shown_view()?.model),
         }
     }

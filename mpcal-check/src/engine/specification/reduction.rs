@@ -100,7 +100,7 @@ impl Specification {
     fn source(&self) -> ProgramSource<'_> {
         let processes = self
             .archetypes()
-            .map(|archetypes| (&archetypes.processes, &archetypes.initial[..]));
+            .map(|archetypes| (archetypes.processes(), archetypes.initial()));
         ProgramSource {
             spec: &self.spec,
             processes,

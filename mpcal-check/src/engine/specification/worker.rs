@@ -11,11 +11,12 @@ use mpcal_values::EvalError;
 use super::checks::{Admission, TEMPORAL};
 use super::coverage::BatchRecord;
 use super::exclusion::excluded_key;
+use super::fast_path::FastWorker;
 use super::growth::SAMPLING_RATE;
 use super::SpecificationContext;
-use crate::engine::interpreted::display::BranchCounts;
-use crate::engine::interpreted::engine::Engine;
-use crate::engine::interpreted::view::ProcessView;
+use crate::engine::context::display::BranchCounts;
+use crate::engine::context::view::ProcessView;
+use crate::engine::context::ModelContext;
 use crate::model::expansion::{Expansion, ExpansionView};
 use crate::model::fingerprint::Fingerprint;
 use crate::model::system::{
@@ -27,7 +28,9 @@ pub struct SpecificationWorker {
     context: Arc<SpecificationContext>,
     pub(super) evaluator: Evaluator,
     /// The source of the successors, unless that is the next-state relation.
-    pub(super) engine: Option<Engine>,
+    pub(super) engine: Option<Box<dyn FastWorker>>,
+    /// The action of each successor that `engine` has computed last.
+    pub(super) actions: Vec<Action>,
     /// The evaluator for the methods that display states, created on first use.
     display: RefCell<Option<Evaluator>>,
     /// The state whose fingerprint was computed last: each component with its part of the fingerprint.
@@ -55,11 +58,12 @@ impl SpecificationWorker {
         let mut evaluator = Evaluator::new(context.program.clone());
         let engine = context
             .archetypes
-            .as_ref()
-            .map(|shared| Engine::new(shared, &mut evaluator));
+            .clone()
+            .map(|shared| shared.worker(&mut evaluator));
 
         Ok(Self {
             engine: engine.transpose()?,
+            actions: Vec::new(),
             evaluator,
             display: RefCell::new(None),
             fingerprint: Fingerprint::of(&vec![0; parts.len()]),
@@ -139,6 +143,7 @@ impl SpecificationWorker {
             context,
             evaluator,
             engine,
+            actions,
             parts,
             taken,
             branches,
@@ -176,7 +181,7 @@ impl SpecificationWorker {
         }
 
         let status = match engine {
-            Some(engine) => engine.compute_successors(context, evaluator, state),
+            Some(engine) => engine.compute_successors(context, evaluator, state, actions),
             None => context.compute_successors(evaluator),
         };
         if let Some(batch) = batch.as_mut().filter(|_| !evaluator.is_muted()) {
@@ -201,7 +206,7 @@ impl SpecificationWorker {
             || !doubtful.is_empty();
         for at in 0..count {
             let action = match engine {
-                Some(engine) => engine.actions[at],
+                Some(_) => actions[at],
                 None => Action {
                     process: 0,
                     way: at as u32,
@@ -294,11 +299,11 @@ impl SpecificationWorker {
             .update_statistics(|statistics| statistics.queue = statistics.queue.saturating_sub(1));
     }
 
-    /// Returns `state` as variables and processes, with the engine that describes it, if the system has archetypes.
-    pub(super) fn decoded(&self, state: &StateVector) -> Option<(&Engine, State)> {
+    /// Returns `state` as variables and processes, with its model, if the system has archetypes.
+    pub(super) fn decoded(&self, state: &StateVector) -> Option<(&ModelContext, State)> {
         let engine = self.engine.as_ref()?;
         Some((
-            engine,
+            self.context.shown_model()?,
             self.displaying(state, |evaluator| engine.decode(evaluator, state)),
         ))
     }
@@ -306,7 +311,7 @@ impl SpecificationWorker {
     /// Returns the components that `state` has without an `ALIAS`.
     pub(super) fn without_alias(&self, state: &StateVector) -> Vec<Component> {
         match self.decoded(state) {
-            Some((engine, state)) => engine.components(&state),
+            Some((model, state)) => model.components(&state.view()),
             None => self
                 .viewing(state, ProcessView::components)
                 .unwrap_or_else(|| self.variables(state)),
@@ -464,7 +469,7 @@ impl Worker for SpecificationWorker {
         self.measure_growth(states);
 
         let needs_digests = self.context.program.needs_digests();
-        let accepts_batch = |engine: &mut Engine| engine.accepts_batch(states.len());
+        let accepts_batch = |engine: &mut Box<dyn FastWorker>| engine.accepts_batch(states.len());
         if self.context.is_batched
             && !needs_digests
             && !self.context.counts_branches()
@@ -642,7 +647,7 @@ impl Worker for SpecificationWorker {
     }
 
     fn standstill(&self, state: &StateVector) -> Vec<String> {
-        if let Some(((_, state), model)) = self.decoded(state).zip(self.context.shown_model()) {
+        if let Some((model, state)) = self.decoded(state) {
             return model.standstill(&state, true);
         }
 
@@ -654,8 +659,9 @@ impl Worker for SpecificationWorker {
     }
 
     fn describe(&self, state: &StateVector, action: Action) -> (String, String) {
-        if let Some((engine, state)) = self.decoded(state) {
-            return engine.describe(&state, action);
+        if let Some((model, state)) = self.decoded(state) {
+            let process = &state.processes[action.process as usize];
+            return (model.name(process), process.label().to_owned());
         }
         let action = self.displaying(state, |evaluator| evaluator.describe(action.way as usize));
         self.describe_action(state, action)
@@ -682,8 +688,8 @@ impl Worker for SpecificationWorker {
     }
 
     fn variables(&self, state: &StateVector) -> Vec<Component> {
-        match self.decoded(state) {
-            Some((engine, state)) => engine.variables(&state),
+        match self.engine.as_ref().zip(self.decoded(state)) {
+            Some((engine, (_, state))) => engine.variables(&state),
             None => components(self.displaying(state, Evaluator::displayed_variables)),
         }
     }

@@ -216,6 +216,7 @@ impl LassoChecker<'_, '_> {
         let mut conditions = Conditions::default();
         let SpecificationWorker {
             engine: Some(engine),
+            actions,
             evaluator,
             ..
         } = &mut self.walker.worker
@@ -226,9 +227,9 @@ impl LassoChecker<'_, '_> {
         let context = &self.walker.system.context;
         let state = self.walk.state(at);
         context.load(evaluator, state);
-        engine.compute_successors(context, evaluator, state)?;
+        engine.compute_successors(context, evaluator, state, actions)?;
 
-        for (index, action) in engine.actions.iter().enumerate() {
+        for (index, action) in actions.iter().enumerate() {
             let mut next = state[..context.program.width()].to_vec();
             for [component, id] in evaluator.changes(index) {
                 next[*component as usize] = *id;

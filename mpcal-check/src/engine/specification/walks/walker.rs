@@ -318,10 +318,15 @@ impl<'s> Walker<'s> {
     /// Fails unless a walk may end in its last state, which has no step.
     pub(super) fn check_deadlock(&mut self, walk: &Walk) -> Result<(), Fault> {
         let SpecificationWorker {
-            engine, evaluator, ..
+            engine,
+            evaluator,
+            actions,
+            ..
         } = &mut self.worker;
         let status = match engine {
-            Some(engine) => engine.compute_successors(&self.system.context, evaluator, walk.last()),
+            Some(engine) => {
+                engine.compute_successors(&self.system.context, evaluator, walk.last(), actions)
+            }
             None => Ok(self.system.context.blocked_status(evaluator)),
         };
 

@@ -5,9 +5,7 @@ use mpcal_compiler::eval::{Arm, Branch, Fairness, State, StateView};
 use mpcal_compiler::{Sources, Span};
 use mpcal_values::Value;
 
-use super::engine::Engine;
 use super::{describe_fault, file_and_line, ModelContext};
-use crate::model::system::{Action, Component, ComponentValue};
 
 /// The end of the title of the step in which a member leaves its open set. The member's name precedes it.
 const LEAVES: &str = " leaves";
@@ -15,88 +13,17 @@ const LEAVES: &str = " leaves";
 /// The title of the step after which the members of an open set stay.
 const DEPARTURES_END: &str = "no more members leave";
 
-impl Engine {
-    /// Returns the process and the label of the step `action` from `state`.
-    pub(crate) fn describe(&self, state: &State, action: Action) -> (String, String) {
-        let process = &state.processes[action.process as usize];
-        (self.shared.model.name(process), process.label().to_owned())
-    }
-
-    /// Returns the global variables and the processes of `state`.
-    pub(crate) fn components(&self, state: &State) -> Vec<Component> {
-        self.shared.model.components(&state.view())
-    }
-
-    /// Returns the variables that the translation has in `state`.
-    pub(crate) fn variables(&self, state: &State) -> Vec<Component> {
-        let program = &self.shared.model.program;
-        let with_procedures = self.generated.is_none() || program.hidden_procedure().is_none();
-        let component = |(name, value): (&str, Value)| Component {
-            name: name.to_owned(),
-            value: ComponentValue::Value(value),
-        };
-        program
-            .translated(&state.view(), with_procedures)
-            .into_iter()
-            .map(component)
-            .collect()
-    }
-
+impl ModelContext {
     /// Explains why the invariant or property `name` is false in `state`, in terms of the translation's variables.
     pub(crate) fn explain(&self, name: &str, state: &State) -> Option<mpcal_eval::Explanation> {
-        let model = &self.shared.model;
+        // A shortened value would give a wrong explanation.
         let view = StateView {
-            stale: model.shortened_components(state),
+            stale: self.shortened_components(state),
             ..state.view()
         };
-        model.program.explain(name, &view)
+        self.program.explain(name, &view)
     }
 
-    /// Returns the number of steps that a process has taken at each label.
-    fn label_counts(&self, process: usize) -> HashMap<&str, u64> {
-        let mut counts = HashMap::default();
-        let positions = self
-            .shared
-            .layout
-            .positions(&self.shared.model.first[process]);
-        for (section, position) in positions.iter().enumerate() {
-            let cached = self
-                .cache
-                .as_ref()
-                .map_or(0, |cache| cache.taken(process, section));
-            *counts.entry(position.label()).or_default() += self.taken[process][section] + cached;
-        }
-        if let Some((memo, runner)) = &self.generated {
-            for (id, count) in memo.taken(process) {
-                *counts
-                    .entry(runner.states.machine.label(process, id))
-                    .or_default() += count;
-            }
-        }
-        counts
-    }
-
-    /// Returns the archetype, the name and the count of each label, and of each branch if `branches` are given.
-    pub(crate) fn coverage(&self, branches: Option<&BranchCounts>) -> Vec<(String, String, u64)> {
-        let model = &*self.shared.model;
-        let mut coverage = Vec::new();
-        for (index, process) in model.first.iter().enumerate() {
-            let archetype = model.program.archetype(process);
-            let mut counts = self.label_counts(index);
-            for label in model.program.labels(process) {
-                let count = counts.remove(label).unwrap_or(0);
-                coverage.push((archetype.to_owned(), label.to_owned(), count));
-            }
-
-            if let Some(branches) = branches {
-                coverage.extend(branches.of_process(model, index));
-            }
-        }
-        coverage
-    }
-}
-
-impl ModelContext {
     /// Returns the reason why each process may stay where it is in `state`.
     pub(crate) fn standstill(&self, state: &State, knows_fairness: bool) -> Vec<String> {
         let Self {
@@ -197,7 +124,11 @@ impl BranchCounts {
             .collect()
     }
 
-    fn of_process(&self, model: &ModelContext, index: usize) -> Vec<(String, String, u64)> {
+    pub(crate) fn of_process(
+        &self,
+        model: &ModelContext,
+        index: usize,
+    ) -> Vec<(String, String, u64)> {
         let process = &model.first[index];
         let archetype = model.program.archetype(process);
         let entry = |label: &str, at, count| {

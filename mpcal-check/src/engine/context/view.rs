@@ -10,7 +10,7 @@ use mpcal_eval::{Error, ErrorKind, Evaluator};
 use mpcal_values::Value;
 
 use super::{describe_fault, file_and_line, ModelContext};
-use crate::engine::specification::span;
+use crate::engine::excerpt::span;
 use crate::model::system::{Component, ComponentValue, Failure};
 
 /// A model, with the map from its translation.

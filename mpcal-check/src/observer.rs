@@ -28,12 +28,13 @@ use std::sync::Arc;
 use mpcal_compiler::eval::{BackingVariable, Evaluation, Part, Ref, State};
 use mpcal_compiler::trees::Standard;
 use mpcal_runtime::{Inspection, LogPosition, StepEffects};
+use mpcal_sim::simulation::{BranchFinder, Failure, Invariants, Observe, SectionSource};
 use mpcal_values::steps::Access;
 use mpcal_values::{Data, Function, Value};
 
 use self::ghost::{Action, Ghosts, Operation};
-use super::{describe_fault, Interpreted, ModelContext, NamedPredicate, PredicateKind};
-use mpcal_sim::simulation::{BranchFinder, Failure, Invariants, Observe, SectionSource};
+use crate::engine::context::{describe_fault, ModelContext, NamedPredicate, PredicateKind};
+use crate::engine::interpreted::Interpreted;
 
 /// The maximum number of characters of a value in a failure report, which keeps large values from swamping it.
 const MAX_VALUE_CHARS: usize = 400;

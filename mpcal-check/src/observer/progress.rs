@@ -18,9 +18,10 @@ use mpcal_values::{Seq, Value};
 use parking_lot::Mutex;
 use tokio::time::sleep;
 
-use super::super::{describe_fault, file_and_line, Interpreted, ModelContext};
 use super::ghost::edit;
 use super::{shortened, ObservedVariable, Observer};
+use crate::engine::context::{describe_fault, file_and_line, ModelContext};
+use crate::engine::interpreted::Interpreted;
 
 /// The most combinations of the environment's choices that are tried for one process in one state.
 const MAX_CHOICES: usize = 10_000;
