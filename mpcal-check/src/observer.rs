@@ -20,6 +20,8 @@ mod link;
 mod lost_disk;
 pub(crate) mod progress;
 mod source;
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -32,7 +34,7 @@ use mpcal_sim::simulation::{BranchFinder, Failure, Invariants, Observe, SectionS
 use mpcal_values::steps::Access;
 use mpcal_values::{Data, Function, Value};
 
-use self::ghost::{Action, Ghosts, Operation};
+use self::ghost::{Ghosts, MappedAccess, Operation};
 use crate::engine::context::{describe_fault, ModelContext, NamedPredicate, PredicateKind};
 use crate::engine::interpreted::Interpreted;
 
@@ -98,8 +100,6 @@ struct Observer {
     /// The upgraded nodes that have not started an observed process again. The flag is `true` if the node has started
     /// another archetype.
     upgraded: BTreeMap<String, bool>,
-    /// The values of the global variables in the first initial state.
-    initial_globals: Vec<Value>,
     /// The nodes that have lost their disks, and have not started a process since.
     wiped: BTreeSet<String>,
 }
@@ -185,7 +185,7 @@ impl Observer {
             .next()
             .ok_or("the model has no initial state")?;
         let mut hidden = BTreeMap::new();
-        let mut ghosts = Ghosts::default();
+        let mut ghosts = Vec::new();
         for (n, process) in state.processes.iter().enumerate() {
             for parameter in shared
                 .program
@@ -198,7 +198,7 @@ impl Observer {
                     .standard_macro(process, parameter.name)
                     .and(variable.value(&state))
                 {
-                    Some(initial) => ghosts.add(variable, initial),
+                    Some(_) => ghosts.push(variable),
                     None => _ = hidden.insert(variable, "is behind a mapping macro".to_owned()),
                 }
             }
@@ -214,8 +214,8 @@ impl Observer {
         }
         Ok(Self {
             evaluations: shared.predicates.iter().map(|_| None).collect(),
+            ghosts: Ghosts::new(shared.clone(), state.clone(), &ghosts),
             shared,
-            initial_globals: state.globals.clone(),
             wiped: BTreeSet::new(),
             state,
             starting: BTreeMap::new(),
@@ -223,7 +223,6 @@ impl Observer {
             owners: BTreeMap::new(),
             hidden,
             accessed: BTreeMap::new(),
-            ghosts,
             effects: StepEffects::default(),
             upgraded: BTreeMap::new(),
         })
@@ -397,27 +396,25 @@ impl Observer {
 
     /// Returns the operation on a ghost variable that an `access` by process `n` amounts to, if any.
     fn operation(&self, n: usize, access: Access) -> Option<Operation> {
-        let (parameter, standard) = self
+        let (parameter, _) = self
             .standard_parameters(n)
             .find(|(parameter, _)| *parameter.name == *access.parameter)?;
-        let indices = match (parameter.index_count, access.index) {
+        let indices = match (parameter.index_count, &access.index) {
             (0, _) => Vec::new(),
             (2.., Value::Seq(several)) => several.iter().cloned().collect(),
-            (_, one) => vec![one],
+            (_, one) => vec![one.clone()],
         };
-        let action = if access.is_write {
-            Action::Write(access.value?)
-        } else {
-            Action::Read(access.value?)
-        };
-        let variable = ObservedVariable::behind(&parameter, n);
-        Some(Operation {
-            variable,
-            standard,
-            process: self.process_id(n),
-            indices,
-            action,
-        })
+
+        // A read without a value has blocked.
+        access
+            .value
+            .is_some()
+            .then_some(Operation::Access(MappedAccess {
+                process: n,
+                variable: ObservedVariable::behind(&parameter, n),
+                indices,
+                access,
+            }))
     }
 
     fn process_id(&self, n: usize) -> Value {
@@ -692,20 +689,31 @@ impl Observe for Observer {
     fn crash(&mut self, node: &str) {
         let mut operations = Vec::new();
         for (&n, _) in self.nodes.iter().filter(|(_, host)| *host == node) {
-            for (parameter, standard) in self
+            // A real crash stands for the branch in which the process reads `TRUE` from its `Crash`.
+            for (parameter, _) in self
                 .standard_parameters(n)
                 .filter(|(_, standard)| *standard == Standard::Crash)
             {
                 let variable = ObservedVariable::behind(&parameter, n);
-                let process = self.process_id(n);
-                let indices = vec![process.clone(); parameter.index_count];
-                operations.push(Operation {
+                let indices = vec![self.process_id(n); parameter.index_count];
+
+                // A process that is not in the variable's domain never asks whether it has crashed.
+                let whole = variable.value(&self.state);
+                if whole.is_none_or(|mut whole| ghost::entry(&mut whole, &indices).is_err()) {
+                    continue;
+                }
+                let access = Access {
+                    parameter: parameter.name.into(),
+                    is_write: false,
+                    index: self.process_id(n),
+                    value: Some(Value::Bool(true)),
+                };
+                operations.push(Operation::Access(MappedAccess {
+                    process: n,
                     variable,
-                    standard,
-                    process,
                     indices,
-                    action: Action::Crash,
-                });
+                    access,
+                }));
             }
         }
         self.ghosts.apply(node, operations, Vec::new());

@@ -24,6 +24,7 @@ mod environment;
 mod explanation;
 mod fault;
 mod generated;
+mod ghost;
 mod idle;
 mod initial;
 mod inputs;
@@ -90,6 +91,8 @@ use crate::front::configuration::Configuration;
 use crate::ir::normal::Normal;
 pub use crate::ir::resolved::Role;
 use crate::ir::resolved::{Expr, Model};
+#[doc(hidden)]
+pub use crate::ir::storage::crash::CrashEffect;
 use crate::ir::trees::Trees;
 use crate::middle::infer::TypedModel;
 pub use crate::syntax::ast::Fairness;

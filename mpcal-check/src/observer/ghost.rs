@@ -1,26 +1,33 @@
 //! Ghost state: the values of the variables behind the standard mapping macros.
 //!
-//! A resource replaces such a variable on the nodes, so no node holds its value. The observer keeps the value instead,
-//! and applies each committed step's reads and writes to it as the macro does. Budgets and the sets of possible requests
-//! and results only bound the model checker, so they are ignored.
+//! A resource replaces such a variable on the nodes, so no node holds its value. The observer keeps the value instead.
+//! The interpreter replays each committed read and write on the macro's own text, and executes the [`CrashEffect`] of a
+//! lost disk. Only the faults of queues, which no step shows when they happen, are [inferred](link) here.
 //!
 //! A crash undoes the steps whose log records it loses. A journal therefore holds the steps since the oldest one that is
 //! not yet durable. Undoing a step restores the values from before it, and replays the later steps that survive. Output
 //! commit guarantees that none of those has seen an effect of an undone step.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
 
+use mpcal_compiler::eval::{CrashEffect, CrashState, Crashes, State};
 use mpcal_compiler::trees::Standard;
 use mpcal_runtime::LogPosition;
-use mpcal_values::operators::{value_at, value_index_mut};
+use mpcal_values::operators::value_index_mut;
+use mpcal_values::steps::Access;
 use mpcal_values::{Data, Function, Value};
 
 use super::link::{self, Delivery, Explanation};
 use super::{function, shortened, ObservedVariable};
+use crate::engine::context::ModelContext;
 
 /// The values of the ghost variables, and the steps that a crash may still undo.
-#[derive(Default)]
 pub(super) struct Ghosts {
+    model: Arc<ModelContext>,
+    /// The model's first initial state.
+    pub(super) initial: State,
     variables: BTreeMap<ObservedVariable, Ghost>,
     journal: VecDeque<JournalEntry>,
     /// `true` once a node was upgraded. A message can then gain or lose fields on its way.
@@ -32,34 +39,30 @@ pub(super) struct Ghosts {
 struct Ghost {
     /// The value, or the reason why it can no longer be known, which completes "Inv reads x, which …".
     value: Result<Value, String>,
-    /// For a link, the contents that each receiver's entry may have, if there are several or the link is durable.
+    /// The contents that the entry at some indices may have, if there are several or the variable is a durable link.
     /// `value` has the first.
-    explanations: BTreeMap<Value, Vec<Explanation>>,
+    explanations: BTreeMap<Vec<Value>, Vec<Explanation>>,
+    /// The effect of a crash that also loses the node's disk.
+    effect: Option<CrashEffect>,
+    /// The result of [`MappedAccess::is_unordered`], once a read has needed it.
+    is_unordered: Option<bool>,
 }
 
-/// An event that changes a ghost variable.
-pub(super) struct Operation {
+/// An event that changes ghost variables.
+pub(super) enum Operation {
+    Access(MappedAccess),
+    /// The restart without its disk of the node that runs the processes with these indices.
+    LoseDisk(Vec<usize>),
+}
+
+/// A read or write through a standard macro.
+pub(super) struct MappedAccess {
+    /// The index of the process.
+    pub(super) process: usize,
     pub(super) variable: ObservedVariable,
-    pub(super) standard: Standard,
-    /// The id of the process.
-    pub(super) process: Value,
     /// The indices that select the macro's `$variable` from the whole variable.
     pub(super) indices: Vec<Value>,
-    pub(super) action: Action,
-}
-
-/// The kind of an [`Operation`].
-pub(super) enum Action {
-    Read(Value),
-    Write(Value),
-    /// A crash of the node that runs the process.
-    Crash,
-    /// The restart without its disk of the `node` with these process ids. `is_receiver` is `true` if that node holds the
-    /// inbox of a link that the indices select.
-    LoseDisk {
-        node: Vec<Value>,
-        is_receiver: bool,
-    },
+    pub(super) access: Access,
 }
 
 /// A step, or a crash, that a rollback may have to undo or replay.
@@ -74,14 +77,35 @@ struct JournalEntry {
 }
 
 impl Ghosts {
-    pub(super) fn add(&mut self, variable: ObservedVariable, initial: Value) {
-        self.variables.insert(
-            variable,
-            Ghost {
-                value: Ok(initial),
+    /// Gives each of `variables` the value that it has in `initial`.
+    pub(super) fn new(
+        model: Arc<ModelContext>,
+        initial: State,
+        variables: &[ObservedVariable],
+    ) -> Self {
+        let crashes = LazyCell::new(|| disk_losses(&model));
+        let ghost = |variable: &ObservedVariable| {
+            let ghost = Ghost {
+                value: Ok(variable.value(&initial)?),
                 explanations: BTreeMap::new(),
-            },
-        );
+                effect: match variable {
+                    ObservedVariable::Global(at) => crashes.effect(*at),
+                    ObservedVariable::Of(..) => None,
+                },
+                is_unordered: None,
+            };
+            Some((*variable, ghost))
+        };
+        let variables = variables.iter().filter_map(ghost).collect();
+        drop(crashes);
+
+        Self {
+            model,
+            initial,
+            variables,
+            journal: VecDeque::new(),
+            has_upgrades: false,
+        }
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -106,16 +130,13 @@ impl Ghosts {
         let mut found = Vec::new();
         for (variable, ghost) in &self.variables {
             for (indices, explanations) in &ghost.explanations {
-                let (Ok(value), Value::Seq(indices)) = (&ghost.value, indices) else {
-                    continue;
-                };
-                let indices: Vec<_> = indices.iter().cloned().collect();
+                let Ok(value) = &ghost.value else { continue };
 
-                let others = explanations.iter().skip(1).map(|other| other.inbox.clone());
+                let others = explanations.iter().skip(1).map(|other| other.value.clone());
                 let after_losses = explanations.iter().filter_map(Explanation::without_late);
                 found.extend(others.chain(after_losses).filter_map(|inbox| {
                     let mut whole = value.clone();
-                    *entry(&mut whole, &indices).ok()? = inbox;
+                    *entry(&mut whole, indices).ok()? = inbox;
                     Some((*variable, whole))
                 }));
             }
@@ -133,8 +154,9 @@ impl Ghosts {
         let is_kept = !(operations.is_empty() || unflushed.is_empty() && self.journal.is_empty());
         let before = is_kept.then(|| self.variables.clone());
         for operation in &operations {
-            if let Some(ghost) = self.variables.get_mut(&operation.variable) {
-                ghost.apply(operation, self.has_upgrades);
+            match operation {
+                Operation::Access(access) => self.access(access),
+                Operation::LoseDisk(processes) => self.lose_disk(processes),
             }
         }
         if let Some(before) = before {
@@ -199,143 +221,276 @@ impl Ghosts {
                 .for_each(|replayed| replayed.is_lost = entry.is_lost);
         }
     }
+
+    fn access(&mut self, access: &MappedAccess) {
+        let Some(ghost) = self.variables.get_mut(&access.variable) else {
+            return;
+        };
+
+        let result = if access.access.is_write {
+            // A write loses and repeats nothing here, because only later reads can show that it has.
+            ghost.update(&access.indices, &|before| {
+                let first = access
+                    .replay(&self.model, before, false, None)
+                    .into_iter()
+                    .next();
+                first.ok_or_else(|| access.refusal(&self.model, before, None))
+            })
+        } else {
+            ghost.read(access, &self.model, &self.initial, self.has_upgrades)
+        };
+        if let Err(why) = result {
+            ghost.value = Err(why);
+        }
+    }
+
+    /// Applies the crash in which the node of `processes` loses its disk.
+    fn lose_disk(&mut self, processes: &[usize]) {
+        let crashes = disk_losses(&self.model);
+        let places = crashes.stored_places(processes);
+        let ids = processes.iter().filter_map(|n| self.model.first[*n].id());
+        let ids: Vec<_> = ids.cloned().collect();
+
+        for (variable, ghost) in &mut self.variables {
+            // In a simulation, a process is down from its crash until it writes that it has recovered.
+            if matches!(
+                ghost.effect,
+                Some(CrashEffect::Suspect | CrashEffect::Recover)
+            ) {
+                continue;
+            }
+
+            let result = ghost.update(&[], &|before| {
+                let mut state = self.initial.clone();
+                variable.set(&mut state, before.clone());
+                let after = variable.value(&after_crash(&crashes, state, processes));
+                Ok(after.expect("a crash removes no variable"))
+            });
+            if let Err(why) = result {
+                ghost.value = Err(why);
+            }
+
+            let (Some(CrashEffect::ForgetQueues { index_count }), Ok(whole)) =
+                (ghost.effect, &ghost.value)
+            else {
+                continue;
+            };
+            for (indices, inbox) in entries(whole, index_count) {
+                let is_receiver = places.iter().any(|(at, part)| {
+                    ObservedVariable::Global(*at) == *variable && indices.starts_with(part)
+                });
+                let explanations = ghost.explanations.entry(indices);
+                for explanation in explanations.or_insert_with(|| vec![Explanation::new(inbox)]) {
+                    explanation.lose_disk(&ids, is_receiver);
+                }
+            }
+        }
+    }
 }
 
 impl Ghost {
-    fn apply(&mut self, operation: &Operation, has_upgrades: bool) {
-        let Ok(whole) = &mut self.value else { return };
-        if let Err(why) = apply(whole, &mut self.explanations, operation, has_upgrades) {
-            self.value = Err(why);
-        }
-    }
-}
+    /// Applies `change` to the part that `indices` select, in each explanation. Does nothing if the value is unknown.
+    fn update(
+        &mut self,
+        indices: &[Value],
+        change: &dyn Fn(&Value) -> Result<Value, String>,
+    ) -> Result<(), String> {
+        let Ok(whole) = &mut self.value else {
+            return Ok(());
+        };
+        let part = entry(whole, indices)?;
+        let after = change(part)?;
+        let before = std::mem::replace(part, after);
 
-/// Changes the variable `whole` as the macro of `operation` does. Fails if the macro does not allow the operation.
-fn apply(
-    whole: &mut Value,
-    explanations: &mut BTreeMap<Value, Vec<Explanation>>,
-    operation: &Operation,
-    has_upgrades: bool,
-) -> Result<(), String> {
-    let Operation {
-        standard,
-        process,
-        indices,
-        action,
-        ..
-    } = operation;
-    let name = standard.name();
-    let mut send = |whole: &mut Value, indices: &[Value], message: &Value| -> Result<(), String> {
-        link::send(entry(whole, indices)?, process, message);
-        let others = explanations.get_mut(&key(indices)).into_iter().flatten();
-        others.for_each(|explanation| link::send(&mut explanation.inbox, process, message));
+        // A broadcast changes many inboxes. An explanation that missed it could not explain the next read.
+        for (key, explanations) in self.explanations.range_mut(indices.to_vec()..) {
+            let Some(inner) = key.strip_prefix(indices) else {
+                break;
+            };
+            explanations[0].value = entry(part, inner)?.clone();
+            for explanation in &mut explanations[1..] {
+                let mut other = before.clone();
+                entry(&mut other, inner)?.clone_from(&explanation.value);
+                explanation.value = entry(&mut change(&other)?, inner)?.clone();
+            }
+        }
         Ok(())
-    };
-    match (standard, action, Delivery::of(*standard)) {
-        (_, Action::Write(message), Some(_)) => send(whole, indices, message)?,
-        (Standard::Broadcast | Standard::LossyBroadcast, Action::Write(messages), _) => {
-            for (receiver, message) in function(messages).unwrap_or_default().iter() {
-                send(whole, &[indices, &[receiver][..]].concat(), message)?;
-            }
-        }
-        (_, Action::Read(message), Some(delivery)) => {
-            let inbox = entry(whole, indices)?;
-            let before = explanations.remove(&key(indices)).unwrap_or_else(|| vec![Explanation::new(inbox.clone())]);
-            let after = link::receive(&before, message, delivery, has_upgrades);
-            let Some(first) = after.first() else { return Err(unexplained(*standard, process, message, inbox)) };
-            inbox.clone_from(&first.inbox);
-            if after.len() > 1 || delivery == Delivery::Durable {
-                explanations.insert(key(indices), after);
-            }
-        }
-        (_, Action::LoseDisk { node, is_receiver }, Some(delivery)) => {
-            let inbox = entry(whole, indices)?;
-            let all = explanations.entry(key(indices)).or_insert_with(|| vec![Explanation::new(inbox.clone())]);
-            all.iter_mut().for_each(|explanation| explanation.lose_disk(node, *is_receiver, delivery));
-            inbox.clone_from(&all[0].inbox);
-        }
-        (Standard::Requests, Action::Read(_), _) => match entry(whole, indices)? {
-            Value::Int(remaining @ 1..) => *remaining -= 1,
-            _ => {
-                return Err(
-                    "counts the requests that remain, but the workload has sent more: raise its initial value".into()
-                )
-            }
-        },
-        (Standard::Replies, Action::Write(reply), _) => match entry(whole, indices)? {
-            Value::Set(replies) => replies.insert(reply.clone()),
-            _ => return Err(format!("is not a set, as `{name}` requires")),
-        },
-        (Standard::Call, Action::Write(argument), _) => {
-            edit(entry(whole, indices)?, |calls| calls.insert(process.clone(), argument.clone()));
-        }
-        (Standard::Lease, Action::Write(Value::Bool(true)), _) => {
-            edit(entry(whole, indices)?, |holders| holders.insert(process.clone(), Value::Set(Default::default())));
-        }
-        (Standard::Call, Action::Read(_), _)
-        | (Standard::Lease, Action::Read(Value::Bool(false)) | Action::Write(_), _) => {
-            edit(entry(whole, indices)?, |running| running.remove(process));
-        }
-        (Standard::Lease, Action::Read(_), _) => {
-            if value_at(entry(whole, indices)?, process).is_err() {
-                return Err(format!(
-                    "is unknown since the lease of {process} outlasted a grant: `{name}` does not allow that, so disable \
-                     clock jumps, or lower `Faults::drift`"
-                ));
-            }
-        }
-        (Standard::LeaseGrant, Action::Read(Value::Bool(true)), _) => edit(entry(whole, indices)?, |holders| {
-            let has_granted = |grantors: &Value| matches!(grantors, Value::Set(set) if set.contains(process));
-            let ended: Vec<_> = holders.iter().filter(|(_, set)| has_granted(set)).map(|(holder, _)| holder).collect();
-            ended.iter().for_each(|holder| holders.remove(holder));
-        }),
-        (Standard::LeaseGrant, Action::Write(_), _) => edit(entry(whole, indices)?, |holders| {
-            for holder in holders.keys().collect::<Vec<_>>() {
-                if let Some(Value::Set(grantors)) = holders.get_mut(&holder) {
-                    grantors.insert(process.clone());
-                }
-            }
-        }),
-        // A process that is not in the variable's domain never asks whether it has crashed.
-        (Standard::Crash, Action::Crash, _) => {
-            entry(whole, indices).into_iter().for_each(|down| *down = Value::Bool(true))
-        }
-        (Standard::Crash, Action::Write(_), _) => *entry(whole, indices)? = Value::Bool(false),
-        (
-            Standard::Timer | Standard::Timeout | Standard::FailureDetector | Standard::LeaseGrant | Standard::Crash,
-            ..,
-        ) => {}
-        _ => return Err(format!("is behind `{name}`, and is accessed in a way that the simulator cannot follow")),
     }
-    Ok(())
+
+    /// Keeps the explanations that allow a read, and applies it to them. Does nothing if the value is unknown.
+    fn read(
+        &mut self,
+        read: &MappedAccess,
+        model: &ModelContext,
+        initial: &State,
+        has_upgrades: bool,
+    ) -> Result<(), String> {
+        let (Ok(whole), Some(result)) = (&mut self.value, &read.access.value) else {
+            return Ok(());
+        };
+        let part = entry(whole, &read.indices)?;
+        let before = self.explanations.remove(&read.indices);
+        let before = before.unwrap_or_else(|| vec![Explanation::new(part.clone())]);
+
+        let mut is_unordered = || {
+            *self
+                .is_unordered
+                .get_or_insert_with(|| read.is_unordered(model, initial))
+        };
+        let delivery = Delivery::of(self.effect, &mut is_unordered);
+        let is_same =
+            |sent: &Value| sent == result || has_upgrades && link::is_converted(sent, result);
+        let replay = |may_fault| {
+            let is_same = has_upgrades.then_some::<&dyn Fn(&Value) -> bool>(&is_same);
+            let outcomes = before
+                .iter()
+                .flat_map(|known| read.replay(model, &known.value, may_fault, is_same));
+            link::most_plausible(outcomes.map(Explanation::new).collect())
+        };
+
+        // Assume a fault only if nothing else explains the read, so that the explanations do not multiply.
+        let mut after = match delivery {
+            Some(delivery) => link::receive(&before, &is_same, delivery),
+            None => replay(false),
+        };
+        if after.is_empty() && delivery.is_none() {
+            after = replay(true);
+        }
+        if after.is_empty() && is_unordered() {
+            // The message is a duplicate.
+            after = before;
+        }
+
+        let Some(first) = after.first() else {
+            return Err(read.refusal(model, part, self.effect));
+        };
+        part.clone_from(&first.value);
+        if after.len() > 1 || delivery == Some(Delivery::Durable) {
+            self.explanations.insert(read.indices.clone(), after);
+        }
+        Ok(())
+    }
 }
 
-/// Explains why a link's variable is unknown after `process` has received a `message` that its `inbox` does not offer.
-fn unexplained(link: Standard, process: &Value, message: &Value, inbox: &Value) -> String {
-    let help = match link {
-        Standard::ReliableLink | Standard::BoundedLink => {
-            "if nodes crash, use `DurableLink` or `LossyLink`"
+impl MappedAccess {
+    fn replay(
+        &self,
+        model: &ModelContext,
+        before: &Value,
+        may_fault: bool,
+        is_same: Option<&dyn Fn(&Value) -> bool>,
+    ) -> Vec<Value> {
+        let process = &model.first[self.process];
+        model
+            .program
+            .replay_access(process, &self.access, before, may_fault, is_same)
+    }
+
+    /// Returns `true` if the macro can reorder and repeat messages: after it was given 1 and 2, it can yield 2, 1 and
+    /// 1.
+    fn is_unordered(&self, model: &ModelContext, initial: &State) -> bool {
+        let process = &model.first[self.process];
+        let empty = self
+            .variable
+            .value(initial)
+            .and_then(|mut whole| entry(&mut whole, &self.indices).ok().cloned());
+
+        let mut values = Vec::from_iter(empty);
+        for (is_write, message) in [(true, 1), (true, 2), (false, 2), (false, 1), (false, 1)] {
+            let access = Access {
+                is_write,
+                value: Some(Value::Int(message)),
+                ..self.access.clone()
+            };
+            let replay = |before| {
+                model
+                    .program
+                    .replay_access(process, &access, before, true, None)
+            };
+            values = values.iter().flat_map(replay).collect();
         }
-        _ => "bind it to the standard resource, and run every sender as a process of the model",
-    };
-    let message = shortened(message);
-    let inbox = shortened(inbox);
-    let name = link.name();
-    format!("is unknown since {process} received {message}, which `{name}` cannot deliver from {inbox}: {help}")
+        !values.is_empty()
+    }
+
+    /// Explains why the variable is unknown after this access, which the macro does not allow on the value `before`.
+    fn refusal(&self, model: &ModelContext, before: &Value, effect: Option<CrashEffect>) -> String {
+        let process = &model.first[self.process];
+        let id = process.id().cloned().unwrap_or(Value::DEFAULT_INIT);
+        let standard = model
+            .program
+            .standard_macro(process, &self.access.parameter);
+        let name = standard.map_or("", Standard::name);
+
+        let (false, Some(message)) = (self.access.is_write, &self.access.value) else {
+            return format!(
+                "is unknown since {id} made {}, which `{name}` does not allow: give the model's configuration the \
+                 constants of the run",
+                shortened(&self.access)
+            );
+        };
+
+        // Some macros have a likely cause. Any other gets the general text.
+        if standard == Some(Standard::Requests) {
+            return "counts the requests that remain, but the workload has sent more: raise its initial value".into();
+        }
+        if standard == Some(Standard::Lease) {
+            return format!(
+                "is unknown since the lease of {id} outlasted a grant: `{name}` does not allow that, so disable \
+                 clock jumps, or lower `Faults::drift`"
+            );
+        }
+        let help = if matches!(
+            effect,
+            Some(CrashEffect::CutQueues {
+                is_reliable: true,
+                ..
+            })
+        ) {
+            "if nodes crash, use `DurableLink` or `LossyLink`"
+        } else {
+            "bind it to the standard resource, and run every sender as a process of the model"
+        };
+
+        let message = shortened(message);
+        let inbox = shortened(before);
+        format!("is unknown since {id} received {message}, which `{name}` cannot deliver from {inbox}: {help}")
+    }
+}
+
+/// Returns the crash actions of `model` in which a node loses its disk.
+pub(super) fn disk_losses(model: &ModelContext) -> Crashes<'_> {
+    Crashes::without_disks(&model.program).expect("the observer has started from an initial state")
+}
+
+/// Returns `state` after a crash of the node of `processes`.
+///
+/// The crash loses and repeats no message between two nodes. Those stay in transit until a read shows their fate.
+pub(super) fn after_crash(crashes: &Crashes<'_>, state: State, processes: &[usize]) -> State {
+    let mut states = crashes.crash(state, &mut CrashState::default(), processes, &|_| 0);
+    states.swap_remove(0)
+}
+
+/// Returns each list of `depth` indices that `whole` accepts, with the part that it selects.
+fn entries(whole: &Value, depth: usize) -> Vec<(Vec<Value>, Value)> {
+    let mut parts = vec![(Vec::new(), whole.clone())];
+    for _ in 0..depth {
+        for (prefix, part) in std::mem::take(&mut parts) {
+            for (key, entry) in function(&part).unwrap_or_default().iter() {
+                parts.push(([&prefix[..], &[key]].concat(), entry.clone()));
+            }
+        }
+    }
+    parts
 }
 
 /// Returns the part of `whole` that `indices` select.
-fn entry<'v>(whole: &'v mut Value, indices: &[Value]) -> Result<&'v mut Value, String> {
+pub(super) fn entry<'v>(whole: &'v mut Value, indices: &[Value]) -> Result<&'v mut Value, String> {
     indices.iter().try_fold(whole, |part, index| {
         let missing = |_| {
             format!("has no entry {index}: give the model's configuration the constants of the run")
         };
         value_index_mut(part, index).map_err(missing)
     })
-}
-
-fn key(indices: &[Value]) -> Value {
-    Value::Seq(indices.iter().cloned().collect())
 }
 
 /// Applies `change` to a value that is a function.

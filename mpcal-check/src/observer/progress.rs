@@ -14,7 +14,7 @@ use mpcal_compiler::trees::Standard;
 use mpcal_runtime::{Inspection, LogPosition, StepEffects};
 use mpcal_sim::simulation::{Failure, Observe, Simulation, World};
 use mpcal_values::operators::value_index_mut;
-use mpcal_values::{Seq, Value};
+use mpcal_values::Value;
 use parking_lot::Mutex;
 use tokio::time::sleep;
 
@@ -302,6 +302,7 @@ impl Monitor {
         down: &BTreeSet<usize>,
         state: &mut State,
     ) -> BTreeSet<ObservedVariable> {
+        let ModelContext { program, first, .. } = &*self.observer.shared;
         let mut assumed = BTreeSet::new();
         for (parameter, standard) in self.observer.standard_parameters(process) {
             let variable = ObservedVariable::behind(&parameter, process);
@@ -311,8 +312,11 @@ impl Monitor {
 
             if standard == Standard::Requests {
                 fill(&mut value, parameter.index_count, &Value::Int(0));
-            } else if matches!(standard, Standard::LossyLink | Standard::ReorderingLink) {
-                fill(&mut value, parameter.index_count, &Value::Seq(Seq::new()));
+            } else if program.is_lossy(&first[process], parameter.name) {
+                // No message is in transit at first.
+                value = variable
+                    .value(&self.observer.ghosts.initial)
+                    .unwrap_or(value);
             } else if standard == Standard::FailureDetector {
                 for peer in 0..state.processes.len() {
                     if let Ok(is_down) =
@@ -419,7 +423,7 @@ impl Observe for MonitorHandle {
         monitor.running.extend(monitor.observer.find(archetype)?);
 
         // This leaves `start` no loss after which it would check the invariants.
-        monitor.observer.apply_disk_loss(node)?;
+        monitor.observer.apply_disk_loss(node);
         monitor.observer.start(node, archetype)
     }
 

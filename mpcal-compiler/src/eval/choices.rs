@@ -226,7 +226,7 @@ impl<'r> EvalContext<'r> {
 
 /// The values of a name for which an expression can have a given result.
 #[derive(PartialEq)]
-enum Solution {
+pub(super) enum Solution {
     None,
     Only(Value),
     Any,
@@ -259,7 +259,7 @@ fn only_copies(e: &Expr, function: BoundId, key: BoundId) -> bool {
 }
 
 /// Returns the values of `name` for which `steps` can yield `result`.
-fn solve_steps(steps: &[Step], result: &Value, name: BoundId) -> Solution {
+pub(super) fn solve_steps(steps: &[Step], result: &Value, name: BoundId) -> Solution {
     match steps.iter().find(|step| has_yield(step)) {
         // The `yield` may come after the enclosing branch, so this rules out no element.
         None => Solution::Any,

@@ -1,4 +1,4 @@
-//! The interpreter's form of the actions `NodeCrash` and `NodeRejoin`, for trace validation.
+//! The interpreter's form of the actions `NodeCrash` and `NodeRejoin`, for trace validation and simulations.
 //!
 //! It executes the [effects](CrashEffect) that the translation prints. The caller chooses the messages that a link loses
 //! or repeats, and the number of crashes has no limit. Processes are identified by their indices in a [`State`].
@@ -56,6 +56,20 @@ impl<'p> Crashes<'p> {
     /// Fails if the program has no initial state.
     pub fn new(program: &'p Program) -> Result<Self, Fault> {
         let storage = ProcessStorage::of_instances(&program.model, &program.normal);
+        Self::with_storage(program, storage)
+    }
+
+    /// Creates the actions in which a crash also loses the node's disk.
+    ///
+    /// # Errors
+    /// Fails if the program has no initial state.
+    pub fn without_disks(program: &'p Program) -> Result<Self, Fault> {
+        let storage = ProcessStorage::of_instances(&program.model, &program.normal);
+        let volatile = storage.into_iter().map(ProcessStorage::without_disk);
+        Self::with_storage(program, volatile.collect())
+    }
+
+    fn with_storage(program: &'p Program, storage: Vec<ProcessStorage<'p>>) -> Result<Self, Fault> {
         let initial = program.initial()?;
         let first = initial.first().ok_or("the model has no initial state")?;
 
@@ -71,6 +85,12 @@ impl<'p> Crashes<'p> {
             storage,
             initial,
         })
+    }
+
+    /// Returns the effect of a crash on the global variable `at`, or `None` if it keeps its value.
+    #[must_use]
+    pub fn effect(&self, at: usize) -> Option<CrashEffect> {
+        self.effects[at]
     }
 
     /// Returns the states after a crash of `node`, one for each choice of initial values, and updates `added`.
@@ -116,8 +136,11 @@ impl<'p> Crashes<'p> {
                 }
                 Some(CrashEffect::Recover) => self.set_down(value, node, false),
                 Some(CrashEffect::Reset { .. }) | None => {}
-                Some(CrashEffect::ForgetQueues { .. }) => {
-                    unreachable!("the storage of these actions keeps its disks")
+                // The link is then as good as a reliable one. The caller must allow for messages that arrive late.
+                Some(CrashEffect::ForgetQueues { index_count }) => {
+                    update_entries(value, index_count, |indices, inbox| {
+                        self.cut_inbox(added, node, (at, indices), inbox, true, choose);
+                    });
                 }
             }
         }

@@ -11,7 +11,8 @@ use super::predicate::Part;
 use super::program::{CallFrame, Pc, Process, Program, VariableLocation};
 use crate::ir::normal::End;
 use crate::ir::resolved::{
-    Argument, Expr, ExprKind, FairAction, Observation, Role, Standard, VariableId, VariableKind,
+    Argument, Expr, ExprKind, FairAction, MappingMacroId, Observation, Role, Standard, VariableId,
+    VariableKind,
 };
 
 /// A description of one `ref` parameter of a process: its name, the variable that it refers to, and how that variable
@@ -74,12 +75,17 @@ impl Program {
     /// mapping macro or one that the model declares.
     #[must_use]
     pub fn standard_macro(&self, process: &Process, name: &str) -> Option<Standard> {
+        self.model.mapping_macros[self.mapping_of(process, name)?.index()].standard
+    }
+
+    /// Returns the mapping macro of the `ref` parameter `name` of a process, if it has one.
+    pub(super) fn mapping_of(&self, process: &Process, name: &str) -> Option<MappingMacroId> {
         let instance = &self.model.processes[process.declaration];
         let parameters = &self.model.archetypes[instance.archetype.index()].parameters;
         let at = parameters
             .iter()
             .position(|parameter| *self.model.variable(*parameter).name == *name)?;
-        self.model.mapping_macros[instance.mappings[at]?.index()].standard
+        instance.mappings[at]
     }
 
     /// Returns the global variables that the mapping macros of a process receive by `ref`, such as

@@ -10,7 +10,8 @@ use crate::ir::standard::{Kind, OnCrash};
 
 /// A change that a crash makes to a global variable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum CrashEffect {
+#[doc(hidden)]
+pub enum CrashEffect {
     /// The part that the node [stores](ProcessStorage::stored_parts) gets its initial value.
     Reset { is_indexed: bool },
     /// The node's senders lose their newest messages. Its inboxes get their latest messages again if the link is
