@@ -19,7 +19,7 @@ use std::panic::{self, AssertUnwindSafe};
 use std::path::{Path, PathBuf};
 
 #[cfg(feature = "interpret")]
-use mpcal_compiler::eval::{self, Coverage, ExplorationSummary};
+use mpcal_compiler::eval::{Coverage, ExplorationSummary};
 use mpcal_compiler::{
     render, Compilation, Options, Rules, RustAttributes, Scenario, Source, Sources,
 };
@@ -432,6 +432,7 @@ impl Config {
     /// Fails if the model does not compile, if an assertion or an evaluation fails, or if the model has more than
     /// `limit` states. It also fails for a positive `@crashes`, unless [`crashes`](Self::crashes) is set to 0.
     #[cfg(feature = "interpret")]
+    #[allow(deprecated, reason = "this method is the replacement")]
     pub fn explore(
         &self,
         text: &str,
@@ -440,7 +441,7 @@ impl Config {
     ) -> Result<ExplorationSummary, Error> {
         let compilation =
             self.compilation_of_text(Source::new("model", text), None, &Inputs::default())?;
-        eval::explore(&compilation, constants, limit).map_err(Error::text)
+        mpcal_compiler::eval::explore(&compilation, constants, limit).map_err(Error::text)
     }
 
     /// Measures how much of a model's execution is statically typed.
@@ -451,8 +452,10 @@ impl Config {
     /// # Errors
     /// Fails if the model does not compile, or if an assertion or an evaluation fails.
     #[cfg(feature = "interpret")]
+    #[allow(deprecated, reason = "this method is the replacement")]
     pub fn coverage(&self, path: impl AsRef<Path>, steps: usize) -> Result<Coverage, Error> {
-        eval::coverage(&self.compilation(path.as_ref())?, steps).map_err(Error::text)
+        mpcal_compiler::eval::coverage(&self.compilation(path.as_ref())?, steps)
+            .map_err(Error::text)
     }
 
     /// Compiles a model that is given as a string to Rust, without writing any file.

@@ -1,6 +1,10 @@
 //! Deprecated names from earlier releases.
 
 #[cfg(feature = "interpret")]
+#[deprecated(note = "internal to the checker; use `mpcal_check::Interpreted`")]
+pub mod eval;
+#[cfg(feature = "interpret")]
+#[deprecated(note = "internal to the checker; use `mpcal_check::Interpreted`")]
 pub mod interpret;
 
 use crate::base::symbol::Symbol;

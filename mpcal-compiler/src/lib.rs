@@ -25,12 +25,13 @@ mod compat;
 pub mod compatibility;
 mod compilation;
 #[cfg(feature = "interpret")]
-pub mod eval;
+mod execution;
 mod front;
 mod ir;
 mod middle;
 mod syntax;
 mod tools;
+#[deprecated(note = "internal to the compiler; use the methods of `Compilation` that return text")]
 pub mod trees;
 
 #[allow(deprecated, reason = "earlier releases had these names here")]
@@ -54,7 +55,8 @@ pub use tools::format::format;
 pub use tools::{counterexample, names};
 
 #[cfg(feature = "interpret")]
-pub use compat::interpret;
+#[allow(deprecated, reason = "earlier releases had these modules here")]
+pub use compat::{eval, interpret};
 #[cfg(feature = "interpret")]
 #[doc(hidden)]
 pub use compilation::spec::proof;

@@ -1,6 +1,6 @@
 //! The types that [`Compilation`](crate::Compilation) returns when asked for an intermediate representation.
 //!
-//! They are meant for reading. Later releases may add fields and variants.
+//! They are meant for reading. Later releases may add fields and variants, and a major one will make them private.
 
 pub use crate::base::operators::{Fixity, Function, Op, Operator, Runtime};
 pub use crate::base::symbol::Symbol;

@@ -155,6 +155,7 @@ fn explore(block: &str) -> Result<usize, String> {
         format!("{head}\n(*\n--mpcal m {{ {block} }}\n*)\n====\n"),
     );
     let model = Compilation::new(source, &|_| None, Options::default());
+    #[allow(deprecated, reason = "its replacement is in another crate")]
     mpcal_compiler::eval::explore(&model, &std::collections::HashMap::new(), 100)
         .map(|summary| summary.states)
 }

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use mpcal_build::Config;
 use mpcal_check::{Interpreted, Report, SearchOptions};
-use mpcal_compiler::{eval, Compilation};
+use mpcal_compiler::Compilation;
 
 use super::{project, MEMORY};
 
@@ -90,6 +90,7 @@ fn a_search_has_the_crashes_or_fails() {
         assert!(report.to_string().contains("NodeCrash"), "{report}");
     }
 
-    let summary = eval::explore(&compilation, &HashMap::new(), 1_000);
+    #[allow(deprecated, reason = "released programs call it")]
+    let summary = mpcal_compiler::eval::explore(&compilation, &HashMap::new(), 1_000);
     assert!(summary.is_err_and(|error| error.contains("`@crashes`")));
 }

@@ -4,7 +4,7 @@
 
 use mpcal_values::Value;
 
-pub use crate::eval::*;
+pub use crate::execution::*;
 use crate::Span;
 
 /// The former name of [`ExplorationSummary`].
@@ -17,11 +17,11 @@ pub type Asked = ConfiguredProperty;
 
 #[doc(hidden)]
 #[deprecated(note = "renamed to `Obligation`")]
-pub use crate::eval::Obligation as Claim;
+pub use crate::execution::Obligation as Claim;
 
 #[doc(hidden)]
 #[deprecated(note = "renamed to `BackingVariable`")]
-pub use crate::eval::BackingVariable as Behind;
+pub use crate::execution::BackingVariable as Behind;
 
 /// The former name of [`StateView`].
 #[deprecated(note = "renamed to `StateView`")]

@@ -4,7 +4,8 @@
 //! as the translation of a PlusCal algorithm has.
 
 use mpcal_check::{Component, ComponentValue, Specification, State};
-use mpcal_compiler::{eval, Sources, Span};
+use mpcal_compiler::eval::Decision as ShownDecision;
+use mpcal_compiler::{Sources, Span};
 use mpcal_eval::spec::{Location, Spec};
 use mpcal_eval::{Decision, Path, PathFinder};
 use mpcal_values::Value;
@@ -116,8 +117,8 @@ fn branch(
 ) -> Option<Branch> {
     let span = |Location { start, end }| Span { start, end };
     let decision = match decision {
-        Decision::Condition(at, holds) => eval::Decision::Condition(span(at), holds),
-        Decision::Binding(name, value) => eval::Decision::With(name.to_string(), value),
+        Decision::Condition(at, holds) => ShownDecision::Condition(span(at), holds),
+        Decision::Binding(name, value) => ShownDecision::With(name.to_string(), value),
         Decision::Disjunct(chosen, count) => {
             return Some(Branch::new(
                 listing.span(run, span(arm)),

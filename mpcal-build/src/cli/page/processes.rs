@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use mpcal_check::{Component, ComponentValue, State};
-use mpcal_compiler::eval::{self, Path, PathFinder, Process, Program, Transition};
+use mpcal_compiler::eval::{Path, PathFinder, Process, Program, State as ModelState, Transition};
 use mpcal_values::Value;
 use mpcal_view::{Access, LaneId, Run, Step, StepKind};
 
@@ -190,13 +190,13 @@ impl<'m> Processes<'m> {
     }
 
     /// Returns the last state, whose components are `state`, as the interpreter represents it.
-    pub(super) fn state(&self, state: &[Component]) -> eval::State {
+    pub(super) fn state(&self, state: &[Component]) -> ModelState {
         let processes = self
             .processes
             .iter()
             .map(|(.., process)| process.clone())
             .collect();
-        eval::State {
+        ModelState {
             globals: globals(state),
             processes,
         }
@@ -397,7 +397,7 @@ pub(super) fn name(program: &Program, process: &Process) -> String {
 }
 
 /// Converts a state of the interpreter to the components that the checker shows.
-pub(super) fn components(program: &Program, state: &eval::State) -> Vec<Component> {
+pub(super) fn components(program: &Program, state: &ModelState) -> Vec<Component> {
     let globals = program.globals().zip(&state.globals);
     let globals =
         globals.map(|(name, value)| (name.to_owned(), ComponentValue::Value(value.clone())));

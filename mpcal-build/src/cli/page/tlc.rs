@@ -7,7 +7,7 @@ use std::path::Path;
 
 use mpcal_check::{Component, ComponentValue, Explanation, State};
 use mpcal_compiler::counterexample::{self, Behaviour, Origins, Verdict};
-use mpcal_compiler::eval::{self, Program};
+use mpcal_compiler::eval::{Program, State as ModelState};
 use mpcal_compiler::{with_stack, Compilation, Source, SpecCompilation};
 use mpcal_view::{Document, Origin, Outcome, OutcomeKind};
 
@@ -201,7 +201,7 @@ fn violated_invariant(summary: &str) -> Option<&str> {
 }
 
 /// Returns `true` if the translation's variables in `state` have the values that TLC has printed.
-fn agrees(program: &Program, state: &eval::State, printed: &State) -> bool {
+fn agrees(program: &Program, state: &ModelState, printed: &State) -> bool {
     let value = |name: &str| {
         printed
             .components

@@ -1,0 +1,276 @@
+//! The search for a reply that a node would drop, or might give to the wrong caller, because requests overlap.
+//!
+//! The lint `ambiguous-reply` guesses from a process's text. Where it is unsure, this search runs the model with the
+//! runtime's rules for pairing replies. It is apart from the main search, whose states must not grow by this history.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BinaryHeap, HashSet};
+use std::rc::Rc;
+
+use mpcal_values::pairing::{Pairing, Rule, NO_KEY};
+use mpcal_values::Value;
+
+use crate::base::diagnostic::Diagnostic;
+use crate::base::edition::Edition;
+use crate::base::source::Span;
+use crate::compilation::Compilation;
+use crate::execution::interpreter::paths::{PathAccess, PathFinder};
+use crate::execution::interpreter::program::{Program, State};
+use crate::ir::normal::Normal;
+use crate::ir::requests::overlap;
+use crate::ir::resolved::{Model, Standard};
+use crate::ir::standard::Kind;
+use crate::ir::storage::ProcessStorage;
+use crate::ir::trees::Trees;
+use crate::ir::types::Type;
+use crate::middle::infer::TypedModel;
+
+/// The number of transitions after which the search gives up.
+const MAX_TRANSITION_COUNT: usize = 2_000;
+
+const ID_FIELD: &str = "requestId";
+
+/// The correlation key of every call. Distinct keys would make equal states differ.
+const CALL: Value = Value::Int(0);
+
+impl Compilation {
+    /// Searches for dropped replies, and adds them to the diagnostics. Returns the names of the other process
+    /// declarations that may reply without an id while requests overlap.
+    #[doc(hidden)]
+    pub fn check_replies(&self) -> &[String] {
+        self.memoize_reply_check(|out| {
+            let trees = self.normal()?;
+            let mut suspects = suspects(trees, self.crash_count().is_some_and(|count| count > 0));
+
+            // Only its type shows that a relayed reply has an id. Other models need not pay for type inference.
+            let mentions_id = self
+                .sources()
+                .files()
+                .any(|file| file.text.contains(ID_FIELD));
+            if mentions_id && !suspects.is_empty() {
+                if let Some(typed) = self.typed_in(Edition::of(self.sources())) {
+                    suspects.retain(|declaration, _| !always_replies_with_id(&typed, *declaration));
+                }
+            }
+            if suspects.is_empty() {
+                return None;
+            }
+
+            let mut found = Vec::new();
+            let program = Program::of(self).ok();
+            let end = program.and_then(|program| search(&program, &mut suspects, &mut found));
+            for label in found {
+                out.push(dropped_reply(label));
+            }
+
+            suspects.retain(|_, suspect| suspect.may_overlap || end.is_none());
+            let name = |declaration: &usize| trees.model.processes[*declaration].name.to_string();
+            Some(suspects.keys().map(name).collect())
+        })
+    }
+}
+
+/// A process declaration that the lint neither reports nor clears.
+struct Suspect {
+    rule: Rule,
+    /// `true` if a reply without an id can follow overlapping requests, in the search or after a crash.
+    may_overlap: bool,
+}
+
+/// Returns the suspects by declaration. `has_crashes` is `true` if the check lets every node crash.
+fn suspects(Trees { model, normal }: &Trees, has_crashes: bool) -> BTreeMap<usize, Suspect> {
+    let mut suspects = BTreeMap::new();
+    for (declaration, process) in model.processes.iter().enumerate() {
+        let storage = ProcessStorage::new(model, normal, process);
+
+        // The search has no crashes. After one, a process can forget a request whose answer is still on its way.
+        let may_crash = has_crashes || !storage.mapped_via(Kind::Crash).is_empty();
+        let may_forget = may_crash && has_volatile_state(model, normal, &storage);
+        let may_restart = may_forget && !storage.is_durable;
+
+        let rule = match overlap::find(model, normal, &storage) {
+            Some(reply) if reply.is_certain => continue,
+            Some(_) => Rule::Overlapping,
+            None if overlap::is_possible(model, normal, &storage, may_restart) => Rule::Sequential,
+            None => continue,
+        };
+        suspects.insert(
+            declaration,
+            Suspect {
+                rule,
+                may_overlap: may_forget,
+            },
+        );
+    }
+    suspects
+}
+
+fn always_replies_with_id(typed: &TypedModel, declaration: usize) -> bool {
+    let TypedModel {
+        model,
+        normal,
+        types,
+    } = typed;
+    let storage = ProcessStorage::new(model, normal, &model.processes[declaration]);
+
+    let replies = storage.mapped_via(Kind::Replies);
+    let resource = replies
+        .first()
+        .and_then(|stored| types.refs.get(&stored.parameter));
+    let Some(Type::Record(record)) = resource.map(|resource| &resource.write) else {
+        return false;
+    };
+    types.records[*record].always_has_field(&ID_FIELD.into())
+}
+
+/// Returns `true` if a crash can change the label of a process, or one of its plain variables.
+fn has_volatile_state(model: &Model, normal: &Normal, storage: &ProcessStorage<'_>) -> bool {
+    let position = storage.process.archetype.index();
+    let has_one_label =
+        normal.archetypes[position].sections.len() == 1 && normal.procedures.is_empty();
+
+    let archetype = &model.archetypes[position];
+    let mut variables = archetype.parameters.iter().chain(&archetype.locals);
+    let loses_variable = variables.any(|id| {
+        let is_plain = storage
+            .parameter(*id)
+            .is_none_or(|stored| stored.mapping.is_none());
+        is_plain && storage.loses(*id) && !storage.fixed.contains(id)
+    });
+    loses_variable || !(storage.is_durable || has_one_label)
+}
+
+/// The callers that wait for one process.
+#[derive(Clone, Default, PartialEq, Eq, Hash)]
+struct Callers {
+    count: usize,
+    pairing: Pairing,
+    /// `true` if the process has replied with a `requestId`, so that a reply without one may be a notification.
+    has_used_id: bool,
+}
+
+impl Callers {
+    /// Returns the callers after a step with these `accesses`, or `None` if the node drops a reply while a caller waits.
+    /// Marks `suspect` if the node has to guess the caller.
+    fn after(mut self, suspect: &mut Suspect, accesses: &[PathAccess]) -> Option<Self> {
+        for access in accesses {
+            if access.standard.map(Standard::kind) == Some(Kind::Requests) {
+                self.pairing.on_request(suspect.rule, CALL);
+                self.count += 1;
+            }
+            if access.standard.map(Standard::kind) != Some(Kind::Replies) || self.count == 0 {
+                continue;
+            }
+
+            // The model does not say whether a reply is meant for the latest caller or for an earlier one.
+            let has_id = access.value.field(ID_FIELD).is_ok();
+            suspect.may_overlap |= !has_id && (self.count > 1 || self.pairing.key == NO_KEY);
+
+            let is_delivered = self.pairing.on_reply(suspect.rule) == CALL || has_id;
+            if !is_delivered && !self.has_used_id {
+                return None;
+            }
+            self.count -= usize::from(is_delivered);
+            self.has_used_id |= has_id;
+
+            // The node may still hold the key of a call that has ended, and a reply with that key reaches no caller.
+            if has_id || suspect.rule == Rule::Sequential {
+                self.pairing.key = NO_KEY;
+            }
+        }
+
+        self.pairing.reads.clear();
+        Some(self)
+    }
+}
+
+/// A state of the model, with the callers of each process.
+type Node = (State, Vec<Callers>);
+
+/// The nodes found so far. Those with the most callers are expanded first, and among them the oldest.
+#[derive(Default)]
+struct Frontier {
+    nodes: Vec<Rc<Node>>,
+    visited: HashSet<Rc<Node>>,
+    queue: BinaryHeap<(usize, Reverse<usize>)>,
+}
+
+impl Frontier {
+    fn push(&mut self, state: State, callers: Vec<Callers>) {
+        let caller_count = callers.iter().map(|callers| callers.count).sum();
+        let node = Rc::new((state, callers));
+        if self.visited.insert(Rc::clone(&node)) {
+            self.queue.push((caller_count, Reverse(self.nodes.len())));
+            self.nodes.push(node);
+        }
+    }
+
+    fn pop(&mut self) -> Option<Rc<Node>> {
+        let (_, Reverse(position)) = self.queue.pop()?;
+        Some(Rc::clone(&self.nodes[position]))
+    }
+}
+
+/// Removes each of the `suspects` that has a dropped reply, and adds the label of that step to `found`. Returns `None`
+/// if the search is incomplete.
+fn search(
+    program: &Program,
+    suspects: &mut BTreeMap<usize, Suspect>,
+    found: &mut Vec<Span>,
+) -> Option<()> {
+    let (_, initial_count) = program.sample_initial().ok()?;
+    let mut remaining = MAX_TRANSITION_COUNT.checked_sub(initial_count.try_into().ok()?)?;
+
+    let mut frontier = Frontier::default();
+    for state in program.initial().ok()? {
+        let callers = vec![Callers::default(); state.processes.len()];
+        frontier.push(state, callers);
+    }
+
+    let finder = PathFinder::new(program);
+    while let Some(node) = frontier.pop().filter(|_| !suspects.is_empty()) {
+        let (state, callers) = &*node;
+        for (position, process) in state.processes.iter().enumerate() {
+            for path in finder.paths(&state.globals, process, None) {
+                // `suspects` has accounted for crashes.
+                if path.accesses.iter().any(is_crash) {
+                    continue;
+                }
+                remaining = remaining.checked_sub(1)?;
+
+                // The main search reports a step that fails.
+                let Ok(transition) = path.result else {
+                    continue;
+                };
+
+                let mut callers = callers.clone();
+                if let Some(suspect) = suspects.get_mut(&process.declaration) {
+                    if let Some(after) = callers[position].clone().after(suspect, &path.accesses) {
+                        callers[position] = after;
+                    } else {
+                        suspects.remove(&process.declaration);
+                        found.push(program.section(process)?.span);
+                    }
+                }
+
+                let mut next = state.clone();
+                next.processes[position] = transition.process;
+                for (global, value) in transition.globals {
+                    next.globals[usize::from(global)] = value;
+                }
+                frontier.push(next, callers);
+            }
+        }
+    }
+    Some(())
+}
+
+fn is_crash(access: &PathAccess) -> bool {
+    access.is_crash && !access.is_write && access.value == Value::Bool(true)
+}
+
+fn dropped_reply(label: Span) -> Diagnostic {
+    Diagnostic::warning("dropped-reply", label, "a reply of this step does not say which request it answers")
+        .because("in a run of the model, requests overlap, so the reply reaches no caller")
+        .help("give each request a field `requestId`, and copy it to the reply; or answer each request at once")
+}
