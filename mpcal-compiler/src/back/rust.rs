@@ -21,6 +21,7 @@
 //! The `quote` crate is used only by this module and its children.
 
 mod accesses;
+mod analysis;
 mod archetype;
 mod attributes;
 mod choices;

@@ -3,14 +3,13 @@
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 
+use super::analysis::uses::{can_inline_read, is_mentioned};
 use super::code::{Code, Scope, ValueCategory};
 use super::expression::{rust, Rust, TemplatePart};
-use super::outline::is_mentioned;
 use super::procedure::RefTarget;
 use super::steps::move_if_used_once;
 use super::Emitter;
-use crate::base::operators::Op;
-use crate::ir::normal::{Block, End, Step};
+use crate::ir::normal::{End, Step};
 use crate::ir::resolved::{BoundId, Expr, ExprKind, PathStep, VariableId};
 
 impl Emitter<'_> {
@@ -230,55 +229,4 @@ fn bind_read(
         .insert(bound, Code::new(rust!(#name), ValueCategory::Place, ty));
     move_if_used_once(bound, rest, end, scope);
     quote!(let #name = #read;)
-}
-
-/// Returns `true` if a resource read needs no `let`, because it can be written directly inside the next step. `bound`
-/// names the result of the read. The next step must evaluate `bound` first, and nothing else may mention `bound`.
-fn can_inline_read(bound: BoundId, rest: &[Step], end: Option<&End>) -> bool {
-    let next = match (rest.first(), end) {
-        (Some(Step::Write { value, .. } | Step::If(value, ..)), _) => value,
-        (None, Some(End::If(condition, ..))) => condition,
-        _ => return false,
-    };
-    if !matches!(next.kind, ExprKind::Builtin(..)) {
-        return false;
-    }
-    let mut uses = 0;
-    let mut count = |e: &Expr| {
-        uses += usize::from(e.any(&mut |e| matches!(e.kind, ExprKind::Bound(b) if b == bound)))
-    };
-    rest.iter()
-        .for_each(|s| s.each(&mut |s| s.each_expr(&mut count)));
-    if let Some(end) = end {
-        Block {
-            steps: Vec::new(),
-            end: end.clone(),
-        }
-        .each_expr(&mut count);
-    }
-    uses == 1 && is_evaluated_first(bound, next)
-}
-
-/// Returns `true` if the expression `e` uses the name `bound` exactly once, and evaluates that name first. For example,
-/// this holds for `x` in `x + 1`, but not in `1 + x`.
-fn is_evaluated_first(bound: BoundId, e: &Expr) -> bool {
-    match &e.kind {
-        ExprKind::Bound(b) => *b == bound,
-        ExprKind::Builtin(op, args) => {
-            let is_strict = matches!(
-                op.id,
-                Op::Plus
-                    | Op::Minus
-                    | Op::Times
-                    | Op::Less
-                    | Op::LessEqual
-                    | Op::Greater
-                    | Op::GreaterEqual
-            );
-            let is_other =
-                |e: &Expr| !e.any(&mut |e| matches!(e.kind, ExprKind::Bound(b) if b == bound));
-            is_strict && is_evaluated_first(bound, &args[0]) && args[1..].iter().all(is_other)
-        }
-        _ => false,
-    }
 }

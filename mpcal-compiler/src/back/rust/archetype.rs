@@ -18,9 +18,8 @@ use super::procedure::ProcedureInstance;
 use super::quotation::quotations;
 use super::Emitter;
 use crate::ir::normal::{Block, End, Section, Step};
-use crate::ir::resolved::{
-    ArchetypeId, ExprKind, Initial, MappingMacro, MappingMacroId, VariableId,
-};
+use crate::ir::production;
+use crate::ir::resolved::{ArchetypeId, ExprKind, MappingMacro, MappingMacroId, VariableId};
 use crate::ir::types::Type;
 use crate::syntax::ast::SeamEnd;
 
@@ -545,29 +544,18 @@ impl<'m> Emitter<'m> {
         };
         for v in value_parameters {
             let name = self.name(&self.model.variable(*v).name);
-            scope.names.insert(
-                *v,
-                self.local_binding(*v, &name, self.types.variables[v.index()].clone()),
-            );
+            scope.names.insert(*v, self.local_binding(*v, &name));
         }
         for v in locals {
             let name = self.name(&self.model.variable(*v).name);
-            let t = self.types.variables[v.index()].clone();
-            let value = match &self.model.variable(*v).initial {
-                Initial::None => self.unassigned_value(*v),
-                Initial::Value(e) => self.stored(*v, e, &scope),
-                Initial::Element(e) => {
-                    let set = self.by_ref(e, &Type::Set(Box::new(t.clone())), &scope);
-                    rust!(rt::initial(#set)).tried()
-                }
-            };
+            let value = self.first_value(*v, &scope);
             if self.has_independent_initializer(*v, locals) {
                 fields.push(quote!(#name: #value));
                 continue;
             }
             lets.extend(quote!(let #name = #value;));
             fields.push(quote!(#name));
-            scope.names.insert(*v, self.local_binding(*v, &name, t));
+            scope.names.insert(*v, self.local_binding(*v, &name));
         }
         (lets, fields)
     }
@@ -575,13 +563,9 @@ impl<'m> Emitter<'m> {
     /// Returns `true` if the local variable `v` can be initialized independently of the other `locals`. Its initial
     /// value must not mention any variable or `self`, and no other initial value may mention `v`.
     fn has_independent_initializer(&self, v: VariableId, locals: &[VariableId]) -> bool {
-        let mentions = |of: VariableId, test: &dyn Fn(&ExprKind) -> bool| match &self
-            .model
-            .variable(of)
-            .initial
-        {
-            Initial::None => false,
-            Initial::Value(e) | Initial::Element(e) => e.any(&mut |e| test(&e.kind)),
+        let mentions = |of: VariableId, test: &dyn Fn(&ExprKind) -> bool| {
+            let initial = production::expression(&self.model.variable(of).initial);
+            initial.is_some_and(|e| e.any(&mut |e| test(&e.kind)))
         };
         let is_v =
             |kind: &ExprKind| matches!(kind, ExprKind::Variable(mentioned) if *mentioned == v);

@@ -9,13 +9,14 @@ use std::collections::{HashMap, HashSet};
 use proc_macro2::TokenStream;
 use quote::quote;
 
+use super::analysis::uses::variables;
 use super::code::{Code, Scope, ValueCategory};
 use super::expression::{rust, Rust};
 use super::variants::Scrutinee;
 use super::Emitter;
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{Block, Body, End, Jump, Section, Step};
-use crate::ir::resolved::{Argument, Expr, ExprKind, VariableId};
+use crate::ir::resolved::{Argument, Expr, VariableId};
 
 /// The variables that are definitely assigned on entry to each critical section, keyed by its label.
 pub(super) type AssignedAtEntry = HashMap<Symbol, HashSet<VariableId>>;
@@ -136,14 +137,7 @@ impl Emitter<'_> {
         let Some(assigned) = all.get(&section.label) else {
             return TokenStream::new();
         };
-        let mut read = Vec::new();
-        block.each_expr(&mut |e| {
-            each_variable(e, &mut |v| {
-                if !read.contains(&v) {
-                    read.push(v);
-                }
-            });
-        });
+        let read = variables(&block.steps, Some(&block.end));
         let mut out = TokenStream::new();
         for v in read
             .into_iter()
@@ -173,20 +167,8 @@ impl Emitter<'_> {
             || !self.is_slot(variable)
             || self.slots.may_be_unassigned(value)
             || is_changed(variable, rest, end, scope)
+            || !variables(rest, end).contains(&variable)
         {
-            return None;
-        }
-        let mut is_read = false;
-        let mut find_reads = |e: &Expr| each_variable(e, &mut |v| is_read |= v == variable);
-        rest.iter()
-            .for_each(|s| s.each(&mut |s| s.each_expr(&mut find_reads)));
-        end.into_iter().for_each(|end| {
-            end.each_expr(&mut find_reads);
-            end.blocks()
-                .into_iter()
-                .for_each(|b| b.each_expr(&mut find_reads));
-        });
-        if !is_read {
             return None;
         }
         let slot = self.variable(variable, scope).slot?;
@@ -236,14 +218,4 @@ pub(super) fn is_changed(
                 .iter()
                 .any(|b| is_changed(variable, &b.steps, Some(&b.end), scope))
         })
-}
-
-/// Calls `f` for each occurrence of a variable in `e`.
-fn each_variable(e: &Expr, f: &mut dyn FnMut(VariableId)) {
-    e.any(&mut |e| {
-        if let ExprKind::Variable(v) = e.kind {
-            f(v);
-        }
-        false
-    });
 }

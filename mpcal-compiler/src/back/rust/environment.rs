@@ -188,6 +188,19 @@ impl Emitter<'_> {
         processes.iter().zip(spawns).map(method).unzip()
     }
 
+    /// Generates the initial content of a variable, as its declaration gives it.
+    pub(super) fn first_value(&self, id: VariableId, scope: &Scope) -> Rust {
+        match &self.model.variable(id).initial {
+            Initial::None => self.unassigned_value(id),
+            Initial::Value(e) => self.stored(id, e, scope),
+            Initial::Element(e) => {
+                let element = self.types.variables[id.index()].clone();
+                let set = self.by_ref(e, &Type::Set(Box::new(element)), scope);
+                rust!(rt::initial(#set)).tried()
+            }
+        }
+    }
+
     /// Returns the fields of `Variables` for the model's global variables.
     pub(super) fn globals(&self) -> Vec<VariableField> {
         let scope = Scope {
@@ -201,15 +214,7 @@ impl Emitter<'_> {
                 name: self.name(&variable.name),
                 doc: self.variable_doc(id),
                 field_type: quote!(rt::Shared<#value>),
-                initial: match &variable.initial {
-                    Initial::Value(e) => self.stored(id, e, &scope),
-                    Initial::Element(e) => {
-                        let t = self.types.variables[id.index()].clone();
-                        let set = self.by_ref(e, &Type::Set(Box::new(t)), &scope);
-                        rust!(rt::initial(#set)).tried()
-                    }
-                    Initial::None => self.unassigned_value(id),
-                },
+                initial: self.first_value(id, &scope),
                 value,
                 is_per_instance: false,
             }

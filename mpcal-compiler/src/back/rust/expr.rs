@@ -507,12 +507,7 @@ impl Emitter<'_> {
     }
 
     fn field(&self, r: &Expr, field: &Symbol, s: &Scope) -> Code {
-        let mut record = self.unwrap_optional(self.code(r, None, s));
-        if let Type::Kinds(_, kinds) = &record.ty {
-            if let Some(at) = Self::indexable_kind(kinds, true) {
-                record = self.downcast(record, at);
-            }
-        }
+        let record = self.field_holder(r, s);
         match record.ty {
             Type::Record(id) => self.field_of(record, id, field),
             _ => {

@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 
+use super::analysis::uses::is_pure;
 use super::code::{Code, Scope, ValueCategory};
 use super::expression::{rust, Rust};
 use super::methods::Members;
@@ -88,7 +89,7 @@ impl Emitter<'_> {
         if self.unoptimized
             || !is_set
             || is_name
-            || !self.is_pure(&definition.body, &mut HashSet::new())
+            || !is_pure(self.model, &definition.body, &mut HashSet::new())
         {
             return None;
         }
@@ -143,26 +144,5 @@ impl Emitter<'_> {
         ident(&fresh_snake_name(&format!("{name}_set"), |name| {
             !is_field(name) && !is_operator(name)
         }))
-    }
-
-    /// Returns `true` if evaluating `e` again has no effect and gives the same value. `seen` holds the operators that
-    /// have been examined.
-    pub(super) fn is_pure(&self, e: &Expr, seen: &mut HashSet<OperatorId>) -> bool {
-        !e.any(&mut |e| match &e.kind {
-            ExprKind::Call(id, _) | ExprKind::OperatorRef(id) => {
-                seen.insert(*id) && !self.is_pure(&self.model.operators[id.index()].body, seen)
-            }
-            ExprKind::Builtin(op, _) => {
-                matches!(
-                    op.id,
-                    Op::Print | Op::PrintT | Op::JavaTime | Op::TLCGet | Op::TLCSet
-                ) || matches!(
-                    op.id,
-                    Op::RandomElement | Op::RandomSubset | Op::RandomSetOfSubsets
-                )
-            }
-            // The program supplies a constant operator.
-            kind => matches!(kind, ExprKind::CallConstant(..)),
-        })
     }
 }

@@ -5,11 +5,12 @@
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 
-use super::code::{Code, ValueCategory};
+use super::code::{Code, Scope, ValueCategory};
 use super::expression::rust;
 use super::names::{ident, snake};
 use super::records::probe_attribute;
 use super::Emitter;
+use crate::ir::resolved::Expr;
 use crate::ir::types::Type;
 
 /// The names of the shared and mutable accessors for one variant of a union type.
@@ -69,6 +70,18 @@ impl Emitter<'_> {
             kinds[at].clone(),
         )
         .detach_if(temporary)
+    }
+
+    /// Generates `e` as the operand of a field access, which is extracted from an optional or union type if necessary.
+    pub(super) fn field_holder(&self, e: &Expr, scope: &Scope) -> Code {
+        let code = self.unwrap_optional(self.code(e, None, scope));
+        let Type::Kinds(_, kinds) = &code.ty else {
+            return code;
+        };
+        match Self::indexable_kind(kinds, true) {
+            Some(at) => self.downcast(code, at),
+            None => code,
+        }
     }
 
     /// Converts the expression `code` to the enum generated for union type `id`, by wrapping it in the variant for its

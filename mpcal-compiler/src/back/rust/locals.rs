@@ -2,9 +2,9 @@
 
 use proc_macro2::Ident;
 
+use super::analysis::uses::is_mentioned;
 use super::code::{Code, Scope};
 use super::names::ident;
-use super::outline::is_mentioned;
 use super::Emitter;
 use crate::base::fresh_name::fresh_snake_name;
 use crate::ir::normal::{End, Step};

@@ -46,12 +46,8 @@ impl Emitter<'_> {
                 })
             }
             (Op::Domain, [function]) => {
-                let mut collection = self.unwrap_optional(self.code(function, None, scope));
-                if let Type::Kinds(_, kinds) = &collection.ty {
-                    // A record has a domain too.
-                    let position = Self::indexable_kind(kinds, true)?;
-                    collection = self.downcast(collection, position);
-                }
+                // A record has a domain too.
+                let collection = self.field_holder(function, scope);
                 let element = match &collection.ty {
                     Type::Function(key, _) => (**key).clone(),
                     Type::Seq(_) => Type::Int,

@@ -10,17 +10,18 @@ use std::collections::HashSet;
 use proc_macro2::TokenStream;
 use quote::{quote, ToTokens};
 
+use super::analysis::uses::{any_expr, bound_of, is_pure};
 use super::code::{Code, Scope, ValueCategory};
 use super::definite_assignment::is_changed;
 use super::expression::{rust, TemplatePart as _};
-use super::outline::{bound_of, Fragment};
+use super::outline::Fragment;
 use super::variants::Scrutinee;
 use super::Emitter;
 use crate::base::operators::Op;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::alpha_rename::free::{free_names, FreeName};
-use crate::ir::normal::{Block, End, Step};
+use crate::ir::normal::{End, Step};
 use crate::ir::resolved::{BoundId, Expr, ExprId, ExprKind};
 use crate::ir::types::Type;
 use crate::middle::plan::terms::{builtin, Ranking};
@@ -172,7 +173,7 @@ impl Emitter<'_> {
         let may_be_unassigned =
             code.slot.is_some() || subject.is_none() && self.slots.may_be_unassigned(first);
         if may_be_unassigned
-            || !self.is_pure(first, &mut HashSet::new())
+            || !is_pure(self.model, first, &mut HashSet::new())
             || !occurrences.iter().all(is_same)
         {
             return None;
@@ -436,23 +437,12 @@ fn before_last_use<'b>(
     steps: &'b [Step],
     end: Option<&'b End>,
 ) -> (&'b [Step], Option<&'b End>) {
-    let has_copy = |e: &Expr| e.any(&mut |e| copies.contains(&e.id));
-    let mut is_in_end = false;
-    if let Some(end) = end {
-        Block {
-            steps: Vec::new(),
-            end: end.clone(),
-        }
-        .each_expr(&mut |e| is_in_end |= has_copy(e));
-    }
-    if is_in_end {
+    let is_copy = |e: &Expr| copies.contains(&e.id);
+    if any_expr(&[], end, is_copy) {
         return (steps, end);
     }
-    let uses_copy = |step: &Step| {
-        let mut found = false;
-        step.each(&mut |step| step.each_expr(&mut |e| found |= has_copy(e)));
-        found
-    };
+
+    let uses_copy = |step: &Step| any_expr(std::slice::from_ref(step), None, is_copy);
     // A step without branches evaluates its expressions before it assigns anything.
     let count = steps.iter().rposition(uses_copy).map_or(0, |last| {
         last + usize::from(!steps[last].inner().is_empty())

@@ -7,12 +7,13 @@ use std::collections::BTreeSet;
 use proc_macro2::{Ident, TokenStream};
 use quote::{format_ident, quote};
 
-use super::code::{Code, Scope, ValueCategory};
+use super::analysis::uses::variables;
+use super::code::Scope;
 use super::expression::{rust, Rust};
 use super::place::Lvalue;
 use super::Emitter;
 use crate::ir::normal::Step;
-use crate::ir::resolved::{BoundId, Expr, ExprKind, PathStep, VariableId};
+use crate::ir::resolved::{BoundId, Expr, PathStep, VariableId};
 use crate::middle::infer::MappingUse;
 
 /// Returns the global variables that the macro of `m` reads or assigns, in declaration order.
@@ -39,19 +40,7 @@ pub(super) fn globals_of(m: &MappingUse) -> BTreeSet<VariableId> {
 
 /// Returns the global variables that `steps` pass to operators. All other uses are steps of their own.
 fn read_by_operators(steps: &[Step]) -> BTreeSet<VariableId> {
-    let mut found = BTreeSet::new();
-    let mut add = |e: &Expr| {
-        found.extend(if let ExprKind::Variable(global) = e.kind {
-            Some(global)
-        } else {
-            None
-        });
-        false
-    };
-    steps
-        .iter()
-        .for_each(|step| step.each(&mut |step| step.each_expr(&mut |e| _ = e.any(&mut add))));
-    found
+    variables(steps, None).into_iter().collect()
 }
 
 impl Emitter<'_> {
@@ -70,7 +59,7 @@ impl Emitter<'_> {
             let name = self.fresh_name(&field, scope);
             scope
                 .names
-                .insert(global, self.copy_of_global(global, &name));
+                .insert(global, self.local_binding(global, &name));
             out.extend(quote!(self.#field.view(section)?; let #name = self.#field.load();));
         }
         out
@@ -86,18 +75,9 @@ impl Emitter<'_> {
         let name = self.fresh_name(&self.name(&self.model.bound(bound).name), scope);
         scope
             .bounds
-            .insert(bound, self.copy_of_global(global, &name));
+            .insert(bound, self.local_binding(global, &name));
         let field = self.global_field(global);
         quote!(let #name = self.#field.view(section)?.clone();)
-    }
-
-    /// Returns the code that reads `name`, a Rust local with a copy of a global variable.
-    fn copy_of_global(&self, global: VariableId, name: &Ident) -> Code {
-        let ty = self.types.variables[global.index()].clone();
-        match self.is_slot(global) {
-            true => Code::in_slot(rust!(#name), ty),
-            false => Code::new(rust!(#name), ValueCategory::Place, ty),
-        }
     }
 
     /// Generates an assignment to `$variable` inside a mapping macro. A non-empty `path` selects the element or field

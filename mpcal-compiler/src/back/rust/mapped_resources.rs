@@ -4,6 +4,7 @@
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 
+use super::analysis::uses::{any_expr, any_step};
 use super::code::{Code, MappingScope, Scope, ValueCategory};
 use super::expression::{rust, Rust};
 use super::macro_globals::globals_of;
@@ -12,6 +13,7 @@ use super::steps::{yielded_name, StepContext, YieldMode};
 use super::temporaries::TemporaryNames;
 use super::Emitter;
 use crate::ir::normal::Step;
+use crate::ir::resolved::ExprKind;
 use crate::ir::types::Type;
 use crate::middle::infer::MappingUse;
 
@@ -51,14 +53,9 @@ impl Emitter<'_> {
         } else {
             quote!(index:)
         };
-        let marker = match m.mapping {
-            Some(id) => self.marker_name(id),
-            None => ident("PlainVariable"),
-        };
-        let marker = if m.mapping.is_some() {
-            quote!(#marker)
-        } else {
-            quote!(rt::#marker)
+        let marker = match m.mapping.map(|id| self.marker_name(id)) {
+            Some(marker) => quote!(#marker),
+            None => quote!(rt::PlainVariable),
         };
         let doc = match m.mapping {
             Some(id) => format!(
@@ -153,16 +150,19 @@ impl Emitter<'_> {
             ..Scope::of_constants(rust!(self.constants))
         };
         let self_rust = self.rust_type(&m.self_type);
+        let mentions_self =
+            |steps: &[Step]| any_expr(steps, None, |e| matches!(e.kind, ExprKind::SelfId));
         let process = (mentions_self(&m.read) || mentions_self(&m.write)).then(
             || quote!(let #process = <#self_rust as rt::Data>::from_value(section.process())?;),
         );
-        let changes = m.read.iter().any(has_assignment);
+        let changes = any_step(&m.read, |step| matches!(step, Step::AssignMapped { .. }));
         let (mutable, store) = if changes {
             (quote!(mut), quote!(*#get_mut = #variable;))
         } else {
             Default::default()
         };
-        let is_straight = matches!(m.read.split_last(), Some((Step::Yield(_), before)) if !before.iter().any(has_yield));
+        let is_yield = |step: &Step| matches!(step, Step::Yield(_));
+        let is_straight = matches!(m.read.split_last(), Some((Step::Yield(_), before)) if !any_step(before, is_yield));
         let yields = if is_straight {
             YieldMode::Last
         } else {
@@ -204,10 +204,7 @@ impl Emitter<'_> {
     /// Returns the type of the entire variable `m.variable`. For an access such as `network[i]`, this is the type of
     /// `network`, not of one entry.
     pub(super) fn whole_type(&self, m: &MappingUse) -> Type {
-        if m.global || m.types.indices.is_empty() && m.mapping.is_none() {
-            return self.types.variables[m.variable.index()].clone();
-        }
-        if m.types.indices.is_empty() {
+        if !m.global && m.types.indices.is_empty() && m.mapping.is_some() {
             m.stored.clone()
         } else {
             self.types.variables[m.variable.index()].clone()
@@ -269,28 +266,4 @@ impl Emitter<'_> {
         }
         (get, get_mut)
     }
-}
-
-fn has_assignment(s: &Step) -> bool {
-    let mut found = false;
-    s.each(&mut |s| found |= matches!(s, Step::AssignMapped { .. }));
-    found
-}
-
-fn has_yield(s: &Step) -> bool {
-    let mut found = false;
-    s.each(&mut |s| found |= matches!(s, Step::Yield(_)));
-    found
-}
-
-fn mentions_self(steps: &[Step]) -> bool {
-    let mut found = false;
-    for s in steps {
-        s.each(&mut |s| {
-            s.each_expr(&mut |e| {
-                found |= e.any(&mut |e| matches!(e.kind, crate::ir::resolved::ExprKind::SelfId))
-            });
-        });
-    }
-    found
 }

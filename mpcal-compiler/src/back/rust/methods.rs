@@ -14,13 +14,13 @@ use std::rc::Rc;
 use proc_macro2::{Ident, TokenStream};
 use quote::{quote, ToTokens};
 
+use super::analysis::uses::is_used_once;
 use super::code::{Code, Scope, ValueCategory};
 use super::expression::{mentions, mentions_local, rust, Rust};
 use super::macro_arguments::MacroArgument;
 use super::name_allocator::NameSet;
 use super::names::{ident, snake};
 use super::outline::{Fragment, Function};
-use super::steps::weighted_use_count;
 use super::variants::{Scrutinee, VariantBindings};
 use super::Emitter;
 use crate::base::fresh_name::fresh_snake_name;
@@ -242,11 +242,9 @@ impl Emitter<'_> {
             ..
         } in arguments
         {
-            let mut uses = 0_usize;
-            body.block
-                .each_expr(&mut |e| uses = uses.saturating_add(weighted_use_count(e, *bound)));
+            let is_moved = is_used_once(*bound, &body.block.steps, body.end());
             let name = snake(name);
-            let inner = self.add_parameter(&name, code, uses == 1, &mut callee);
+            let inner = self.add_parameter(&name, code, is_moved, &mut callee);
             callee.scope.bounds.insert(*bound, inner);
             let fields = subject.and_then(|subject| caller.variants.get(&subject));
             self.add_fields(&name, Scrutinee::Bound(*bound), fields, &mut callee);

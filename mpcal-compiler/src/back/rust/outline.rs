@@ -9,6 +9,7 @@ use std::collections::HashSet;
 use proc_macro2::TokenStream;
 use quote::quote;
 
+use super::analysis::uses::{bound_of, is_mentioned};
 use super::code::Scope;
 use super::methods::Heading;
 use super::names::snake;
@@ -16,7 +17,6 @@ use super::Emitter;
 use crate::ir::alpha_rename::free::bound_by;
 use crate::ir::normal::{Block, End, Jump, Section, Step};
 use crate::ir::regions::RegionId;
-use crate::ir::resolved::{BoundId, Expr, ExprKind};
 use crate::middle::plan::terms::node_count;
 use crate::syntax::comments;
 use crate::syntax::expand::MacroUse;
@@ -396,33 +396,6 @@ fn is_if(steps: &[Step], end: Option<&End>) -> bool {
         (others.next(), others.next(), end),
         (Some(Step::If(..)), None, _) | (None, _, Some(End::If(..)))
     )
-}
-
-/// Returns the name that `step` binds for the steps after it.
-pub(super) fn bound_of(step: &Step) -> Option<BoundId> {
-    let (Step::Let { bound, .. } | Step::Pick { bound, .. } | Step::Read { bound, .. }) = step
-    else {
-        return None;
-    };
-    Some(*bound)
-}
-
-/// Returns `true` if `steps` or `end` mention `bound`.
-pub(super) fn is_mentioned(bound: BoundId, steps: &[Step], end: Option<&End>) -> bool {
-    let mut found = false;
-    let mut search = |e: &Expr| {
-        found = found || e.any(&mut |e| matches!(e.kind, ExprKind::Bound(b) if b == bound))
-    };
-    steps
-        .iter()
-        .for_each(|step| step.each(&mut |step| step.each_expr(&mut search)));
-    if let Some(end) = end {
-        end.each_expr(&mut search);
-        end.blocks()
-            .into_iter()
-            .for_each(|block| block.each_expr(&mut search));
-    }
-    found
 }
 
 /// Returns a method name made of the first clause of `comment`, or `None` if that clause is not made of plain words.

@@ -17,17 +17,9 @@ impl Emitter<'_> {
             if let Type::Optional(_, t) = target.ty.clone() {
                 let read = &target.read;
                 let mutable = &target.mutable;
-                let (read, mutable) = (
-                    rust!(#read.get()).tried(),
-                    rust!(#mutable.get_mut()).tried(),
-                );
                 target = Lvalue {
-                    read,
-                    mutable,
-                    ty: *t,
-                    write: rust!(),
-                    mutable_is_ref: true,
-                    read_is_ref: true,
+                    read: rust!(#read.get()).tried(),
+                    ..Lvalue::behind(rust!(#mutable.get_mut()).tried(), &t)
                 };
             }
             if let Type::Kinds(id, kinds) = target.ty.clone() {
@@ -45,18 +37,9 @@ impl Emitter<'_> {
                     let getters = self.getters(id, at);
                     let get = getters.read;
                     let get_mut = getters.change;
-                    let (read, mutable) = (
-                        rust!(#read.#get()).tried(),
-                        rust!(#mutable.#get_mut()).tried(),
-                    );
-                    let ty = kinds[at].clone();
                     target = Lvalue {
-                        read,
-                        mutable,
-                        ty,
-                        write: rust!(),
-                        mutable_is_ref: true,
-                        read_is_ref: true,
+                        read: rust!(#read.#get()).tried(),
+                        ..Lvalue::behind(rust!(#mutable.#get_mut()).tried(), &kinds[at])
                     };
                 }
             }

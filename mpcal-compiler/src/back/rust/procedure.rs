@@ -19,8 +19,7 @@ use super::Emitter;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{Block, End, Jump};
-use crate::ir::resolved::{Argument, Initial, ProcedureId, VariableId, VariableKind};
-use crate::ir::types::Type;
+use crate::ir::resolved::{Argument, ProcedureId, VariableId, VariableKind};
 
 /// The resource or variable that a procedure's `ref` parameter is bound to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -226,19 +225,12 @@ impl Emitter<'_> {
         format!("{}({})", procedure.name, bindings.join(", "))
     }
 
-    fn frame_type(&self, variable: VariableId) -> (Type, TokenStream) {
-        (
-            self.types.variables[variable.index()].clone(),
-            self.stored_type(variable),
-        )
-    }
-
-    /// Returns the code that reads `variable` from the Rust local `name`. This is used during initialization, before
-    /// the `State` or stack frame that will hold the variable exists.
-    pub(super) fn local_binding(&self, variable: VariableId, name: &Ident, t: Type) -> Code {
+    /// Returns the code that reads `name`, a Rust local that holds `variable` or a copy of it.
+    pub(super) fn local_binding(&self, variable: VariableId, name: &Ident) -> Code {
+        let ty = self.types.variables[variable.index()].clone();
         match self.is_slot(variable) {
-            true => Code::in_slot(rust!(#name), t),
-            false => Code::new(rust!(#name), ValueCategory::Place, t),
+            true => Code::in_slot(rust!(#name), ty),
+            false => Code::new(rust!(#name), ValueCategory::Place, ty),
         }
     }
 
@@ -253,7 +245,7 @@ impl Emitter<'_> {
         );
         let fields = self.frame_variables(instance).into_iter().map(|v| {
             let name = self.name(&self.model.variable(v).name);
-            let (_, t) = self.frame_type(v);
+            let t = self.stored_type(v);
             quote!(pub #name: #t)
         });
         quote! {
@@ -320,7 +312,6 @@ impl Emitter<'_> {
         let mut values = Vec::new();
         for (parameter, argument) in definition.parameters.iter().zip(arguments) {
             if let Argument::Value(e) = argument {
-                let (t, _) = self.frame_type(*parameter);
                 let name = self.name(&self.model.variable(*parameter).name);
                 let value = self.stored(*parameter, e, scope);
                 // Evaluate into temporaries first, so that a parameter does not shadow a name that a later argument
@@ -331,25 +322,17 @@ impl Emitter<'_> {
                 fields.push(quote!(#name));
                 inner
                     .names
-                    .insert(*parameter, self.local_binding(*parameter, &name, t));
+                    .insert(*parameter, self.local_binding(*parameter, &name));
             }
         }
         for local in &definition.locals {
-            let (t, _) = self.frame_type(*local);
             let name = self.name(&self.model.variable(*local).name);
-            let value = match &self.model.variable(*local).initial {
-                Initial::None => self.unassigned_value(*local),
-                Initial::Value(e) => self.stored(*local, e, &inner),
-                Initial::Element(e) => {
-                    let set = self.by_ref(e, &Type::Set(Box::new(t.clone())), &inner);
-                    rust!(rt::initial(#set)).tried()
-                }
-            };
+            let value = self.first_value(*local, &inner);
             values.push(quote!(let #name = #value;));
             fields.push(quote!(#name));
             inner
                 .names
-                .insert(*local, self.local_binding(*local, &name, t));
+                .insert(*local, self.local_binding(*local, &name));
         }
         let return_to = match to {
             Some(jump) => {

@@ -3,6 +3,7 @@
 use proc_macro2::{Literal, TokenStream};
 use quote::{quote, ToTokens};
 
+use super::analysis::uses::is_used_once;
 use super::code::{Code, Scope, ValueCategory};
 use super::expression::{mentions, rust, Rust, TemplatePart};
 use super::names::ident;
@@ -379,12 +380,7 @@ impl Emitter<'_> {
             }
             Step::Await(e) => {
                 let condition = self.condition(e, scope);
-                let text = self
-                    .source
-                    .slice(e.span)
-                    .split_whitespace()
-                    .collect::<Vec<_>>()
-                    .join(" ");
+                let text = self.single_line(e);
                 let location = self.location(e.span);
 
                 // A status report names the parameter whose mapping macro blocks, and not the macro's guard.
@@ -402,12 +398,7 @@ impl Emitter<'_> {
             }
             Step::Assert(e) => {
                 let condition = self.condition(e, scope);
-                let text = self
-                    .source
-                    .slice(e.span)
-                    .split_whitespace()
-                    .collect::<Vec<_>>()
-                    .join(" ");
+                let text = self.single_line(e);
                 let location = self.location(e.span);
                 quote!(section.assert(#condition, #text, #location)?;)
             }
@@ -428,6 +419,12 @@ impl Emitter<'_> {
                 )
             }
         }
+    }
+
+    /// Returns the source text of `e` on one line.
+    fn single_line(&self, e: &Expr) -> String {
+        let words: Vec<_> = self.source.slice(e.span).split_whitespace().collect();
+        words.join(" ")
     }
 
     fn branch(
@@ -597,47 +594,8 @@ pub(super) fn move_if_used_once(
     end: Option<&End>,
     scope: &mut Scope,
 ) {
-    let mut uses = 0;
-    let mut count = |e: &Expr| uses += weighted_use_count(e, bound);
-    rest.iter()
-        .for_each(|s| s.each(&mut |s| s.each_expr(&mut count)));
-    if let Some(end) = end {
-        Block {
-            steps: Vec::new(),
-            end: end.clone(),
-        }
-        .each_expr(&mut count);
-    }
-    if let (1, Some(code)) = (uses, scope.bounds.get_mut(&bound)) {
+    if let (true, Some(code)) = (is_used_once(bound, rest, end), scope.bounds.get_mut(&bound)) {
         code.form = ValueCategory::Owned;
-    }
-}
-
-/// Counts the occurrences of `bound` in `e`, to decide if its value can be moved. Only a count of 1 allows a move. Some
-/// expressions, such as quantifiers and field accesses, may evaluate an operand repeatedly or borrow it, so occurrences
-/// inside them count double.
-pub(super) fn weighted_use_count(e: &Expr, bound: BoundId) -> usize {
-    let mut count = usize::from(matches!(e.kind, ExprKind::Bound(b) if b == bound));
-    e.each_child(&mut |child| count = count.saturating_add(weighted_use_count(child, bound)));
-    let repeated = matches!(
-        e.kind,
-        ExprKind::Quantified(..)
-            | ExprKind::Function(..)
-            | ExprKind::Map(..)
-            | ExprKind::Filter(..)
-            | ExprKind::Choose(..)
-            | ExprKind::Let(..)
-            | ExprKind::Lambda(..)
-            | ExprKind::Except(..)
-            | ExprKind::Field(..)
-            | ExprKind::Index(..)
-            | ExprKind::And(..)
-            | ExprKind::Builtin(..)
-    );
-    if repeated {
-        count.saturating_mul(2)
-    } else {
-        count
     }
 }
 

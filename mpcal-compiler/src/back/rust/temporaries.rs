@@ -7,7 +7,8 @@ use proc_macro2::Ident;
 use super::name_allocator::RustNames;
 use super::names::ident;
 use crate::base::fresh_name::fresh_snake_name;
-use crate::ir::resolved::{Argument, Expr, ExprKind, Initial, Model, VariableKind};
+use crate::ir::production;
+use crate::ir::resolved::{Argument, Expr, ExprKind, Model, VariableKind};
 
 /// Chooses the Rust name for the process identifier (`self`) in initial values and process arguments.
 ///
@@ -32,15 +33,11 @@ fn process_id_name(model: &Model, names: &RustNames) -> String {
         .variables
         .iter()
         .filter(|v| v.kind != VariableKind::Global);
-    for initial in local
-        .map(|v| &v.initial)
-        .chain(model.processes.iter().map(|p| &p.selves))
-    {
-        match initial {
-            Initial::Value(e) | Initial::Element(e) => collect(e),
-            Initial::None => {}
-        }
-    }
+    let selves = model.processes.iter().map(|p| &p.selves);
+    let initials = local.map(|v| &v.initial).chain(selves);
+    initials
+        .filter_map(production::expression)
+        .for_each(&mut collect);
     for argument in model.processes.iter().flat_map(|p| &p.arguments) {
         match argument {
             Argument::Value(e) => collect(e),

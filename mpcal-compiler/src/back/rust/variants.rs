@@ -241,13 +241,7 @@ impl Emitter<'_> {
     /// `record` has an optional or union type, the record is first extracted from it. Returns `None` if the result is a
     /// temporary or has another type.
     fn scrutinee(&self, record: &Expr, id: usize, s: &Scope) -> Option<Code> {
-        let mut code = self.unwrap_optional(self.code(record, None, s));
-        if let Type::Kinds(_, kinds) = &code.ty {
-            code = match Self::indexable_kind(kinds, true) {
-                Some(at) => self.downcast(code, at),
-                None => code,
-            };
-        }
+        let code = self.field_holder(record, s);
         (code.ty == Type::Record(id)
             && matches!(code.form, ValueCategory::Place | ValueCategory::Ref))
         .then_some(code)

@@ -17,7 +17,7 @@ use crate::back::rust::name_allocator::NameSet;
 use crate::back::rust::names::ident;
 use crate::back::rust::{production, Emitter};
 use crate::ir::normal::Normal;
-use crate::ir::resolved::{Argument, Expr, ExprKind, Initial, Model, VariableId};
+use crate::ir::resolved::{Argument, Expr, ExprKind, Model, VariableId};
 use crate::ir::standard::Kind;
 
 /// Returns the initial values whose domains a node needs. Their constants are not checker-only.
@@ -53,10 +53,7 @@ pub(in crate::back::rust) fn domains<'m>(model: &'m Model, normal: &'m Normal) -
 fn initial_value<'m>(model: &'m Model, argument: &'m Argument) -> Option<&'m Expr> {
     match argument {
         Argument::Value(e) => Some(e),
-        Argument::Ref(global, ..) => match &model.variable(*global).initial {
-            Initial::Value(e) | Initial::Element(e) => Some(e),
-            Initial::None => None,
-        },
+        Argument::Ref(global, ..) => production::expression(&model.variable(*global).initial),
     }
 }
 
@@ -239,11 +236,7 @@ impl Emitter<'_> {
                 .flat_map(|slot| globals_of(slot.usage))
             {
                 globals.insert(global);
-                if let Initial::Value(e) | Initial::Element(e) =
-                    &self.model.variable(global).initial
-                {
-                    exprs.push(e);
-                }
+                exprs.extend(production::expression(&self.model.variable(global).initial));
             }
         }
         production::walk(self.model, exprs, &mut |e, pending| {

@@ -1,0 +1,3 @@
+//! The analyses of the Rust back end.
+
+pub(super) mod uses;
